@@ -213,9 +213,13 @@ def _forward(source: socket.socket, target: socket.socket, place: Place) -> None
 
 async def _connected(made: socket.socket, place: Place, host: str = "") -> socket.socket:
     made.setblocking(False)
-    if host:
-        made.bind((host, 0))
-    await asyncio.get_running_loop().sock_connect(made, place)
+    try:
+        if host:
+            made.bind((host, 0))
+        await asyncio.get_running_loop().sock_connect(made, place)
+    except BaseException:
+        made.close()
+        raise
     return made
 
 

@@ -1,7 +1,10 @@
 """A cluster for tests: three nodes at 127.0.0.1 to 127.0.0.3, with real engines."""
 
+import asyncio
+import json
 import os
 import signal
+import socket
 import sys
 from collections.abc import Sequence
 from contextlib import suppress
@@ -14,14 +17,17 @@ import aiohttp
 
 from hearth.core.cluster.leases import Voters
 from hearth.core.cluster.nodes import Address
+from hearth.core.cluster.status import STATUS_SOCKET
 from hearth.store.sql.postgres_places import PostgresPlaces
 from tests import cassandra, postgres
 from tests.apart import Cables, Machine
-from tests.harness import Client, Server, own_port, until_yes
+from tests.harness import Client, Server, own_port
 from tests.s3_server import S3Server, settings
 
 ANSWER_S = 10.0
 """Time for a node to answer a request. One that was stopped never does."""
+
+LOOK_S = 0.1
 
 KEY = "the-secret-of-this-cluster"
 
@@ -52,22 +58,36 @@ class Node(Server):
         """Its own network, if `put_apart` has made one."""
         self.prefix = sys.executable, "-c", _HANG
 
-    async def status(self) -> tuple[int, str]:
+    async def status(self, query: str = "") -> tuple[int, str]:
         """Return the answer of `/readyz`, or 0 if there is none."""
+        status, text = await self._get(f"/readyz{query}")
+        return status, json.loads(text)["status"] if status else ""
+
+    async def metric(self, name: str) -> float | None:
+        """Return one metric of the node, or None if it does not tell."""
+        lines = (await self._get("/metrics"))[1].splitlines()
+        return next((float(each.split()[1]) for each in lines if each.split()[0] == name), None)
+
+    async def _get(self, path: str) -> tuple[int, str]:
         try:
             timeout = aiohttp.ClientTimeout(total=1)
             async with (
                 aiohttp.ClientSession(timeout=timeout) as http,
-                http.get(f"{self.url}/readyz") as answer,
+                http.get(self.url + path) as answer,
             ):
-                return answer.status, (await answer.json())["status"]
+                return answer.status, await answer.text()
         except (aiohttp.ClientError, TimeoutError):
             return 0, ""
 
     def hang(self) -> None:
-        """Stop the event loop of the server for an hour."""
+        """Stop the event loop of the node's member for an hour."""
         assert self.process is not None
-        os.kill(_descendants(self.process.pid)[0], signal.SIGUSR1)
+        with socket.socket(socket.AF_UNIX) as status:
+            status.connect(str(self.data / STATUS_SOCKET))
+            peer = status.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12)
+        pid = int.from_bytes(peer[:4], sys.byteorder)
+        assert pid in _descendants(self.process.pid)
+        os.kill(pid, signal.SIGUSR1)
 
     def signal(self, number: signal.Signals) -> None:
         """Send a signal to all processes of the node."""
@@ -122,19 +142,26 @@ def put_apart(nodes: Sequence[Node]) -> Cables:
 
 
 async def owner(nodes: Sequence[Node]) -> Node:
-    """Return the node that serves, as soon as there is one."""
-    found: list[Node] = []
+    """Return the owner, as soon as one of these nodes is."""
+    while True:
+        for each in nodes:
+            # Only the owner's process has this metric, and a worker gets it over its line.
+            if await each.metric("hearth_ready") is not None:
+                return each
+        await asyncio.sleep(LOOK_S)
 
-    async def look() -> bool:
-        found[:] = [each for each in nodes if (await each.status())[0] == 200]
-        return bool(found)
 
-    await until_yes(look)
-    return found[0]
+async def linked(nodes: Sequence[Node]) -> None:
+    """Wait until all these nodes reach the same owner."""
+    while True:
+        epochs = {await each.metric("hearth_cluster_epoch") for each in nodes}
+        if {await each.metric("hearth_cluster_linked") for each in nodes} == {1} == {len(epochs)}:
+            return
+        await asyncio.sleep(LOOK_S)
 
 
 async def insist(who: Client, nodes: Sequence[Node], method: str, path: str, **more: Any) -> Any:
-    """Repeat a request at the node that serves until it succeeds. Return the body."""
+    """Repeat a request at the owner until it succeeds. Return the body."""
     timeout = aiohttp.ClientTimeout(total=ANSWER_S)
     while True:
         who.server = await owner(nodes)
@@ -158,8 +185,3 @@ async def tried(node: Node, who: Client, place: str) -> int:
             return answer.status
     except aiohttp.ClientError:
         return 0
-
-
-async def waits(node: Node) -> bool:
-    """Return whether a node is there for the case that another one fails."""
-    return (await node.status())[0] == 503

@@ -1,16 +1,28 @@
 """The findings of `hearth doctor cluster`, in plain words."""
 
 import socket
+from datetime import UTC, datetime
 from pathlib import Path
 
 import msgspec
 
 from hearth.commands.checkup import Finding
 from hearth.config import Config
-from hearth.core.cluster.status import STATUS_SOCKET, Status
+from hearth.core.cluster.status import STATUS_SOCKET, Seen, Status
 
 CLOCK_S = 2.0
 """Difference to the clock of the database that causes a warning."""
+
+LAG_S = 0.5
+"""Time for an answer of the owner that causes a warning."""
+
+_NEEDED = {
+    "gateway": "clients cannot connect",
+    "rest": "all requests are refused",
+    "voice": "nobody can talk in calls",
+    "jobs": "no node can be the owner",
+}
+"""The effect if no node has a role."""
 
 ASK_S = 40.0
 """Time for the node to answer. A database that is away can delay the answer."""
@@ -26,6 +38,26 @@ def ask_node(data: Path) -> Status | None:
                 return msgspec.json.decode(answer.readline(), type=Status)
         except (OSError, msgspec.DecodeError):
             return None
+
+
+def describe(status: Status, node: Seen) -> str:
+    """Return the line of `hearth cluster` about one node."""
+    work = node.work
+    parts = ["waits" if work is None or work.lag_s is None else "follows"]
+    if node.address == status.owner:
+        since = datetime.fromtimestamp(status.since, UTC).strftime("%Y-%m-%d %H:%M:%S")
+        parts = [f"serves since {since} UTC (epoch {status.epoch})"]
+    if node.votes:
+        parts.append("votes")
+    if node.address == status.owner:
+        parts.append("owner")
+    if work is not None:
+        parts += [f"roles {' '.join(work.roles)}", f"sessions {work.sessions}"]
+        if work.region is not None:
+            parts.append(f"region {work.region}")
+        if work.lag_s is not None:
+            parts.append(f"lag {1000 * work.lag_s:.0f} ms")
+    return f"{node.name} {node.address} {', '.join(parts)}"
 
 
 def check_cluster(config: Config) -> list[Finding]:
@@ -49,16 +81,16 @@ def find(status: Status, expected: tuple[str, ...]) -> list[Finding]:
         todo = "Another node takes over within 5 seconds, if most nodes that vote run."
         if status.lost_voters:
             todo = f"Start Hearth at {' and '.join(status.lost_voters)}, or repair the network."
-        found.append(Finding("owner", "trouble", "No node serves people now.", todo))
+        found.append(Finding("owner", "trouble", "The cluster has no owner now.", todo))
     else:
         owner = names.get(status.owner, "A node that this one does not see")
-        found.append(Finding("owner", "ok", f"{owner} at {status.owner} serves people."))
+        found.append(Finding("owner", "ok", f"{owner} at {status.owner} is the owner."))
     found += [
         Finding(
             "nodes",
             "warning",
             f"This node gets no answer from {each}.",
-            "Start Hearth there, and allow UDP with this port between all nodes.",
+            "Start Hearth there, and allow UDP and TCP with this port between all nodes.",
         )
         for each in dict.fromkeys((*expected, *status.lost_voters))
         if each not in names
@@ -76,11 +108,46 @@ def find(status: Status, expected: tuple[str, ...]) -> list[Finding]:
         text = f"This node lacks messages: {status.copy}"
         todo = "It can take over later than others. If this lasts, run `hearth doctor messages`."
         found.append(Finding("messages", "warning", text, todo))
-    return found + _unable(status)
+    return found + _unable(status) + _links(status) + _roles(status)
+
+
+def _links(status: Status) -> list[Finding]:
+    """Name the nodes whose links are missing or slow."""
+    found: list[Finding] = []
+    for each in status.nodes:
+        if each.work is None:
+            text = f"{each.name} at {each.address} accepts no connection from this node."
+            todo = "Allow TCP with this port between all nodes, and update Hearth there."
+        elif each.work.lag_s is None and status.owner is not None:
+            text = f"{each.name} does not reach the owner, so it serves nobody."
+            todo = f"If this lasts, allow TCP from there to {status.owner}, and look at its log."
+        elif (lag_s := each.work.lag_s or 0.0) > LAG_S:
+            text = f"{each.name} gets events {lag_s:.1f} s late."
+            todo = "If all nodes are late, give the owner a machine of its own. Else add workers."
+        else:
+            continue
+        found.append(Finding("links", "warning", text, todo))
+    return found
+
+
+def _roles(status: Status) -> list[Finding]:
+    """Name the roles that too few running nodes have."""
+    works = [each.work for each in status.nodes if each.work is not None]
+    found: list[Finding] = []
+    for role, effect in _NEEDED.items() if len(works) == len(status.nodes) else ():
+        count = sum(role in each.roles for each in works)
+        todo = f"Add {role} to roles in section [cluster] on another node."
+        if count == 0:
+            state = "warning" if role == "voice" else "trouble"
+            found.append(Finding("roles", state, f"No node has the role {role}: {effect}.", todo))
+        elif count == 1 < len(works):
+            text = f"Only one node has the role {role}. If it fails, {effect}."
+            found.append(Finding("roles", "warning", text, todo))
+    return found
 
 
 def _unable(status: Status) -> list[Finding]:
-    """Name the nodes that run, but could not serve people."""
+    """Name the nodes that run, but could not be the owner."""
     found: list[Finding] = []
     if status.fault and not status.copy and not status.database:
         serves = status.address == status.owner
@@ -88,7 +155,8 @@ def _unable(status: Status) -> list[Finding]:
         todo = "Free space on its disk." if "full" in status.fault else "Look at its log."
         found.append(Finding("health", "trouble" if serves else "warning", text, todo))
     for each in status.nodes:
-        if not each.able and each.address not in (status.address, status.owner):
+        should = each.work is None or "jobs" in each.work.roles
+        if should and not each.able and each.address not in (status.address, status.owner):
             text = f"{each.name} at {each.address} cannot take over now."
             found.append(Finding("nodes", "warning", text, "Run `hearth doctor cluster` there."))
     return found

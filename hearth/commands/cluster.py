@@ -1,7 +1,6 @@
-"""`hearth cluster`: show the nodes of a cluster, and which one serves people."""
+"""`hearth cluster`: show the nodes of a cluster, their load, and the owner."""
 
 import sys
-from datetime import UTC, datetime
 from pathlib import Path
 
 import click
@@ -14,11 +13,11 @@ from hearth.commands.settings import require_data, settings
 @click.option("--data", help="Data directory of this node. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 def cluster(config: Path | None, data: str | None, as_json: bool) -> None:
-    """Show the nodes of the cluster, and which one serves people. Exits with 1 if none does."""
+    """Show the nodes of the cluster, their load, and the owner. Exits with 1 if there is none."""
     # Only this command needs these modules.
     import msgspec
 
-    from hearth.commands.checkup_cluster import ask_node, find
+    from hearth.commands.checkup_cluster import ask_node, describe, find
 
     chosen = settings(config, data)
     if chosen.cluster.address is None:
@@ -37,11 +36,7 @@ def cluster(config: Path | None, data: str | None, as_json: bool) -> None:
         click.echo(msgspec.json.encode(status).decode())
     else:
         for each in status.nodes:
-            does = "waits"
-            if each.address == status.owner:
-                since = datetime.fromtimestamp(status.since, UTC).strftime("%Y-%m-%d %H:%M:%S")
-                does = f"serves since {since} UTC (epoch {status.epoch})"
-            click.echo(f"{each.name} {each.address} {does}{', votes' if each.votes else ''}")
+            click.echo(describe(status, each))
         for finding in find(status, chosen.cluster.nodes):
             if finding.todo:
                 click.echo(f"{finding.text}\n    → {finding.todo}")

@@ -97,7 +97,9 @@ class Operator:
     def _call_here(self, asked: dict[str, Any]) -> dict[str, Any]:
         """Open the data in this process. Its modules load only here, because they take a second."""
         if self.config.cluster.address is not None:
-            raise click.ClickException(_elsewhere(self.config))
+            raise click.ClickException(
+                "No node of the cluster runs on this machine. Start Hearth first."
+            )
         from hearth.net.admin import answer
         from hearth.server.run import run
         from hearth.server.stores import opened
@@ -148,21 +150,6 @@ class Operator:
     def lines(self, value: dict[str, Any], records: Iterable[str]) -> None:
         """Print like `show`, but say so if there are no records."""
         self.show(value, *(list(records) or ["There are none."]))
-
-
-def _elsewhere(config: Config) -> str:
-    """Say where the command works. In a cluster, no command opens the data beside the nodes."""
-    from hearth.commands.checkup_cluster import ask_node
-
-    status = ask_node(config.server.data)
-    if status is None:
-        return "No node of the cluster runs on this machine. Start Hearth first."
-    if status.owner is None:
-        return "No node of the cluster serves now. `hearth doctor cluster` says why."
-    if status.owner == status.address:
-        return "This node is just taking over. Try again in a few seconds."
-    names = {each.address: each.name for each in status.nodes}
-    return f"Run this command on the node that serves: {names.get(status.owner, '')} {status.owner}"
 
 
 def _sentence(error: dict[str, Any]) -> str:

@@ -2,11 +2,13 @@
 
 import os
 from collections.abc import Callable, Sequence
+from importlib import import_module
 
 import click
 
 from hearth.commands.settings import failures
 from hearth.config import Config
+from hearth.server.crew import OWNER, Crew, Worker
 
 _READY, _CLAIM = "ready ", "claim "
 
@@ -24,7 +26,6 @@ def serve_with_workers(
 
     `ready` gets each address, and `claim` a claim link if nobody can log in yet.
     """
-    from hearth.server.crew import OWNER, Crew, Worker
     from hearth.server.door import serve_door
     from hearth.server.run import run, serve
     from hearth.server.succession import Changed, is_trial, legacy
@@ -38,17 +39,15 @@ def serve_with_workers(
     if is_trial():
         return 0
 
-    def waits(address: str) -> None:
-        click.echo(f"waiting {address}")
+    is_node = config.cluster.address is not None
+    if is_node:
+        import_module("hearth.server.node_door")  # All processes then share its memory.
 
     def work(worker: Worker) -> int:
         try:
             with failures(config):
-                if config.cluster.address is not None:
-                    from hearth.server.waiting import serve_node  # Only a cluster needs it.
-
-                    # The launcher hears nothing from a node that takes over later.
-                    run(lambda: serve_node(config, waits, ready, claim, worker))
+                if is_node:
+                    run(lambda: _serve_in_cluster(config, worker, ready, claim))
                 elif worker.number == OWNER:
                     run(
                         lambda: serve(
@@ -73,4 +72,19 @@ def serve_with_workers(
             if line.startswith(_READY):
                 ready(line.removeprefix(_READY))
 
-    return Crew(config.http.listen, count, work, left).run(tell)
+    return Crew(config.http.listen, count, work, left, node=is_node).run(tell)
+
+
+async def _serve_in_cluster(
+    config: Config, worker: Worker, ready: Callable[[str], None], claim: Callable[[str], None]
+) -> None:
+    """Run one process of a node. It prints by itself, because an owner can come much later."""
+    from hearth.server.node import serve_node
+    from hearth.server.node_door import serve_node_door
+
+    if worker.place == OWNER:
+        await serve_node(config, claim, worker)
+    elif worker.place == OWNER + 1 and not worker.replaces:
+        await serve_node_door(config, worker, lambda url: click.echo(f"waiting {url}"), ready)
+    else:
+        await serve_node_door(config, worker, lambda url: None, lambda url: None)

@@ -5,7 +5,7 @@ import os
 import tomllib
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, Literal, cast, get_args, get_origin
+from typing import Annotated, Any, Literal, cast, get_args, get_origin
 
 import msgspec
 from msgspec import Meta
@@ -71,7 +71,7 @@ def _check_cluster(values: Mapping[str, Mapping[str, Any]]) -> None:
     """Raise ConfigError if this machine is a node of a cluster that lacks something."""
     cluster, storage = values["cluster"], values["storage"]
     if not cluster.get("address"):
-        if given := [key for key, value in cluster.items() if value]:
+        if given := [key for key, value in cluster.items() if value and key != "roles"]:
             raise ConfigError(f"Section [cluster] needs address with {given[0]}.")
         return
     if not cluster.get("key"):
@@ -79,8 +79,6 @@ def _check_cluster(values: Mapping[str, Mapping[str, Any]]) -> None:
             "Section [cluster] needs key with address. All nodes have the same key. You can also"
             f" set {variable('cluster', 'key')} in the environment."
         )
-    if values["server"].get("workers", 1) != 1:
-        raise ConfigError("Set workers in section [server] to 1: each node of a cluster has one.")
     for key, engine in (
         ("metadata", "a PostgreSQL database"),
         ("messages", "a Cassandra keyspace"),
@@ -124,7 +122,8 @@ def _checked(source: str, section: str, key: str, value: Any, *, strict: bool) -
         hint = f"; section [{moved[0]}] has" if moved else ""
         raise ConfigError(f"{source}: section [{section}] has no key {key}{hint}.")
     kind = known[key].type
-    if get_origin(kind) is tuple and isinstance(value, str):
+    bare = get_args(kind)[0] if get_origin(kind) is Annotated else kind
+    if get_origin(bare) is tuple and isinstance(value, str):
         value = [part.strip() for part in value.split(",") if part.strip()]
     try:
         return msgspec.convert(value, kind, strict=strict, dec_hook=_converted)

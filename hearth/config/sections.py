@@ -33,9 +33,11 @@ from hearth.config.values import (
     Networks,
     NodeAddress,
     NodeName,
+    NodeRoles,
     Origin,
     OutsideHost,
     PlainAddress,
+    Region,
     Seconds,
     Secret,
     Sender,
@@ -381,14 +383,14 @@ class Push(Struct, frozen=True, kw_only=True):
 class Cluster(Struct, frozen=True, kw_only=True):
     """[Several machines](grow.md#several-machines) that serve one Hearth.
 
-    If `address` is set, this machine is a node of a cluster. One node serves all people. If it
-    fails, another one takes over within seconds. All nodes need the same `metadata`, `messages` and
-    `files` in `[storage]`.
+    If `address` is set, this machine is a node of a cluster. All nodes serve people, and one of
+    them, the owner, makes all changes. If it fails, another one takes over within seconds. All
+    nodes need the same `metadata`, `messages` and `files` in `[storage]`.
     """
 
     address: NodeAddress | None = None
-    """The address at which the other nodes reach this one by UDP. It must be an address of this
-    machine."""
+    """The address at which the other nodes reach this one by UDP and TCP. It must be an address
+    of this machine."""
 
     nodes: tuple[NodeAddress, ...] = ()
     """The addresses of all nodes. Each machine can have the same list, with its own address. A node
@@ -401,6 +403,14 @@ class Cluster(Struct, frozen=True, kw_only=True):
     name: NodeName | None = None
     """The name of this node in `hearth cluster` and in logs. Each node needs a name of its own. If
     it is not set, it is the name of the machine."""
+
+    roles: NodeRoles = ("gateway", "rest", "voice", "jobs")
+    """The [tasks](grow.md#roles) of this node: `gateway` keeps the connections of clients, `rest`
+    takes requests and files, and `voice` carries calls. A node with `jobs` can become the owner,
+    which also runs all background jobs."""
+
+    region: Region | None = None
+    """The place of this machine. Voice channels can choose a region for their calls."""
 
 
 class Config(Struct, frozen=True, kw_only=True):

@@ -129,6 +129,18 @@ NodeName = Annotated[
         examples=["node1"],
     ),
 ]
+Region = Annotated[
+    str,
+    Meta(
+        pattern=r"^[a-z0-9][a-z0-9-]{0,31}$",
+        description="up to 32 lowercase letters, digits and hyphens",
+        examples=["europe"],
+    ),
+]
+NodeRoles = Annotated[
+    tuple[Literal["gateway", "rest", "voice", "jobs"], ...],
+    Meta(min_length=1, description="a list with at least one of gateway, rest, voice, jobs"),
+]
 Seconds = Annotated[float, Meta(gt=0, le=3600, description="seconds, above 0 and at most 3600")]
 Bytes = Annotated[int, Meta(ge=0, le=1 << 50, description="a whole number of bytes")]
 Kbps = Annotated[int, Meta(ge=0, le=100_000_000, description="a whole number of kbit/s")]

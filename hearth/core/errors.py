@@ -78,6 +78,12 @@ INTERNAL = Error(
 SHUTTING_DOWN = Error(
     0, 503, "503: Service Unavailable", "Try again shortly: the server is starting or stopping."
 )
+OTHER_NODE = Error(
+    0,
+    503,
+    "This node does not have the role for this request",
+    "Let the proxy send the request to a node with the role gateway or rest.",
+)
 
 # 10xxx: unknown objects
 UNKNOWN_APPLICATION = Error(10002, 404, "Unknown Application", "Check the application's ID.")

@@ -113,6 +113,10 @@ class Metrics:
 
 
 _COMBINED: Mapping[str, Callable[[float, float], float]] = {
+    "hearth_cluster_epoch": max,
+    "hearth_cluster_lag_seconds": max,
+    "hearth_cluster_linked": min,
+    "hearth_cluster_owner": max,
     "hearth_homes": max,
     "hearth_loop_lag_seconds": max,
     "hearth_ready": min,

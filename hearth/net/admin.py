@@ -10,6 +10,7 @@ import logging
 import os
 import socket
 import struct
+from collections.abc import Awaitable, Callable
 from pathlib import Path
 from typing import Any
 
@@ -30,6 +31,10 @@ LIMIT_BYTES = 1024 * 1024
 
 _PEER = struct.Struct("3i")
 """The process at the other end of a Unix socket: pid, uid and gid. See SO_PEERCRED in unix(7)."""
+
+
+Answer = Callable[[bytes, int], Awaitable[bytes]]
+"""Returns the answer to a call of a user of the system."""
 
 
 class Asked(Struct):
@@ -71,8 +76,8 @@ async def answer(world: World, raw: bytes, uid: int) -> bytes:
 class AdminDoor:
     """The socket, and the server behind it."""
 
-    def __init__(self, world: World, path: Path) -> None:
-        self._world = world
+    def __init__(self, answer: Answer, path: Path) -> None:
+        self._answer = answer
         self._path = path
         self._server: asyncio.Server | None = None
 
@@ -102,7 +107,7 @@ class AdminDoor:
             raw = peer.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, _PEER.size)
             _, uid, _ = _PEER.unpack(raw)
             while line := await reader.readline():
-                writer.write(await answer(self._world, line, uid) + b"\n")
+                writer.write(await self._answer(line, uid) + b"\n")
                 await writer.drain()
         except (ConnectionError, ValueError):
             pass

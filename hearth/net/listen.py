@@ -166,6 +166,16 @@ def close_unix(opened: Iterable[socket.socket]) -> None:
             Path(os.fsdecode(each.getsockname())).unlink(missing_ok=True)
 
 
+def url_of(sock: socket.socket, *, tls: bool) -> str:
+    """Return the address of a listening socket."""
+    name = sock.getsockname()
+    if sock.family == socket.AF_UNIX:
+        return f"unix:{os.fsdecode(name)}"
+    host, port = name[:2]
+    shown = f"[{host}]" if ":" in host else host
+    return f"http{'s' if tls else ''}://{shown}:{port}"
+
+
 class Listener:
     """A socket that accepts connections. TCP connections use TLS if `tls` is given.
 
@@ -181,6 +191,7 @@ class Listener:
         self._name = sock.getsockname()
         self._is_unix = sock.family == socket.AF_UNIX
         self._tls = None if self._is_unix else tls
+        self._url = url_of(sock, tls=tls is not None)
         self._server: asyncio.Server | None = None
         self._loop = asyncio.get_running_loop()
         self._greeting: set[asyncio.Task[object]] = set()
@@ -193,11 +204,7 @@ class Listener:
     @property
     def url(self) -> str:
         """The address: `http://HOST:PORT`, `https://HOST:PORT` or `unix:PATH`."""
-        if self._is_unix:
-            return f"unix:{os.fsdecode(self._name)}"
-        host, port = self._name[:2]
-        shown = f"[{host}]" if ":" in host else host
-        return f"http{'s' if self._tls else ''}://{shown}:{port}"
+        return self._url
 
     @property
     def place(self) -> tuple[str, int] | None:

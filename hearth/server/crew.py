@@ -52,7 +52,7 @@ LEAVE_S = 90.0
 """Time for a worker that is replaced to end. Then it is killed."""
 
 
-class Worker(Struct, frozen=True):
+class Worker(Struct):
     """One worker as it starts: its place, its listening sockets, and a pipe to the launcher.
 
     While a worker is being replaced, it and its successor have the same place.
@@ -69,6 +69,8 @@ class Worker(Struct, frozen=True):
     others: int
     """The number of the other workers that run already."""
     told: int
+    replaces: bool = False
+    """Whether another worker serves on the same sockets until this one is up."""
 
     def say(self, line: str) -> None:
         """Tell the launcher something before `up`. A launcher that must stop does not listen."""
@@ -76,9 +78,17 @@ class Worker(Struct, frozen=True):
             os.write(self.told, f"{line}\n".encode())
 
     def up(self) -> None:
-        """Tell the launcher that this worker serves clients."""
-        self.say(_UP)
-        os.close(self.told)
+        """Tell the launcher that this worker has started, unless it knows."""
+        if self.told >= 0:
+            self.say(_UP)
+            os.close(self.told)
+            self.told = -1
+
+    def close_sockets(self) -> None:
+        """Leave the ports to the other workers."""
+        for each in self.sockets:
+            each.close()
+        self.sockets = ()
 
 
 Work = Callable[[Worker], int]
@@ -110,11 +120,18 @@ def _read(pipe: int, look: Callable[[], bool]) -> bytes:
 class Crew:
     """`size` workers that listen on the same addresses.
 
-    `legacy` are the workers and sockets of a launcher that this one replaces.
+    `legacy` are the workers and sockets of a launcher that this one replaces. A `node` of a cluster
+    has one more process, at the place of the owner.
     """
 
     def __init__(
-        self, addresses: Sequence[str], size: int, work: Work, legacy: Legacy | None = None
+        self,
+        addresses: Sequence[str],
+        size: int,
+        work: Work,
+        legacy: Legacy | None = None,
+        *,
+        node: bool = False,
     ) -> None:
         self._addresses = addresses
         self._work = work
@@ -126,8 +143,11 @@ class Crew:
         else:
             self._passed, self._sockets = succession.sockets(legacy)
             self._running = legacy.running
+        self._places = [self._sockets[0], *self._sockets] if node else self._sockets
+        """The sockets of each place."""
         # While a place has two workers, they count in one column each.
-        self._requests, self._sessions = columns(2 * size), columns(2 * size)
+        most = 2 * len(self._places)
+        self._requests, self._sessions = columns(most), columns(most)
         self._failures = 0
 
     def run(self, ready: Callable[[Sequence[str]], None]) -> int:
@@ -158,7 +178,7 @@ class Crew:
     def _begin(self, ready: Callable[[Sequence[str]], None]) -> bool:
         """Start all workers; return False if one cannot start."""
         said: list[str] = []
-        for place in range(len(self._sockets)):
+        for place in range(len(self._places)):
             told = self._start(place)
             if told is None:
                 return False
@@ -180,6 +200,9 @@ class Crew:
                 self._start(worker.place)
             elif self._start(worker.place) is not None:
                 self._end(pid)
+        # A node of an earlier version had only one process.
+        for place in {*range(len(self._places))} - {each.place for each in old.values()}:
+            self._start(place)
 
     def _start(self, place: int) -> list[str] | None:
         """Start a worker; return what it said, or None if it ended at its start."""
@@ -212,7 +235,7 @@ class Crew:
         """Do a worker's work in this new process, and end the process."""
         code = 1
         try:
-            mine = set(self._sockets[place])
+            mine = set(self._places[place])
             for each in {sock for sockets in self._sockets for sock in sockets} - mine:
                 each.close()
             # The terminal sends SIGINT to all processes, but the launcher stops the workers.
@@ -224,8 +247,9 @@ class Crew:
                 if place != OWNER:
                     # The owner takes signals once it can stop in order: see `run.Stop`.
                     signal.pthread_sigmask(signal.SIG_UNBLOCK, _SIGNALS)
+                replaces = any(each.place == place for each in self._running.values())
                 worker = Worker(
-                    place, number, self._sockets[place], requests, sessions, others, told
+                    place, number, self._places[place], requests, sessions, others, told, replaces
                 )
                 code = self._work(worker)
         except Exception:

@@ -2,20 +2,21 @@
 
 import asyncio
 import logging
-from collections.abc import AsyncGenerator, Callable
-from contextlib import AsyncExitStack, asynccontextmanager
+from collections.abc import Callable
+from contextlib import AsyncExitStack
 
 from hearth.config import Config
 from hearth.core.commits import Commit
 from hearth.core.events.messages import MessageAck
 from hearth.core.ids import IdMaker
+from hearth.core.ports.message_log import MessageLog
 from hearth.edge.clock import Clock
 from hearth.edge.metrics import Metrics
 from hearth.edge.tasks import Tasks
 from hearth.net.gateway import saved
 from hearth.net.gateway.connection import Gateway
 from hearth.net.rest.serve import Rest
-from hearth.net.workers.copies import compare
+from hearth.net.workers.copies import Copies
 from hearth.net.workers.door import Line
 from hearth.net.workers.moves import Moves
 from hearth.net.workers.relay import Caller, Relay
@@ -50,47 +51,77 @@ logger = logging.getLogger(__name__)
 async def serve_door(config: Config, worker: Worker) -> None:
     """Serve clients until SIGTERM, or until the launcher ends."""
     allow_sockets()
-    metrics, number = Metrics(), worker.number
-    async with _opened(config, number) as (world, line):
-        gateway = Gateway(world, scale=config.limits.scale)
-        moves = line.moves = Moves(gateway, number, line)
+    data, number = config.server.data, worker.number
+    async with AsyncExitStack() as stack:
+        line = Line(data / OWNER_SOCKET, number, MemoryBus(), Tasks())
+        await line.connect()
+        stack.push_async_callback(line.close)
+        log = LogCopy(data / "messages", config.storage.map_size_bytes)
+        stack.push_async_callback(log.close)
+        world = await open_world(stack, config, line, log)
+        door = Door(config, worker, world, line, number)
+        gateway = door.gateway
+        # Until now, signals end this process at once: it has no clients yet.
+        stop = Stop(worker)
+        listeners = await listen(config, door.http, world.tasks, worker)
+        worker.up()
+        logger.info("ready worker=%d listeners=%d", number, len(listeners))
+
+        await stop.wait()
+        logger.info("draining worker=%d connections=%d", number, len(gateway.connections))
+        await finish_requests(door.http, door.rest, listeners, stop)
+        gateway.closing = True
+        whole = not stop.alone and await line.last()
+        if not whole:
+            await door.moves.leave(line.inherit)
+        await gateway.close()
+        if whole:
+            saved.save(gateway, saved.path(data, number))
+
+
+class Door:
+    """The gateway and the HTTP API of a worker. Sessions move to it by its `number`.
+
+    Voice states of a former owner stay for `voice_s`.
+    """
+
+    def __init__(
+        self,
+        config: Config,
+        worker: Worker,
+        world: World,
+        line: Line,
+        number: int,
+        voice_s: float = 0.0,
+    ) -> None:
+        metrics = self.metrics = Metrics()
+        gateway = self.gateway = Gateway(world, scale=config.limits.scale)
+        self.moves = line.moves = Moves(gateway, number, line)
+        self.hooks: list[Callable[[], None]] = []
+        """Called when this worker has an owner again, before it applies the owner's commits."""
         line.metrics, line.revoke = metrics.text, world.tokens.learn
         world.activity.hooks.append(line.lose)
         # The owner counts all calls.
         whole = Whole(lambda who: None, line.unready, line.report)
-        rest, http = doors(config, world, gateway, metrics, whole, worker)
-        count_worker(metrics, world, gateway, http)
-        http.media = hand_over(config.server.data / MEDIA_SOCKET)
+        self.rest, self.http = doors(config, world, gateway, metrics, whole, worker)
+        count_worker(metrics, world, gateway, self.http)
+        self.http.media = hand_over(config.server.data / MEDIA_SOCKET)
+        copies = Copies(world, gateway, line, voice_s)
 
         async def again() -> None:
-            await compare(world, gateway, line)
-            _follow(line, world, gateway, rest, config)
-
-        _follow(line, world, gateway, rest, config)
-        line.follow(again)
+            await copies.compare()
+            _follow(line, world, gateway, self.rest, config)
+            for hook in self.hooks:
+                hook()
 
         def drop() -> None:
             before = set(world.homes)
             world.drop_idle(gateway.uses)
             line.unfollow(before - set(world.homes))
 
-        start_sweeps(world, gateway, http, drop)
-        # Until now, signals end this process at once: it has no clients yet.
-        stop = Stop(worker)
-        listeners = await listen(config, http, world.tasks, worker)
-        worker.up()
-        logger.info("ready worker=%d listeners=%d", number, len(listeners))
-
-        await stop.wait()
-        logger.info("draining worker=%d connections=%d", number, len(gateway.connections))
-        await finish_requests(http, rest, listeners, stop)
-        gateway.closing = True
-        whole = not stop.alone and await line.last()
-        if not whole:
-            await moves.leave(line.inherit)
-        await gateway.close()
-        if whole:
-            saved.save(gateway, saved.path(config.server.data, number))
+        _follow(line, world, gateway, self.rest, config)
+        line.follow(again)
+        start_sweeps(world, gateway, self.http, drop)
 
 
 def _follow(line: Line, world: World, gateway: Gateway, rest: Rest, config: Config) -> None:
@@ -109,41 +140,33 @@ def _follow(line: Line, world: World, gateway: Gateway, rest: Rest, config: Conf
     rest.voice_ip = next((ip for ip in config.voice.addresses if "." in ip), "")
 
 
-@asynccontextmanager
-async def _opened(config: Config, number: int) -> AsyncGenerator[tuple[World, Line]]:
-    """Return the world of a worker, and its line to the owner, which has opened the stores."""
-    data, clock, bus = config.server.data, Clock(), MemoryBus()
-    tasks = Tasks()
-    line = Line(data / OWNER_SOCKET, number, bus, tasks)
-    async with AsyncExitStack() as stack:
-        await line.connect()
-        stack.push_async_callback(line.close)
-        directory = await open_metadata_copy(data, config.storage.metadata)
-        stack.push_async_callback(directory.close)
-        stack.push_async_callback(tasks.close)
-        log = LogCopy(data / "messages", config.storage.map_size_bytes)
-        stack.push_async_callback(log.close)
-        draft, reserve_bytes = f"tmp-{number}", config.storage.reserve_bytes
-        blobs = open_copy(config, directory, clock.wall, draft, line.hold)
-        stack.push_async_callback(blobs.close)
-        cache = DiskBlobs(data / "cache", wall=clock.wall, reserve_bytes=reserve_bytes, draft=draft)
-        stack.push_async_callback(cache.close)
-        pictures = ImagePool(blobs, cache, data / f"drafts-{number}", config.media.cache_bytes)
-        stack.push_async_callback(pictures.close)
-        world = World(
-            directory=directory,
-            log=log,
-            blobs=blobs,
-            pictures=pictures,
-            bus=bus,
-            placement=line,
-            clock=clock,
-            ids=IdMaker(number),
-            tasks=tasks,
-            settings=settings_of(config, await asyncio.to_thread(secret_key, data)),
-        )
-        world.read_marks = _Marks(world, line)
-        yield world, line
+async def open_world(stack: AsyncExitStack, config: Config, line: Line, log: MessageLog) -> World:
+    """Return the world of a worker whose owner has opened the stores. `stack` closes them."""
+    data, clock, number = config.server.data, Clock(), line.number
+    directory = await open_metadata_copy(data, config.storage.metadata)
+    stack.push_async_callback(directory.close)
+    stack.push_async_callback(line.tasks.close)
+    draft, reserve_bytes = f"tmp-{number}", config.storage.reserve_bytes
+    blobs = open_copy(config, directory, clock.wall, draft, line.hold)
+    stack.push_async_callback(blobs.close)
+    cache = DiskBlobs(data / "cache", wall=clock.wall, reserve_bytes=reserve_bytes, draft=draft)
+    stack.push_async_callback(cache.close)
+    pictures = ImagePool(blobs, cache, data / f"drafts-{number}", config.media.cache_bytes)
+    stack.push_async_callback(pictures.close)
+    world = World(
+        directory=directory,
+        log=log,
+        blobs=blobs,
+        pictures=pictures,
+        bus=line.bus,
+        placement=line,
+        clock=clock,
+        ids=IdMaker(number),
+        tasks=line.tasks,
+        settings=settings_of(config, await asyncio.to_thread(secret_key, data)),
+    )
+    world.read_marks = _Marks(world, line)
+    return world
 
 
 class _Marks(ReadMarks):

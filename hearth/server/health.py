@@ -25,7 +25,9 @@ SILENT_S = 3.0
 class Watch:
     """The health of this node. Create it on the event loop of the server."""
 
-    def __init__(self, data: Path, reserve_bytes: int) -> None:
+    def __init__(self, data: Path, reserve_bytes: int, *, willing: bool) -> None:
+        self.willing = willing
+        """Whether this node has the role `jobs`, and is not stopping."""
         self._data, self._reserve_bytes = data, reserve_bytes
         self._server = asyncio.get_running_loop()
         self._health = Health(now())
@@ -55,7 +57,7 @@ class Watch:
                     self._server.call_soon_threadsafe(self._answer)
             await asyncio.sleep(LOOK_S)
             is_worse = self._health.look(now(), self._fault(ownership), gossip.has_spare)
-            gossip.tell(self._health.fault is None)
+            gossip.tell(self.willing and self._health.fault is None)
             if is_worse and ownership.epoch(slot) is not None:
                 return self.reason
 

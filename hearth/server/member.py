@@ -10,35 +10,48 @@ import os
 import socket
 import time
 from collections.abc import Callable, Coroutine
+from contextlib import suppress
+from pathlib import Path
 from threading import Thread
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
 import msgspec
 
 from hearth.config import Config
-from hearth.core.cluster.nodes import Address
-from hearth.core.cluster.status import STATUS_SOCKET, Seen, Status
+from hearth.config.sections import Cluster
+from hearth.core.cluster.leases import SILENT_S
+from hearth.core.cluster.nodes import Address, Node, Report, State
+from hearth.core.cluster.status import STATUS_SOCKET, Seen, Status, Work
 from hearth.core.ports.failures import Unavailable, Unreachable, Unusable
 from hearth.edge.tasks import Tasks
+from hearth.net.admin import AdminDoor
+from hearth.net.cluster.admin import Admin
+from hearth.net.cluster.feed import Feed
+from hearth.net.cluster.guide import GUIDE_SOCKET, Guided, View
 from hearth.net.cluster.key import SKEW_S, Key
 from hearth.net.cluster.node import CannotJoin, LocalNode, now
+from hearth.net.cluster.owner import SERVICE, ClusterOwner
 from hearth.net.cluster.ownership import Owner, Ownership
-from hearth.net.cluster.services import Services, reach
+from hearth.net.cluster.services import Services
+from hearth.net.gateway.connection import Gateway
 from hearth.net.workers.relay import listen, remove
+from hearth.server.crew import LEAVE_S
 from hearth.server.health import Watch
+from hearth.server.jobs import every
 from hearth.server.patience import LONGEST_PAUSE_S, PAUSE_S
 from hearth.store.identity import Identity, adopt, identity_of
 from hearth.store.lock import lock
 from hearth.store.message_place import follow_messages
+from hearth.store.sql.migrate import migrations
 from hearth.store.sql.postgres_claim import Owned
 from hearth.store.sql.postgres_places import PostgresPlaces
 from hearth.store.whole import has_data
+from hearth.world.world import World
 
 if TYPE_CHECKING:
     from hearth.store.cassandra.following import Follower
 
 T = TypeVar("T")
-P = TypeVar("P", bound=asyncio.Protocol)
 
 logger = logging.getLogger(__name__)
 
@@ -51,20 +64,28 @@ LOST = 75
 CLOCK_S = SKEW_S / 3
 """Maximum difference between the clocks of a node and of the database."""
 
+LOOK_S = 0.1
+"""Interval at which the view of the workers is renewed."""
+
+WORK, WORK_S = "work", 2.0
+"""The service at which a node tells its `Work`, and the time for the answer."""
+
 
 class Member:
-    """This node. Create it on the event loop of the server."""
+    """This node, whose workers listen at `url`. Create it on the event loop of the server."""
 
-    def __init__(self, config: Config) -> None:
+    def __init__(self, config: Config, url: str) -> None:
         cluster = config.cluster
         assert cluster.address is not None
-        self._config = config
+        assert cluster.key is not None
+        self._config, self.url = config, url
         self._data = config.server.data
-        self._name = cluster.name or socket.gethostname()
+        self._name = name_of(cluster)
         self._address = address_of(cluster.address)
         self._seeds = [address_of(each) for each in cluster.nodes] or [self._address]
         self._loop = asyncio.new_event_loop()
-        self._key: Key | None = None
+        self._server_loop = asyncio.get_running_loop()
+        self._key = Key(cluster.key)
         self._node: LocalNode | None = None
         self._places: PostgresPlaces | None = None
         self._ownership: Ownership | None = None
@@ -73,17 +94,37 @@ class Member:
         self.owned: Owned | None = None
         """The slot, once this node owns it."""
         self._follower: Follower | None = None
-        self.watch = Watch(self._data, config.storage.reserve_bytes)
-        self._watching: asyncio.Task[None] | None = None
+        self.watch = Watch(
+            self._data, config.storage.reserve_bytes, willing="jobs" in cluster.roles
+        )
+        self._watching: list[asyncio.Task[None]] = []
         self._lock = -1
-        self.services = Services()
-        """The services for other nodes while this node owns the server."""
+        self.services = Services(self._name, self._key)
+        """The services for other nodes."""
+        self.services.answer(WORK, self._work)
+        self.admin = Admin(self.services, lambda: self._other_owner)
+        self._admin_door: AdminDoor | None = None
+        self._other_owner: Node | None = None
+        self._owner: ClusterOwner | None = None
+        self._guided = Guided(self._data / GUIDE_SOCKET)
+        self._prepared = False
+        """Whether the data directory belongs to the server."""
+        self._lease_by = 0.0
+        """When a node that has just joined should have its first lease."""
 
     async def join(self) -> None:
         """Become a member. Raises `Unusable`, which names the setting to change, and OSError."""
         self._lock = lock(self._data)
         Thread(target=self._loop.run_forever, name="cluster", daemon=True).start()
         await self._there(self._join())
+        try:
+            await self.services.open(self._address)
+        except OSError as error:
+            raise OSError(error.errno, error.strerror, self._config.cluster.address) from None
+        self._admin_door = AdminDoor(self.admin.answer, self._data / "admin.sock")
+        await self._admin_door.open()
+        if not self.watch.willing:
+            return
         storage = self._config.storage
         assert storage.messages is not None
         # With a current copy, this node can take over within a second.
@@ -97,25 +138,31 @@ class Member:
         await self._stop_following()
         await self._there(self._prepare())
         self.owned = owned
-        logger.info("this node serves now epoch=%d", owned.epoch)
+        logger.info("this node is the owner now epoch=%d", owned.epoch)
 
     def holds(self) -> bool:
         """Return whether the lease of this node is valid. Every thread may ask."""
         lease = None if self._node is None else self._node.lease
         return lease is not None and lease.holds(now(), SLOT)
 
-    async def reach(self, service: str, make: Callable[[], P]) -> P:
-        """Open a link to a service of the owner; return its protocol. Raises OSError."""
-        assert self._key is not None
-        owner = None if self._ownership is None else self._ownership.owners.get(SLOT)
-        if owner is None or owner.address is None or owner.here:
-            raise ConnectionRefusedError("no other node owns the server")
-        return await reach(owner.address, self._key, service, self._name, make)
+    def feed(self) -> Feed:
+        """Return the bus of this node, which is the owner."""
+        assert self.owned is not None
+        return Feed(self.owned.epoch)
 
-    async def serve_others(self) -> None:
-        """Accept links to the services of this node, which owns the server. Raises OSError."""
-        assert self._key is not None
-        await self.services.open(self._address, self._key)
+    def owner(self, world: World, gateway: Gateway, path: Path, **more: Any) -> ClusterOwner:
+        """Return the owner that the workers of all nodes reach from now on."""
+        owner = ClusterOwner(world, gateway, path, self._address, len(migrations()), **more)
+        self._owner = owner
+        self.services.offer(SERVICE, lambda node: owner.accept())
+        return owner
+
+    async def retire(self, *, whole: bool) -> None:
+        """Take no slot any more. If the `whole` node stops, wait for its workers: they need it."""
+        self.watch.willing = False
+        latest = now() + LEAVE_S
+        while whole and self._guided.loads and now() < latest:  # noqa: ASYNC110
+            await asyncio.sleep(LOOK_S)
 
     async def share(self) -> None:
         """Let other nodes use the same stores. Call this once they are open."""
@@ -123,6 +170,9 @@ class Member:
 
     async def close(self) -> None:
         """Let another node take over at once. The stores are closed already."""
+        self.services.close()
+        if self._admin_door is not None:
+            await self._admin_door.close()
         await self._stop_following()
         if self._ownership is not None:
             await self._there(self._leave())
@@ -137,7 +187,7 @@ class Member:
         """
         assert self._node is not None
         assert self._node.gossip is not None
-        if self._follower is not None and self._follower.is_loading:
+        if not self.watch.willing or (self._follower is not None and self._follower.is_loading):
             return False
         return not self.watch.reason or not self._node.gossip.has_spare
 
@@ -147,6 +197,15 @@ class Member:
         if follower is not None:
             await asyncio.to_thread(follower.close)
 
+    async def _work(self, question: bytes) -> bytes:
+        cluster, loads = self._config.cluster, [*self._guided.loads.values()]
+        lags = [each.lag_s for each in loads if each.lag_s is not None]
+        lag_s = round(max(lags), 4) if lags and len(lags) == len(loads) else None
+        copy_s = None if self._follower is None else self._follower.lag_s
+        sessions = sum(each.sessions for each in loads)
+        work = Work(cluster.roles, cluster.region, sessions, lag_s, copy_s and round(copy_s, 2))
+        return msgspec.msgpack.encode(work)
+
     async def _there(self, work: Coroutine[Any, Any, T]) -> T:
         """Run `work` on the thread of the cluster."""
         return await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(work, self._loop))
@@ -154,33 +213,39 @@ class Member:
     # The thread of the cluster
 
     async def _join(self) -> None:
-        storage, cluster = self._config.storage, self._config.cluster
+        storage = self._config.storage
         assert storage.metadata is not None
-        assert cluster.key is not None
-        key = self._key = await asyncio.to_thread(Key, cluster.key)
         places = self._places = await self._open_places(storage.metadata)
         try:
             check_clock(await ahead_of(places))
             # A takeover would be too late to refuse a foreign directory.
             if not await self._prepare() and not has_data(self._data):
                 await self._check_new(places)
-            node = self._node = LocalNode(self._name, key, ousted=self._end)
+            node = self._node = LocalNode(
+                self._name, self._key, heard=self._heard, ousted=self._end
+            )
             await node.join(self._address, self._seeds)
             # A node that cannot join must never be the only voter.
             await places.begin(self._address)
             self._taken = self._loop.create_future()
             tasks = Tasks()
+            self._lease_by = now() + 2 * SILENT_S
             ownership = self._ownership = Ownership(
                 node, places, tasks, self._changed, ready=self._may_take
             )
             await ownership.open()
-            self._watching = tasks.start(self._leave_if_worse(), name="health")
+            self._watching = [
+                tasks.start(self._leave_if_worse(), name="health"),
+                tasks.start(self._prepare_later(), name="identity"),
+                tasks.start(every(LOOK_S, self._guide), name="guide"),
+            ]
         except CannotJoin as error:
             raise Unusable(f"This node cannot join the cluster. {error}") from None
         except Unavailable as error:
             raise Unusable(str(error)) from error
         except OSError as error:
             raise OSError(error.errno, error.strerror, self._config.cluster.address) from None
+        await self._guided.open()
         self._status = await listen(self._data / STATUS_SOCKET, lambda: _Telling(self._tell))
 
     async def _open_places(self, database: str) -> PostgresPlaces:
@@ -208,7 +273,6 @@ class Member:
 
     async def _identity(self, places: PostgresPlaces) -> Identity | None:
         """Return what the nodes share. Raises `Unusable` if they have another key."""
-        assert self._key is not None
         plain = self._key.unseal(await places.shared(self._key.seal(b"")))
         if plain is None:
             raise Unusable(
@@ -223,11 +287,22 @@ class Member:
         identity = await self._identity(self._places)
         if identity is not None:
             adopt(self._data, identity, self._config.storage.files)
+            self._prepared = True
         return identity is not None
+
+    async def _prepare_later(self) -> None:
+        """Wait until the first owner has created the server."""
+        while not self._prepared:
+            await asyncio.sleep(2 * LOOK_S)
+            try:
+                await self._prepare()
+            except Unavailable:
+                continue
+            except Unusable as error:
+                self._end(str(error))
 
     async def _share(self) -> None:
         assert self._places is not None
-        assert self._key is not None
         identity = identity_of(self._data)
         if identity is not None and identity != await self._identity(self._places):
             await self._places.share(self._key.seal(msgspec.msgpack.encode(identity)))
@@ -237,8 +312,9 @@ class Member:
         assert self._node is not None
         assert self._places is not None
         self._taken = None
-        if self._watching is not None:
-            self._watching.cancel()
+        for task in self._watching:
+            task.cancel()
+        self._guided.close()
         await self._ownership.close()
         self._node.leave()
         if self._status is not None:
@@ -261,10 +337,33 @@ class Member:
         taken = self._taken
         if taken is None:  # This node ends.
             return
+        self._guide()
         if owner.here and not taken.done():
             taken.set_result(Owned(owner.slot, owner.epoch))
         elif taken.done() and not owner.here:
             self._lose("another node can take over")
+
+    def _guide(self) -> None:
+        """Tell the workers of this node where the owner is, and whether they are cut off."""
+        node = self._node
+        assert node is not None
+        assert node.lease is not None
+        assert node.gossip is not None
+        assert self._ownership is not None
+        owner = self._ownership.owners.get(SLOT)
+        if owner is None:
+            return
+        if valid := node.lease.is_valid(now()):
+            self._lease_by = 0.0
+        at = owner.address if self._prepared else None
+        self._guided.tell(View(at, owner.epoch, not valid and now() > self._lease_by))
+        found = (each for each in node.gossip.running if each.address == at and not owner.here)
+        self._other_owner = next(found, None)
+
+    def _heard(self, report: Report) -> None:
+        if report.state is State.DEAD and self._owner is not None:
+            with suppress(RuntimeError):  # The server has just ended.
+                self._server_loop.call_soon_threadsafe(self._owner.cut, report.node.address)
 
     def _lose(self, reason: str) -> NoReturn:
         logger.error("this node starts again reason=%s", reason)
@@ -273,6 +372,13 @@ class Member:
     def _end(self, reason: str) -> None:
         logger.error("this node ends reason=%s", reason)
         os._exit(1)
+
+    async def _work_of(self, address: Address) -> Work | None:
+        try:
+            async with asyncio.timeout(WORK_S):
+                return msgspec.msgpack.decode(await self.services.ask(address, WORK), type=Work)
+        except OSError:
+            return None
 
     async def _tell(self) -> Status:
         assert self._node is not None
@@ -283,9 +389,10 @@ class Member:
         voters = self._node.lease.voters.addresses
         running = sorted(self._node.gossip.running, key=lambda node: node.name)
         able = self._node.gossip.able
+        works = await asyncio.gather(*(self._work_of(each.address) for each in running))
         nodes = [
-            Seen(each.name, shown(each.address), each.address in voters, each.address in able)
-            for each in running
+            Seen(each.name, shown(each.address), each.address in voters, each.address in able, work)
+            for each, work in zip(running, works, strict=True)
         ]
         there = {each.address for each in running}
         owner = self._ownership.owners.get(SLOT)
@@ -331,6 +438,11 @@ class _Telling(asyncio.Protocol):
 async def _result(future: asyncio.Future[T]) -> T:
     """Wait for a future that stays if this is cancelled."""
     return await asyncio.shield(future)
+
+
+def name_of(cluster: Cluster) -> str:
+    """Return the name of this node."""
+    return cluster.name or socket.gethostname()
 
 
 def address_of(text: str) -> Address:

@@ -7,6 +7,7 @@ import signal
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AsyncExitStack
 from datetime import UTC, datetime
+from functools import partial
 from math import inf
 from typing import TYPE_CHECKING, TypeVar
 
@@ -21,7 +22,7 @@ from hearth.core.errors import Refused
 from hearth.core.operations import Principal
 from hearth.edge.metrics import Metrics
 from hearth.edge.tasks import Tasks
-from hearth.net.admin import AdminDoor
+from hearth.net.admin import AdminDoor, answer
 from hearth.net.gateway import saved
 from hearth.net.gateway.connection import Gateway
 from hearth.net.listen import Listener, inherited, sockets
@@ -105,7 +106,7 @@ async def serve(
             share,
             config.server.data,
         )
-    bus = MemoryBus() if worker is None else OwnerBus()
+    bus = MemoryBus() if worker is None else OwnerBus() if member is None else member.feed()
     async with AsyncExitStack() as stack:
         limit_s = inf if member is None else OWNER_S
         world = await entered(
@@ -116,7 +117,6 @@ async def serve(
         data = config.server.data
         if member is not None:
             await member.share()
-            await member.serve_others()
             # Another node may have served since they were saved.
             for path in saved.paths(data):
                 path.unlink()
@@ -125,7 +125,7 @@ async def serve(
         count, refusal = Everywhere(world).count, log_refusal(world)
         owner = None
         if worker is not None:
-            owner = Owner(
+            owner = (Owner if member is None else member.owner)(
                 world,
                 gateway,
                 data / OWNER_SOCKET,
@@ -133,7 +133,7 @@ async def serve(
                 metrics=metrics.text,
                 unready=refusal,
             )
-            await owner.open(worker.others)
+            await owner.open(worker.others if member is None else 0)
         # Other workers have saved sessions too if the whole server stopped.
         for path in saved.paths(data):
             await saved.restore(gateway, path)
@@ -145,13 +145,17 @@ async def serve(
         count_worker(metrics, world, gateway, http)
         count_stores(metrics, world, rest)
         ways = open_ways(config, world)
-        admin = AdminDoor(world, config.server.data / "admin.sock")
-        await admin.open()
+        operate = partial(answer, world)
+        admin = AdminDoor(operate, data / "admin.sock")
+        if member is None:
+            await admin.open()
+        else:
+            member.admin.here = operate
         consumers = start_consumers(world)
         start_jobs(world, gateway, http, gateway.uses if owner is None else owner.uses)
         open_previews(config, world)
         listeners = await listen(config, http, world.tasks, worker)
-        world.settings.origin = config.http.public_url or listeners[0].url
+        world.settings.origin = config.http.public_url or (member or listeners[0]).url
         places = [each.place for each in listeners if each.place]
         voice = open_voice(config, world, gateway, rest, http, metrics, places)
         if owner is not None:
@@ -169,6 +173,8 @@ async def serve(
         logger.info("ready listeners=%d subjects=%d", len(listeners), len(MODULES))
 
         await stop.wait()
+        if member is not None:
+            await member.retire(whole=not stop.alone)
         if owner is not None and not stop.alone:
             owner.stop()
         logger.info("draining connections=%d", len(gateway.connections))
@@ -177,7 +183,10 @@ async def serve(
             if not stop.alone:
                 owner.stop()
             await owner.hear_out()
-        await admin.close()
+        if member is None:
+            await admin.close()
+        else:
+            member.admin.here = None
         if voice is not None:
             await voice.close()
         await gateway.close()
@@ -192,7 +201,8 @@ async def serve(
         await world.log.close()
         if owner is not None:
             await owner.close()
-        saved.save(gateway, saved.path(data, 0))
+        if member is None:
+            saved.save(gateway, saved.path(data, 0))
 
 
 class Stop(asyncio.Event):
@@ -200,18 +210,18 @@ class Stop(asyncio.Event):
 
     The launcher sends SIGINT to all workers when the whole server stops, as a terminal does. After
     SIGHUP, this worker ends alone. SIGTERM can mean both, because some systems send it to all
-    processes.
+    processes. The workers of a cluster end `always_alone`: those of other nodes continue.
     """
 
-    def __init__(self, worker: Worker | None) -> None:
+    def __init__(self, worker: Worker | None, *, always_alone: bool = False) -> None:
         super().__init__()
         self.whole = asyncio.Event()
         """Set when the whole server stops."""
-        self.replaced = False
-        """Whether another worker accepts connections on the same sockets."""
+        self.replaced = always_alone
+        """Whether another worker accepts the connections of this one."""
         self._place = None if worker is None else worker.place
         self._loop = asyncio.get_running_loop()
-        self._loop.add_signal_handler(signal.SIGINT, self._stop)
+        self._loop.add_signal_handler(signal.SIGINT, self._leave if always_alone else self._stop)
         self._loop.add_signal_handler(signal.SIGTERM, self._stop if worker is None else self._hear)
         if worker is not None:
             self._loop.add_signal_handler(signal.SIGHUP, self._leave)

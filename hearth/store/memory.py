@@ -136,6 +136,12 @@ class MemoryLog:
     async def pins(self, channel_id: int) -> list[tuple[int, int]]:
         return self._pins_of(channel_id)
 
+    def pins_now(self, channel_id: int) -> list[tuple[int, int]]:
+        return self._pins_of(channel_id)
+
+    def last_row(self) -> int:
+        return self._trimmed + len(self._rows)
+
     def pinned(self, channel_id: int, id: int) -> bool:
         return (channel_id, id) in self._pins
 

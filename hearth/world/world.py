@@ -27,7 +27,15 @@ from hearth.core.ports.blobs import Blobs
 from hearth.core.ports.clock import Clock
 from hearth.core.ports.directory import Directory
 from hearth.core.ports.failures import StorageFull, Unavailable
-from hearth.core.ports.message_log import Entry, Exists, Kind, MessageLog, Missing, TooMany
+from hearth.core.ports.message_log import (
+    Committed,
+    Entry,
+    Exists,
+    Kind,
+    MessageLog,
+    Missing,
+    TooMany,
+)
 from hearth.core.ports.pictures import Pictures
 from hearth.core.ports.processes import Alone, Bus, Placement
 from hearth.core.ports.voice import Health, IceServer, Route
@@ -142,6 +150,8 @@ class World:
         self.nowhere = Home(self, 0)
         """The home of calls that belong to no guild, channel or user."""
         self.receivers: list[Receiver] = []
+        self.logging_hooks: list[Committed] = []
+        """Called with each batch of the message log, before its events are published."""
         self.logged_hooks: list[Callable[[], None]] = []
         """Called after each batch of the message log."""
         self._loading: dict[int, asyncio.Future[Home]] = {}
@@ -381,6 +391,8 @@ class World:
 
     def logged(self, results: Sequence[tuple[Entry, Exception | None]]) -> None:
         """Publish the events of a batch that the log has written, and wake those who posted it."""
+        for begin in self.logging_hooks:
+            begin(results)
         for entry, error in results:
             note = entry.note
             assert isinstance(note, Posted)

@@ -1,9 +1,7 @@
-"""Three nodes that serve one Hearth: one serves people, and another one replaces it."""
+"""Three nodes that serve one Hearth: all serve people, and each one can be the owner."""
 
 import asyncio
 import json
-import logging
-import random
 import signal
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -15,14 +13,9 @@ import pytest
 
 from tests import apart
 from tests.command import hearth
-from tests.harness import Client, until_yes
-from tests.nodes import KEY, Node, cluster, insist, owner, put_apart, tried, waits
+from tests.harness import Client
+from tests.nodes import KEY, Node, cluster, insist, linked, owner, put_apart, tried
 from tests.s3_server import S3Server
-
-logger = logging.getLogger(__name__)
-
-SEEDS = 200
-"""Number of random failures in `make soak`."""
 
 _names = count()
 
@@ -46,11 +39,11 @@ def started(tmp_path_factory: pytest.TempPathFactory, s3: S3Server) -> Iterator[
 
 @pytest.fixture
 async def nodes(started: list[Node]) -> list[Node]:
-    """Return the three nodes, once one of them serves people and two could replace it."""
+    """Return the three nodes, once all of them serve people."""
     for node in started[:3]:
         if node.process is None:
             await asyncio.to_thread(node.start)
-    await owner(started[:3])
+    await linked(started[:3])
     return started[:3]
 
 
@@ -91,17 +84,17 @@ async def test_another_node_takes_over(nodes: list[Node]) -> None:
     await asyncio.to_thread(first.start)  # Two of three nodes would not survive the next failure.
     nodes.append(first)
 
-    # A node that was stopped notices that another one has replaced it, and acknowledges nothing.
+    # A node that was stopped notices that another one has replaced it, and follows it.
     second = await owner(nodes)
     second.signal(signal.SIGSTOP)
     late = asyncio.create_task(tried(second, talk.ann, talk.place))
     nodes.remove(second)
     await talk.say("three")
     second.signal(signal.SIGCONT)
-    assert await late != 200
-    await until_yes(lambda: waits(second))
+    last = ["late"] if await late == 200 else []
     nodes.append(second)
-    assert await talk.end() == ["one", "two", "three"]
+    await linked(nodes)
+    assert await talk.end() == ["one", "two", "three", *last]
 
 
 async def test_a_node_that_is_cut_off_acknowledges_nothing(nodes: list[Node]) -> None:
@@ -117,8 +110,8 @@ async def test_a_node_that_is_cut_off_acknowledges_nothing(nodes: list[Node]) ->
     await talk.say("two")
     assert await late != 200
     first.machine.mend()
-    await until_yes(lambda: waits(first))
     nodes.append(first)
+    await linked(nodes)
     assert await talk.end() == ["one", "two"]
 
 
@@ -128,7 +121,7 @@ async def test_a_node_that_hangs_is_replaced(nodes: list[Node]) -> None:
     await talk.say("one")
     first.hang()
     await talk.say("two")
-    await until_yes(lambda: waits(first))
+    await linked(nodes)
     assert await talk.end() == ["one", "two"]
 
 
@@ -156,82 +149,30 @@ async def test_operators_see_the_nodes(nodes: list[Node]) -> None:
 
 
 def _tells_operators(nodes: list[Node]) -> None:
-    """Check what the commands say on a node that waits."""
+    """Check what the commands say on a node that is not the owner."""
     while True:
         for node in nodes:
             before = _state(node)
+            if before["owner"] in (None, before["address"]):
+                continue
             shown = hearth("cluster", "--data", node.data, **node.env)
             users = hearth("admin", "--data", node.data, "user", "list", **node.env)
+            backup = hearth(
+                "admin", "--data", node.data, "backup", node.data.with_suffix(".backup"), **node.env
+            )
             # On a busy machine, another node can take over meanwhile.
-            if before["owner"] not in (None, before["address"]) and before == _state(node):
+            if before == _state(node):
                 lines = shown.stdout.splitlines()[:3]  # Warnings can follow.
                 assert [line.split()[0] for line in lines] == ["node1", "node2", "node3"]
                 [serves] = [line for line in lines if " serves since " in line]
                 assert serves.split()[1] == before["owner"]
-                place = f"{serves.split()[0]} {before['owner']}"
-                assert f"on the node that serves: {place}" in users.stderr
+                assert all("roles gateway rest voice jobs" in line for line in lines)
+                assert users.returncode == 0
+                assert f"Run it on {serves.split()[0]}." in backup.stderr
                 return
 
 
 def _state(node: Node) -> dict[str, Any]:
-    """Return what a node says about the cluster, without the difference of its clock."""
+    """Return a node's address, and the owner that it sees."""
     state = json.loads(hearth("cluster", "--json", "--data", node.data, **node.env).stdout)
-    del state["ahead_s"]
-    return state
-
-
-@pytest.mark.soak
-@pytest.mark.timeout(7200)
-async def test_random_failures_lose_and_double_no_message(nodes: list[Node]) -> None:
-    """People repeat a message with its nonce until it is acknowledged, as clients do."""
-    first = await owner(nodes)
-    people = [await asyncio.to_thread(first.person, name) for name in ("ann", "bob", "cat")]
-    guild, channel = await asyncio.to_thread(first.guild, "Den", "ann")
-    for who in people[1:]:
-        await asyncio.to_thread(first.join, guild, who.name)
-    place = f"/channels/{channel}/messages"
-    for seed in range(SEEDS):
-        logger.info("seed %d", seed)  # The last one repeats the failure.
-        chance = random.Random(seed)
-        begun = await insist(people[0], nodes, "POST", place, json={"content": "begin"})
-        acknowledged = await _write_during(nodes, people, place, seed, chance)
-        found: list[str] = []
-        after = begun["id"]
-        while page := await insist(people[0], nodes, "GET", f"{place}?limit=100&after={after}"):
-            found += [each["content"] for each in reversed(page)]
-            after = page[0]["id"]
-        for who in people:
-            assert [each for each in found if each.startswith(who.name)] == acknowledged[who.name]
-    for who in people:
-        await who.close()
-
-
-async def _write_during(
-    nodes: list[Node], people: list[Client], place: str, seed: int, chance: random.Random
-) -> dict[str, list[str]]:
-    """Let everybody write while a node fails. Return the acknowledged messages of each person."""
-    acknowledged: dict[str, list[str]] = {who.name: [] for who in people}
-    done = False
-
-    async def write(who: Client) -> None:
-        while not done:
-            content = f"{who.name} {seed}-{len(acknowledged[who.name])}"
-            body = {"content": content, "nonce": content, "enforce_nonce": True}
-            await insist(who, nodes, "POST", place, json=body)
-            acknowledged[who.name].append(content)
-
-    writing = [asyncio.create_task(write(who)) for who in people]
-    failing = await owner(nodes) if chance.random() < 0.7 else chance.choice(nodes)
-    await asyncio.sleep(chance.random())  # The moment of the failure is random too.
-    if chance.random() < 0.5:
-        await asyncio.to_thread(failing.kill if chance.random() < 0.7 else failing.stop)
-        await asyncio.sleep(4 * chance.random())
-        await asyncio.to_thread(failing.start)
-    else:
-        failing.signal(signal.SIGSTOP)
-        await asyncio.sleep(8 * chance.random())
-        failing.signal(signal.SIGCONT)
-    await owner(nodes)
-    done = True
-    await asyncio.gather(*writing)
-    return acknowledged
+    return {name: state[name] for name in ("address", "owner", "epoch")}

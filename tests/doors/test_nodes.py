@@ -150,7 +150,7 @@ async def test_a_wire_runs_over_a_link() -> None:
 
 
 async def test_each_link_is_for_one_service() -> None:
-    place, services = addresses()[1], Services()
+    place, services = addresses()[1], Services("node1", KEY)
     names: list[str] = []
     for service in "one", "two":
         calls = Calls()
@@ -160,7 +160,7 @@ async def test_each_link_is_for_one_service() -> None:
             return calls.make()
 
         services.offer(service, make)
-    await services.open(place, KEY)
+    await services.open(place)
     wire = await reach(place, KEY, "two", "node 3", Calls().make)
     assert await wire.ask(Frame.CALL, b"yes") == b"yes"
     assert names == ["two node 3"]

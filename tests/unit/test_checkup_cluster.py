@@ -6,13 +6,36 @@ import pytest
 from msgspec.structs import replace
 
 from hearth.commands.checkup_cluster import find
-from hearth.core.cluster.status import Seen, Status
+from hearth.core.cluster.status import Seen, Status, Work
 from hearth.core.ports.failures import Unusable
 from hearth.server.member import CLOCK_S, check_clock
 
 ADDRESSES = ("10.0.0.1:7000", "10.0.0.2:7000", "10.0.0.3:7000")
-NODES = [Seen(f"node{number}", at, votes=True) for number, at in enumerate(ADDRESSES, 1)]
+WORK = Work(("gateway", "rest", "voice", "jobs"), None, 12, 0.001, 0.1)
+NODES = [Seen(f"node{number}", at, votes=True, work=WORK) for number, at in enumerate(ADDRESSES, 1)]
 WELL = Status("node1", ADDRESSES[0], NODES, [], ADDRESSES[1], 4, 1_790_000_000, 0.1, "")
+
+
+def last_with(**change: Any) -> list[Seen]:
+    """Return the nodes, of which the last one has other work."""
+    return [*NODES[:2], replace(NODES[2], work=replace(WORK, **change))]
+
+
+def test_a_node_without_jobs_need_not_be_able_to_take_over() -> None:
+    *others, last = last_with(roles=("gateway",))
+    found = find(replace(WELL, nodes=[*others, replace(last, able=False)]), ADDRESSES)
+    assert {each.state for each in found} == {"ok"}
+
+
+def test_missing_and_single_roles_are_named() -> None:
+    roles = [("rest", "jobs", "voice"), ("rest", "jobs"), ("rest",)]
+    nodes = [replace(NODES[i], work=replace(WORK, roles=each)) for i, each in enumerate(roles)]
+    assert [
+        (each.state, each.text) for each in find(replace(WELL, nodes=nodes), ()) if each.todo
+    ] == [
+        ("trouble", "No node has the role gateway: clients cannot connect."),
+        ("warning", "Only one node has the role voice. If it fails, nobody can talk in calls."),
+    ]
 
 
 def test_a_cluster_without_problems_needs_nothing() -> None:
@@ -33,6 +56,9 @@ def test_a_cluster_without_problems_needs_nothing() -> None:
         ),
         ({"nodes": NODES[:2]}, "nodes", "warning", "Start Hearth there"),
         ({"nodes": NODES[:2], "lost_voters": [ADDRESSES[2]]}, "votes", "warning", "three nodes"),
+        ({"nodes": [*NODES[:2], replace(NODES[2], work=None)]}, "links", "warning", "Allow TCP"),
+        ({"nodes": last_with(lag_s=None)}, "links", "warning", "from there to 10.0.0.2:7000"),
+        ({"nodes": last_with(lag_s=2.0)}, "links", "warning", "add workers"),
         ({"database": "It is away."}, "database", "trouble", "hearth doctor database"),
         ({"ahead_s": -5.0}, "clock", "warning", "Set both clocks"),
         ({"copy": "It is not complete yet."}, "messages", "warning", "hearth doctor messages"),

@@ -112,6 +112,8 @@ ENGINES = ("metadata", "messages", "files", "s3_key_id", "s3_secret")
 """The settings that every cluster needs."""
 
 CLUSTER = {
+    "roles": "gateway,voice",
+    "region": "europe",
     "address": "10.0.0.1:7000",
     "nodes": "10.0.0.1:7000,[fd00::2]:7000",
     "key": "0123456789abcdef",
@@ -228,8 +230,9 @@ def test_a_cluster_names_the_setting_that_is_missing():
     }.items():
         with pytest.raises(ConfigError, match=said):
             load(None, {each: text for each, text in environ.items() if each != name})
-    with pytest.raises(ConfigError, match=r"Set workers in section \[server\] to 1"):
-        load(None, {**environ, "HEARTH_SERVER_WORKERS": "auto"})
+    for roles in ("", "gateway,cook"):
+        with pytest.raises(ConfigError, match="at least one of gateway, rest, voice, jobs"):
+            load(None, {**environ, "HEARTH_CLUSTER_ROLES": roles})
     with pytest.raises(ConfigError, match=r"address in section \[cluster\] must be IP:PORT"):
         load(None, {**environ, "HEARTH_CLUSTER_ADDRESS": "db1:7000"})
 

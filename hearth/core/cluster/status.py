@@ -6,15 +6,29 @@ STATUS_SOCKET = "cluster.sock"
 """Name of the socket in the data directory where a node tells its `Status` as JSON."""
 
 
+class Work(Struct, frozen=True):
+    """The tasks and the load of a node, as it tells them itself."""
+
+    roles: tuple[str, ...]
+    region: str | None
+    sessions: int
+    lag_s: float | None
+    """The longest time that a worker waited for the owner. None if one has no owner."""
+    copy_lag_s: float | None
+    """The age of the node's copy of the messages. None if it follows none."""
+
+
 class Seen(Struct, frozen=True):
     """A node that runs."""
 
     name: str
     address: str
     votes: bool
-    """Whether this node helps to decide which one serves."""
+    """Whether this node helps to decide which one is the owner."""
     able: bool = True
-    """Whether this node could serve people now."""
+    """Whether this node could be the owner now."""
+    work: Work | None = None
+    """None if the node accepts no link."""
 
 
 class Status(Struct, frozen=True):
@@ -27,7 +41,7 @@ class Status(Struct, frozen=True):
     lost_voters: list[str]
     """The addresses of nodes that vote, but do not run."""
     owner: str | None
-    """The address of the node that serves people, or None."""
+    """The address of the owner, or None."""
     epoch: int
     """The number of owners so far."""
     since: int
@@ -39,4 +53,4 @@ class Status(Struct, frozen=True):
     copy: str = ""
     """Why the copy of the messages on this node is not current, or an empty text."""
     fault: str = ""
-    """Why this node cannot serve people, or an empty text."""
+    """Why this node cannot be the owner, or an empty text."""

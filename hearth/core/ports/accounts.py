@@ -1,5 +1,6 @@
 """Reads of accounts: a part of the `Directory` port."""
 
+from collections.abc import Iterable
 from typing import Protocol
 
 from hearth.core.models.accounts import (
@@ -21,6 +22,10 @@ class Accounts(Protocol):
 
     async def token(self, hash: bytes) -> Token | None:
         """Return the token whose SHA-256 is `hash`."""
+        ...
+
+    async def token_hashes(self, user_ids: Iterable[int]) -> set[bytes]:
+        """Return the hashes of all tokens of these users."""
         ...
 
     async def tokens_of(self, user_id: int) -> list[Token]:

@@ -55,6 +55,8 @@ class Entry(Struct, gc=False):
     at_ms: int = 0
     most: int | None = None
     label: bytes = b""
+    row: int = 0
+    """The row of the journal, which the log notes in the last entry of each transaction."""
 
 
 class Tally(Struct, frozen=True, gc=False):
@@ -160,6 +162,14 @@ class MessageLog(Protocol):
 
         Two pins of a channel never have the same time.
         """
+        ...
+
+    def pins_now(self, channel_id: int) -> list[tuple[int, int]]:
+        """Return what `pins` returns, without giving way to other tasks."""
+        ...
+
+    def last_row(self) -> int:
+        """Return the number of the journal's last row, or 0 if there never was one."""
         ...
 
     def pinned(self, channel_id: int, id: int) -> bool:

@@ -1,12 +1,14 @@
 """The services that a node offers to the others of its cluster. Each link is for one of them."""
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from typing import TypeVar, cast
 
 from hearth.core.cluster.nodes import Address
+from hearth.edge.tasks import Tasks
 from hearth.net.cluster.key import Key
 from hearth.net.cluster.links import accept_links, open_link
+from hearth.net.workers.wire import Kind, Wire
 
 P = TypeVar("P", bound=asyncio.Protocol)
 
@@ -15,9 +17,11 @@ HEAD_BYTES = 256
 
 
 class Services:
-    """Accepts links, and hands each one to the service that it names."""
+    """Accepts links to the node `name`, and hands each one to the service that it names."""
 
-    def __init__(self) -> None:
+    def __init__(self, name: str, key: Key) -> None:
+        self._name, self._key = name, key
+        self._tasks = Tasks()
         self._makers: dict[str, Callable[[str], asyncio.Protocol]] = {}
         self._server: asyncio.Server | None = None
 
@@ -25,9 +29,32 @@ class Services:
         """Accept links for `service`. `make` gets the name of the other node."""
         self._makers[service] = make
 
-    async def open(self, address: Address, key: Key) -> None:
+    def answer(self, service: str, answer: Callable[[bytes], Awaitable[bytes]]) -> None:
+        """Offer a service that answers the single questions of `ask`."""
+
+        async def reply(wire: Wire, number: int, data: bytes) -> None:
+            try:
+                wire.say(Kind.ANSWER, await answer(data), number)
+            finally:
+                await wire.end()
+
+        def heard(wire: Wire, kind: Kind, number: int, data: bytes) -> None:
+            self._tasks.start(reply(wire, number, data), name=service)
+
+        self.offer(service, lambda node: Wire(heard, lambda wire: None))
+
+    async def ask(self, address: Address, service: str, data: bytes = b"") -> bytes:
+        """Return the answer of a node. Raises OSError, and `Gone` if the question was sent."""
+        wire = Wire(lambda wire, kind, number, data: None, lambda wire: None)
+        await reach(address, self._key, service, self._name, lambda: wire)
+        try:
+            return await wire.ask(Kind.CALL, data)
+        finally:
+            wire.cut()
+
+    async def open(self, address: Address) -> None:
         """Accept links of nodes with the same key. Raises OSError if the address is in use."""
-        self._server = await accept_links(address, key, lambda: _Arriving(self._makers))
+        self._server = await accept_links(address, self._key, lambda: _Arriving(self._makers))
 
     def close(self) -> None:
         """Accept no more links. Open ones stay."""

@@ -199,11 +199,15 @@ class Gateway:
                 asyncio.get_running_loop().call_soon(self._check, share)
                 return
 
+    def send_away(self) -> None:
+        """Ask every client to connect again."""
+        for connection in list(self.connections):
+            connection.send_away()
+
     async def close(self) -> None:
         """Ask every client to reconnect, and close all connections. Sessions can be resumed."""
         self.closing = True
-        for connection in list(self.connections):
-            connection.send_away()
+        self.send_away()
         for _ in range(50):
             if not self.connections:
                 break

@@ -1,12 +1,18 @@
-"""Compares the copies of a worker with a new owner, after the old owner has ended."""
+"""Compares the copies of a worker with the owner, after the worker was without one."""
 
+import asyncio
 import logging
 import time
+from collections.abc import Iterable, Sequence
 
-from hearth.core.commits import Commit
-from hearth.core.events.voice import VoiceStateUpdate
+from msgspec.structs import replace
+
+from hearth.core.commits import Commit, apply
+from hearth.core.models.guilds import Snapshot
 from hearth.net.gateway.connection import Gateway
-from hearth.net.workers.door import Line
+from hearth.net.workers.door import Gap, Line
+from hearth.net.workers.leftovers import Leftovers, tell_here
+from hearth.world.home import Home
 from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
@@ -14,53 +20,103 @@ logger = logging.getLogger(__name__)
 _STORED = ("guild", "channels", "roles", "members", "emojis", "stickers", "recipients")
 """The parts of a snapshot that the owner had stored before it told anybody."""
 
+BATCH = 100
+"""Homes that are compared at once, and sessions that are announced at once."""
 
-async def compare(world: World, gateway: Gateway, owner: Line) -> None:
-    """Take the new owner's snapshots. Sessions continue where nothing stored differs.
+QUIET_S = 10.0
+"""Time in which a new owner learns presences without telling anybody. Afterwards, other workers
+may show these people as offline already."""
 
-    No commit of the new owner may arrive meanwhile. Those that wait are told afterwards.
-    """
-    began, differing = time.monotonic(), 0
-    # The old owner may have stored changes without telling them.
-    world.tokens.clear()
-    world.ties.clear()
-    await world.users.read_again()
-    for session in list(gateway.sessions.values()):
-        if await world.directory.token(session.token) is None:
-            gateway.revoke(session)
-    for key, home in list(world.homes.items()):
-        old = home.snapshot
-        if old is None:
-            continue
-        new = await owner.snapshot(key)
-        if world.homes.get(key) is not home:
-            continue
-        if (
-            not owner.told.complete
-            or new is None
-            or any(getattr(new, name) != getattr(old, name) for name in _STORED)
-        ):
-            differing += 1
-            del world.homes[key]
-            world.bus.publish(Commit(key, 0, 0))  # Its sessions identify again.
-            continue
-        # Voice ended with the old owner.
-        left = [VoiceStateUpdate(each, None, gone=True) for each in old.voice_states.values()]
-        new.users = world.users.loaded
-        first = owner.held_from(key)
-        home.see(new)
-        home.doubt()  # The old owner may have stored messages without telling them.
-        home.n = new.n if first is None else min(new.n, first - 1)
-        for receiver in world.receivers if left else ():
-            receiver(home, home.views, Commit(key, 0, new.n, tell=left))
-    # The new owner knows no presences yet.
-    for session in list(gateway.sessions.values()):
-        if session.present:
-            gateway.announce(session, session.presence, quiet=True)
-    logger.info(
-        "new owner homes=%d differing=%d sessions=%d seconds=%.2f",
-        len(world.homes),
-        differing,
-        len(gateway.sessions),
-        time.monotonic() - began,
-    )
+
+class Copies:
+    """The copies of a worker. Voice states of a former owner stay for `voice_s`."""
+
+    def __init__(self, world: World, gateway: Gateway, line: Line, voice_s: float = 0.0) -> None:
+        self._world, self._gateway, self._line = world, gateway, line
+        self._leftovers = Leftovers(world, voice_s)
+
+    async def compare(self) -> None:
+        """Keep each copy in which nothing stored differs. The sessions of others identify again.
+
+        The owner's commits wait meanwhile, and are told afterwards.
+        """
+        world, gateway, gap = self._world, self._gateway, self._line.gap()
+        began = time.monotonic()
+        homes = [home for home in world.homes.values() if home.snapshot is not None]
+        if gap.is_new or not gap.complete:
+            await self._read_again()
+        numbers: list[int | None] = []
+        for start in range(0, len(homes), BATCH):
+            batch = homes[start : start + BATCH]
+            numbers += await asyncio.gather(*(self._number(home, gap) for home in batch))
+        # No await follows: the copies go on with this owner all together, or not at all.
+        for home, n in zip(homes, numbers, strict=True):
+            self._go_on(home, n)
+        for commit in gap.missed:
+            if (home := world.homes.get(commit.home)) is not None:
+                tell_here(world, home, commit.tell)
+        if gap.is_new:
+            self._leftovers.note(homes)
+        self._line.compared()
+        quiet_until = began + QUIET_S - gap.age_s if gap.is_new else 0.0
+        world.tasks.start(announce(gateway, [*gateway.sessions], quiet_until), name="announce")
+        logger.info(
+            "new owner homes=%d differing=%d missed=%d sessions=%d seconds=%.2f",
+            len(homes), numbers.count(None), len(gap.missed), len(gateway.sessions),
+            time.monotonic() - began,
+        )  # fmt: skip
+
+    async def _read_again(self) -> None:
+        """Read users and tokens, because an owner may have changed them without telling it."""
+        world, gateway = self._world, self._gateway
+        world.tokens.clear()
+        world.ties.clear()
+        await world.users.read_again()
+        sessions = list(gateway.sessions.values())
+        valid = await world.directory.token_hashes({each.user_id for each in sessions})
+        for session in sessions:
+            if session.token not in valid:
+                gateway.revoke(session)
+
+    async def _number(self, home: Home, gap: Gap) -> int | None:
+        """Return the number that the owner has for the state of a copy, or None if it differs."""
+        if not gap.complete or home.key in gap.unsure:
+            return None
+        theirs = await self._line.snapshot(home.key)
+        if theirs is None or home.snapshot is None:
+            return None
+        held = [each for each in self._line.held_of(home.key) if 0 < each.n <= theirs.n]
+        ours = _after(home.snapshot, held)
+        if any(getattr(ours, name) != getattr(theirs, name) for name in _STORED):
+            return None
+        return held[0].n - 1 if held else theirs.n
+
+    def _go_on(self, home: Home, n: int | None) -> None:
+        world = self._world
+        if world.homes.get(home.key) is not home:
+            return
+        if n is None:
+            del world.homes[home.key]
+            world.bus.publish(Commit(home.key, 0, 0))  # Its sessions identify again.
+        else:
+            home.n = n
+            home.doubt()  # The old owner may have stored messages without telling them.
+
+
+def _after(snapshot: Snapshot, commits: Iterable[Commit]) -> Snapshot:
+    """Return the stored parts of a snapshot after some commits. The snapshot does not change."""
+    members, recipients = dict(snapshot.members), dict(snapshot.recipients)
+    after = replace(snapshot, members=members, recipients=recipients, users={}, presences={})
+    for commit in commits:
+        after = apply(after, commit)
+    return after
+
+
+async def announce(gateway: Gateway, session_ids: Sequence[str], quiet_until: float = 0.0) -> None:
+    """Tell the owner the presences of sessions, in batches, so that messages need not wait."""
+    for start in range(0, len(session_ids), BATCH):
+        batch = map(gateway.sessions.get, session_ids[start : start + BATCH])
+        present = [each for each in batch if each is not None and each.present]
+        quiet = time.monotonic() < quiet_until
+        if told := [gateway.announce(each, each.presence, quiet=quiet) for each in present]:
+            await asyncio.wait(told)

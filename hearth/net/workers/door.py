@@ -2,7 +2,8 @@
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
@@ -48,6 +49,21 @@ COMPARE_AGAIN_S = 1.0
 """Pause after an error in `compare`."""
 
 
+class Gap(Struct, frozen=True):
+    """The time in which a worker had no owner."""
+
+    complete: bool
+    """Whether the worker gets every commit of the present owner."""
+    is_new: bool = True
+    """Whether the owner is another one than before."""
+    age_s: float = 0.0
+    """The time since the owner began."""
+    missed: Sequence[Commit] = ()
+    """Events of messages that former owners stored, but did not send."""
+    unsure: Collection[int] = ()
+    """Homes with missed events that nobody can repeat."""
+
+
 class Line:
     """The wire to the owner at `path`, for the worker `number`.
 
@@ -58,13 +74,16 @@ class Line:
 
     def __init__(self, path: Path, number: int, bus: MemoryBus, tasks: Tasks) -> None:
         self._path = path
-        self._number = number
-        self._bus = bus
-        self._tasks = tasks
-        self._wire = Wire(self._heard, self._gone)
+        self.number = number
+        self.bus = bus
+        self.tasks = tasks
+        self._wire = self._new_wire()
         self._up = asyncio.Event()
         self._held: list[Commit | Callable[[], None]] | None = None
         """Commits of a new owner, and turns between them, that wait for `compare`."""
+        self._held_of: dict[int, list[Commit]] = {}
+        self._missed = False
+        """Whether commits were held for an owner that has ended meanwhile."""
         self._level = asyncio.Event()
         """Set while nothing is held."""
         self._level.set()
@@ -83,24 +102,30 @@ class Line:
 
     async def connect(self) -> None:
         """Connect to the owner, as soon as there is one."""
-        loop = asyncio.get_running_loop()
         while not self._closing:
-            try:
-                _, self._wire = await loop.create_unix_connection(
-                    lambda: Wire(self._heard, self._gone), str(self._path)
-                )
-                told = await self._wire.ask(Kind.HELLO, self._number.to_bytes(2))
-            except OSError:
-                await asyncio.sleep(RETRY_S)
-            else:
-                self.told = _decode(told, type=Told)
-                self._up.set()
-                return
+            with suppress(OSError):
+                self.told = await self._greet()
+                if self._wire.is_open:
+                    self._up.set()
+                    return
+            await asyncio.sleep(RETRY_S)
+
+    async def _greet(self) -> Told:
+        """Try once to open the wire. Raises OSError."""
+        self._wire = await self._open_here()
+        return _decode(await self._wire.ask(Kind.HELLO, self.number.to_bytes(2)), type=Told)
+
+    async def _open_here(self) -> Wire:
+        loop = asyncio.get_running_loop()
+        return (await loop.create_unix_connection(self._new_wire, str(self._path)))[1]
+
+    def _new_wire(self) -> Wire:
+        return Wire(self._heard, self._gone)
 
     def follow(self, compare: Callable[[], Awaitable[None]]) -> None:
         """Connect to each next owner from now on, and `compare` all copies with its data."""
         self._compare = compare
-        if not self._up.is_set():  # The first owner has ended meanwhile.
+        if not self._wire.is_open:  # The first owner has ended meanwhile.
             self._search(compare)
 
     async def close(self) -> None:
@@ -108,10 +133,17 @@ class Line:
         self._closing = True
         await self._wire.end()
 
-    def held_from(self, key: int) -> int | None:
-        """Return the number of a home's first commit that waits for `compare`."""
-        commits = (each for each in self._held or () if isinstance(each, Commit))
-        return next((each.n for each in commits if each.home == key), None)
+    def gap(self) -> Gap:
+        """Return what happened while this worker had no owner."""
+        return Gap(self.told.complete and not self._missed)
+
+    def held_of(self, key: int) -> Sequence[Commit]:
+        """Return the commits of a home that wait for `compare`."""
+        return self._held_of.get(key, ())
+
+    def compared(self) -> None:
+        """Note that all copies go on with the present owner."""
+        self._missed = False
 
     def unfollow(self, keys: Iterable[int]) -> None:
         """Let the owner forget that this worker follows these homes."""
@@ -169,11 +201,12 @@ class Line:
         """Run an operation in the owner.
 
         If the owner ends during the call, operations that change nothing run again in the next
-        owner. Others are refused with a 503, because they may have taken effect.
+        owner, and so do messages with an enforced nonce. Others are refused with a 503, because
+        they may have taken effect.
         """
         frame = link.pack_call(name, who, params, body, query, reason, uploads)
         operation = OPERATIONS.get(name)
-        again = operation is None or operation.method in ("", "GET")
+        again = operation is None or operation.method in ("", "GET") or _is_once(body)
         gather_s = GATHER_S if name == "set_session_presence" else 0.0
         answer = await self._ask(Kind.CALL, frame, again=again, gather_s=gather_s)
         return link.unpack_reply(name, answer)
@@ -204,7 +237,7 @@ class Line:
             while True:
                 if not self._up.is_set():
                     async with asyncio.timeout(PATIENCE_S):
-                        await self._up.wait()
+                        await self._wait()
                 try:
                     answer = self._wire.ask(kind, data, gather_s)
                 except Gone:
@@ -224,6 +257,10 @@ class Line:
             raise Refused(INTERNAL) from None
         raise Refused(SHUTTING_DOWN)
 
+    async def _wait(self) -> None:
+        """Wait for the next owner. Raises TimeoutError if that is useless."""
+        await self._up.wait()
+
     # Sessions that move: see `moves.Others`
 
     async def find(self, session_id: str) -> bytes:
@@ -242,13 +279,14 @@ class Line:
         if kind is Kind.COMMIT:
             commit = unpack(data)
             if self._held is None:
-                self._bus.publish(commit)
+                self.bus.publish(commit)
             else:
                 self._held.append(commit)
+                self._held_of.setdefault(commit.home, []).append(commit)
                 self.revoke(commit)
         elif kind is Kind.HOLD:
             self._up.clear()
-            self._tasks.start(self._hold(wire, number), name="hold")
+            self.tasks.start(self._hold(wire, number), name="hold")
         elif kind is Kind.METRICS:
             wire.say(Kind.ANSWER, self.metrics().encode(), number)
         elif self.moves is None:
@@ -257,20 +295,23 @@ class Line:
         elif kind is Kind.FIND:
             self._find(wire, self.moves, number, data.decode())
         elif kind is Kind.INHERIT:
-            self._tasks.start(self._inherit(wire, self.moves, number, data), name="inherit")
+            self.tasks.start(self._inherit(wire, self.moves, number, data), name="inherit")
         elif kind is Kind.TAKE:
-            take = partial(self._turn, wire, self.moves, number, _decode(data, type=Turn))
-            if self._held is None:
-                take()
-            else:
-                self._held.append(take)
+            self._in_turn(partial(self._turn, wire, self.moves, number, _decode(data, type=Turn)))
+
+    def _in_turn(self, step: Callable[[], None]) -> None:
+        """Do something after all commits so far."""
+        if self._held is None:
+            step()
+        else:
+            self._held.append(step)
 
     def _turn(self, wire: Wire, moves: Moves, number: int, turn: Turn) -> None:
         wire.say(Kind.ANSWER, moves.turn(turn), number)
 
     def _find(self, wire: Wire, moves: Moves, number: int, session_id: str) -> None:
         if moves.is_coming(session_id):
-            self._tasks.start(self._find_later(wire, moves, number, session_id), name="find")
+            self.tasks.start(self._find_later(wire, moves, number, session_id), name="find")
         else:
             # At once: the next frame can be the turn in which the session leaves.
             wire.say(Kind.ANSWER, moves.look(session_id), number)
@@ -300,33 +341,43 @@ class Line:
             self._search(self._compare)
 
     def _search(self, compare: Callable[[], Awaitable[None]]) -> None:
-        logger.warning("owner gone worker=%d", self._number)
+        logger.warning("owner gone worker=%d", self.number)
         self._task = asyncio.get_running_loop().create_task(self._again(compare), name="owner")
 
     async def _again(self, compare: Callable[[], Awaitable[None]]) -> None:
         """Continue with the next owner."""
         self._level.clear()
-        missed = False
-        while not self._up.is_set():
-            # Commits of an owner that ended meanwhile are forgotten, and their sessions with them.
-            missed = missed or bool(self._held)
-            self._held = []
+        while not self._wire.is_open:
+            self._up.clear()
+            self._hold_back()
             await self.connect()
             if self._closing:
                 return
-            self.told.complete = self.told.complete and not missed
             self._comparing = asyncio.ensure_future(compare())
             await asyncio.wait((self._comparing,))
             done, self._comparing = self._comparing, None
             if not done.cancelled() and (error := done.exception()) is not None:
-                logger.error("copies not compared worker=%d", self._number, exc_info=error)
+                logger.error("copies not compared worker=%d", self.number, exc_info=error)
                 await asyncio.sleep(COMPARE_AGAIN_S)
-                self._up.clear()
                 self._wire.cut()
-        held, self._held, self._task = self._held or [], None, None
+        self._task = None
+        self._release()
+
+    def _hold_back(self) -> None:
+        """Let commits wait from now on. Those of an owner that ended meanwhile are forgotten."""
+        self._missed = self._missed or bool(self._held)
+        self._held, self._held_of = [], {}
+
+    def _release(self) -> None:
+        held, self._held, self._held_of = self._held or [], None, {}
         for each in held:
             if isinstance(each, Commit):
-                self._bus.publish(each)
+                self.bus.publish(each)
             else:
                 each()
         self._level.set()
+
+
+def _is_once(body: Struct | None) -> bool:
+    """Return whether a request takes effect only once, however often it is sent."""
+    return bool(getattr(body, "enforce_nonce", False) and getattr(body, "nonce", None))

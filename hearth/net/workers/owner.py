@@ -12,6 +12,7 @@ from msgspec import Struct
 
 from hearth.core.commits import Commit, pack
 from hearth.core.errors import Refused
+from hearth.core.models.guilds import Snapshot
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal
 from hearth.edge.metrics import merged
 from hearth.net.gateway.connection import ABSENT_S, Gateway
@@ -68,13 +69,17 @@ class OwnerBus(MemoryBus):
 
     def publish(self, commit: Commit) -> None:
         """Hand `commit` to everybody."""
-        if self.wires:
+        if self._is_heard():
             # First, because a subscriber can publish another commit at once.
-            frame = pack(commit)
-            gather_s = GATHER_S if commit.is_presence else 0.0
-            for wire in self.wires:
-                wire.say(Kind.COMMIT, frame, gather_s=gather_s)
+            self._send(Kind.COMMIT, pack(commit), GATHER_S if commit.is_presence else 0.0)
         super().publish(commit)
+
+    def _is_heard(self) -> bool:
+        return bool(self.wires)
+
+    def _send(self, kind: Kind, data: bytes, gather_s: float) -> None:
+        for wire in self.wires:
+            wire.say(kind, data, gather_s=gather_s)
 
 
 class Owner:
@@ -129,9 +134,13 @@ class Owner:
 
         Their sessions miss nothing if this owner commits nothing before they are here.
         """
-        self._server = await listen(self._path, lambda: Wire(self._heard, self._gone))
+        self._server = await listen(self._path, self.accept)
         await self._until(lambda: len(self._wires) >= others, JOIN_S)
         self._begun = True
+
+    def accept(self) -> Wire:
+        """Return the protocol of a worker's connection."""
+        return Wire(self._heard, self._gone)
 
     def begin(self) -> None:
         """Answer the other workers from now on."""
@@ -200,8 +209,11 @@ class Owner:
 
     async def report(self) -> str:
         """Return the metrics of all workers together."""
-        texts = [self._metrics()]
-        for each in _ask_all(self._wires, Kind.METRICS, b""):
+        return await self._report(self._wires, own=True)
+
+    async def _report(self, wires: Iterable[Wire], *, own: bool) -> str:
+        texts = [self._metrics()] if own else []
+        for each in _ask_all(wires, Kind.METRICS, b""):
             with suppress(Gone, Failed):
                 texts.append((await each).decode())
         return merged(texts)
@@ -255,6 +267,9 @@ class Owner:
         told = Told(self._world.settings.origin, self._gateway.has_voice, complete)
         wire.say(Kind.ANSWER, _encode(told), number)
 
+    def _follow(self, wire: Wire, key: int, snapshot: Snapshot) -> None:
+        self._follows.setdefault(key, set()).add(wire)
+
     def _unfollow(self, key: int, wire: Wire) -> None:
         followers = self._follows.get(key, set[Wire]())
         followers.discard(wire)
@@ -279,7 +294,7 @@ class Owner:
             key = int.from_bytes(data)
             home = await self._world.home(key)
             if home.snapshot is not None and wire in self._wires:
-                self._follows.setdefault(key, set()).add(wire)
+                self._follow(wire, key, home.snapshot)
             # No await follows, so the worker gets every later commit after this answer.
             return link.pack_snapshot(home.snapshot, home.n)
         if kind is Kind.FLUSH:
@@ -305,13 +320,16 @@ class Owner:
 
     async def _bequeath(self, sessions: bytes) -> bytes:
         """Let a worker that can bring these sessions to itself, because theirs ends."""
-        # The newest worker is the successor of the one that ends, if it has one.
-        for heir in [each for each in reversed(self._wires) if each not in self._leaving]:
+        for heir in self._heirs():
             with suppress(Gone, Failed, TimeoutError):
                 async with asyncio.timeout(ANSWER_S):
                     return await heir.ask(Kind.INHERIT, sessions)
         await self._moves.inherit(sessions)
         return b""
+
+    def _heirs(self) -> list[Wire]:
+        # The newest worker is the successor of the one that ends, if it has one.
+        return [each for each in reversed(self._wires) if each not in self._leaving]
 
     def _note(self, wire: Wire, asked: link.Asked) -> None:
         """Note what the owner must know of a call from another worker. Can raise a 429."""
@@ -323,10 +341,14 @@ class Owner:
             self._count(who)
         elif asked.name == "set_session_presence":
             session_id, user_id = str(asked.params["session_id"]), int(asked.params["user_id"])
-            if asked.body is None:
-                self._sessions.pop(session_id, None)
-            else:
-                self._sessions[session_id] = user_id, wire
+            self._place(session_id, None if asked.body is None else (user_id, wire))
+
+    def _place(self, session_id: str, place: tuple[int, Wire] | None) -> None:
+        """Note the user and the worker of a session, or its end."""
+        if place is None:
+            self._sessions.pop(session_id, None)
+        else:
+            self._sessions[session_id] = place
 
     # Workers that end
 

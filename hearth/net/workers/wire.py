@@ -1,4 +1,4 @@
-"""The connection between two workers of a machine: frames over a Unix socket, in order.
+"""The connection between two processes: frames over a Unix socket or a link, in order.
 
 A frame has a kind, a number and data. A question waits for the answer with its number.
 """
@@ -55,6 +55,20 @@ class Kind(IntEnum):
     """Return the metrics of the asked worker."""
     KEEP = 17
     """Do not delete a file."""
+    JOIN = 18
+    """The HELLO of a cluster. This kind and all later ones are for `net/cluster/`."""
+    LOGGED = 19
+    """The commits of one batch of the message log."""
+    HEADS = 20
+    """The newest messages and the pins of channels."""
+    DIGEST = 21
+    """Return the digest of the sessions that the asking worker has announced."""
+    PRESENT = 22
+    """Compare all sessions of a worker with those that it has announced."""
+    VIEW = 23
+    """A member tells its workers where the owner is."""
+    LOAD = 24
+    """A worker tells its member how it is."""
 
 
 class Gone(ConnectionError):
@@ -93,13 +107,19 @@ class Wire(asyncio.Protocol):
         self.worker = 0
         """The number of the worker at the other end, once it is known."""
 
+    @property
+    def is_open(self) -> bool:
+        """Whether frames can be sent."""
+        transport = self._transport
+        return transport is not None and not self._over.is_set() and not transport.is_closing()
+
     def say(self, kind: Kind, data: bytes = b"", number: int = 0, gather_s: float = 0.0) -> None:
         """Send a frame. Frames to a worker that has ended are dropped.
 
         A frame with `gather_s` can wait for others, so that the last write was at least this long
         ago. It never waits if another frame leaves.
         """
-        if self._transport is None or self._transport.is_closing():
+        if not self.is_open:
             return
         self._out += (_head.pack(len(data), kind, number), data)
         if self._soon:
@@ -108,9 +128,9 @@ class Wire(asyncio.Protocol):
         wait_s = self._flushed + gather_s - loop.time() if gather_s else 0.0
         if wait_s <= 0:
             self._soon = True
-            loop.call_soon(self._flush)
+            loop.call_soon(self.flush)
         elif self._timer is None:
-            self._timer = loop.call_later(wait_s, self._flush)
+            self._timer = loop.call_later(wait_s, self.flush)
 
     def ask(self, kind: Kind, data: bytes = b"", gather_s: float = 0.0) -> asyncio.Future[bytes]:
         """Send a question; return its answer, which can fail with `Gone` or `Failed`.
@@ -119,7 +139,7 @@ class Wire(asyncio.Protocol):
 
         Raises `Gone` if the wire is closed already, so that nothing was sent.
         """
-        if self._transport is None or self._transport.is_closing():
+        if not self.is_open:
             raise Gone
         answer: asyncio.Future[bytes] = asyncio.get_running_loop().create_future()
         self._number = self._number % 0xFFFF_FFFF + 1
@@ -141,7 +161,7 @@ class Wire(asyncio.Protocol):
         """Close the wire after the other side has got all frames."""
         if self._transport is None:
             return
-        self._flush()
+        self.flush()
         self._transport.close()
         try:
             async with asyncio.timeout(END_S):
@@ -149,7 +169,8 @@ class Wire(asyncio.Protocol):
         except TimeoutError:
             self.cut()
 
-    def _flush(self) -> None:
+    def flush(self) -> None:
+        """Send all waiting frames now."""
         out, self._out, self._soon = self._out, [], False
         if self._timer is not None:
             self._timer.cancel()

@@ -1,10 +1,13 @@
 """Accounts, passwords, tokens, second factors and single-use links in SQL."""
 
+from collections.abc import Iterable
+
 from hearth.core.models.accounts import Account, OneTimeLink, RecoveryCode, SecondFactor, TokenUse
 from hearth.core.models.users import Credential, Token, User
 from hearth.store.directory.queries import Queries
 from hearth.store.directory.tables import Table
 from hearth.store.directory.users import USERS
+from hearth.store.sql.database import Connection
 
 ACCOUNTS = Table(Account, "accounts", ["user_id"])
 CREDENTIALS = Table(Credential, "credentials", ["user_id"])
@@ -23,6 +26,15 @@ class AccountQueries(Queries):
 
     async def token(self, hash: bytes) -> Token | None:
         return await self._one(TOKENS, "hash = ?", hash)
+
+    async def token_hashes(self, user_ids: Iterable[int]) -> set[bytes]:
+        wanted = list(user_ids)
+
+        def read(connection: Connection) -> set[bytes]:
+            condition, ids = connection.among("user_id", wanted)
+            return {each.hash for each in TOKENS.few(connection, f"WHERE {condition}", (ids,))}
+
+        return await self._database.read(read)
 
     async def tokens_of(self, user_id: int) -> list[Token]:
         return await self._few(TOKENS, "WHERE user_id = ? ORDER BY created_at_ms, hash", user_id)

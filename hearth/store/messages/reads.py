@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Concatenate, ParamSpec, TypeVar
 
 from hearth.core.models.messages import Message
 from hearth.core.ports.message_log import Attached, Committed, Entry, JournalRow
+from hearth.store.messages import journal
 from hearth.store.messages.instant import Instant
 from hearth.store.messages.tables import MAX, Tables, message_key
 
@@ -101,9 +102,16 @@ class LogReads:
         with self._tables.env.begin() as txn:
             return self._tables.attached.pinned(txn, _pack(channel_id, id))
 
-    def last_pin_ms(self, channel_id: int) -> int | None:
+    def pins_now(self, channel_id: int) -> list[tuple[int, int]]:
         with self._tables.env.begin() as txn:
-            pins = self._tables.attached.pins(txn, channel_id)
+            return self._tables.attached.pins(txn, channel_id)
+
+    def last_row(self) -> int:
+        with self._tables.env.begin() as txn:
+            return journal.last(txn, self._tables.journal)
+
+    def last_pin_ms(self, channel_id: int) -> int | None:
+        pins = self.pins_now(channel_id)
         return pins[0][0] if pins else None
 
     def nonce(self, key: bytes, wall_ms: int) -> int | None:

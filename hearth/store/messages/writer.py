@@ -219,7 +219,7 @@ class Writer:
         outcome: Outcome = []
         row: list[tuple[int, int, int]] = []
         moved: dict[int, None] = {}
-        expires_ms = 0
+        expires_ms = n = 0
         with self._begin() as txn:
             put = txn.put
             for key, entry in batch:
@@ -255,9 +255,11 @@ class Writer:
                 else:
                     outcome.append((entry, Exists() if kind is Kind.CREATE else Missing()))
             if row:
-                tables.newest.refresh(txn, moved, journal.append(txn, tables.journal, row))
+                n = journal.append(txn, tables.journal, row)
+                tables.newest.refresh(txn, moved, n)
             if self._unpruned >= _PRUNE_AFTER:
                 self._prune(txn)
+        batch[-1][1].row = n
         return outcome
 
     def _prune(self, txn: "lmdb.Transaction[bytes]") -> None:

@@ -1,0 +1,192 @@
+"""The owner of a cluster: serves the workers of all nodes, which come and go at any time."""
+
+import asyncio
+import logging
+import random
+from collections.abc import Callable
+from pathlib import Path
+
+import msgspec
+from msgspec import Struct
+from msgspec.structs import replace
+
+from hearth.core.cluster.nodes import Address
+from hearth.core.errors import SHUTTING_DOWN, Refused
+from hearth.core.models.guilds import Snapshot
+from hearth.core.operations import Principal
+from hearth.net.cluster.feed import Feed, Position
+from hearth.net.cluster.heads import head_of
+from hearth.net.cluster.missed import Missed, missed
+from hearth.net.gateway.connection import Gateway
+from hearth.net.workers.owner import Owner, Told
+from hearth.net.workers.wire import Kind, Wire
+from hearth.world.world import World
+
+logger = logging.getLogger(__name__)
+
+_encode = msgspec.msgpack.encode
+_decode = msgspec.msgpack.decode
+
+SERVICE = "workers"
+"""The name of the service at which workers reach the owner."""
+
+ARRIVE_S = 2.0
+"""Time in which all workers find a new owner. Before, a missing session can still appear."""
+
+
+class Joining(Struct, frozen=True):
+    """A worker that connects to the owner, and its node."""
+
+    name: str
+    address: Address
+    roles: tuple[str, ...]
+    region: str
+    number: int
+    """The number of the worker on its node."""
+    migrations: int
+    """The number of migrations that the metadata must have for this worker."""
+    position: Position | None = None
+    """The part of the feed that the worker has. None for a new worker."""
+
+
+class Welcome(Struct):
+    """The owner's answer to `Joining`."""
+
+    told: Told
+    position: Position
+    """The position from which the worker gets the feed."""
+    age_s: float
+    """The time since this owner began."""
+    missed: Missed
+
+
+def digest_of(session_id: str) -> int:
+    """Return the part of a session in a digest. Parts are joined by XOR."""
+    return int(session_id[:15], 16)
+
+
+class ClusterOwner(Owner):
+    """The owner on the node at `address`, whose metadata have this number of `migrations`."""
+
+    def __init__(
+        self,
+        world: World,
+        gateway: Gateway,
+        path: Path,
+        address: Address,
+        migrations: int,
+        *,
+        count: Callable[[Principal], None],
+        metrics: Callable[[], str],
+        unready: Callable[[], str | None],
+    ) -> None:
+        super().__init__(world, gateway, path, count=count, metrics=metrics, unready=unready)
+        assert isinstance(world.bus, Feed)
+        feed = self._feed = world.bus
+        self._address, self._migrations = address, migrations
+        self._first_row = feed.position.row = world.log.last_row()
+        self._began = world.clock.now()
+        self._ending = False
+        self.workers: dict[Wire, Joining] = {}
+        """The connected workers of all nodes."""
+        self._digests: dict[Wire, int] = {}
+        """The digest of the sessions that each worker has announced."""
+        world.logging_hooks.append(lambda results: feed.begin_batch(world.log, results))
+        world.logged_hooks.insert(0, feed.end_batch)
+
+    def begin(self) -> None:
+        """Answer workers from now on."""
+        self._began = self._world.clock.now()
+        super().begin()
+
+    def stop(self) -> None:
+        """Do nothing: if this node stops, the workers continue with the next owner."""
+
+    async def hear_out(self) -> None:
+        """Let all workers finish their requests, and accept no new ones."""
+        self._ending = True
+        await super().hear_out()
+
+    def cut(self, address: Address) -> None:
+        """Stop waiting for the workers of a node that is dead."""
+        for wire in self._of_node(address):
+            wire.cut()
+
+    def _of_node(self, address: Address) -> list[Wire]:
+        return [wire for wire, worker in self.workers.items() if worker.address == address]
+
+    async def _say(self, wire: Wire, kind: Kind, data: bytes) -> bytes:
+        if kind is Kind.JOIN:
+            return _encode(await self._welcome(wire, _decode(data, type=Joining)))
+        if kind is Kind.DIGEST:
+            return _encode(self._digests.get(wire, 0))
+        if kind is Kind.PRESENT:
+            return _encode(self._compare(wire, _decode(data, type=set[str])))
+        if kind is Kind.REPORT and wire in self.workers:
+            at = self.workers[wire].address
+            return (await self._report(self._of_node(at), own=at == self._address)).encode()
+        return await super()._say(wire, kind, data)
+
+    async def _welcome(self, wire: Wire, worker: Joining) -> Welcome | None:
+        """Send a worker what it has missed. Return None if it needs an owner of a newer version."""
+        await self._up.wait()
+        if worker.migrations > self._migrations:
+            return None
+        feed = self._feed
+        position, lacking = worker.position or feed.position, Missed()
+        if position.epoch != feed.position.epoch:
+            lacking = await missed(self._world, position.row, self._first_row)
+            position = Position(feed.position.epoch, 0, self._first_row)
+        if self._ending or not wire.is_open:
+            raise Refused(SHUTTING_DOWN)
+        # No await follows, so the worker gets each frame once.
+        frames = None if lacking is None else feed.after(position.frames)
+        for kind, data in frames or ():
+            wire.say(kind, data)
+        wire.worker, self.workers[wire], self._wires[wire] = worker.number, worker, None
+        self._digests[wire] = 0
+        logger.info("worker joined node=%s worker=%d", worker.name, worker.number)
+        told = Told(self._world.settings.origin, self._gateway.has_voice, frames is not None)
+        position = replace(feed.position if frames is None else position)
+        return Welcome(told, position, self._world.clock.now() - self._began, lacking or Missed())
+
+    def _follow(self, wire: Wire, key: int, snapshot: Snapshot) -> None:
+        super()._follow(wire, key, snapshot)
+        wire.say(Kind.HEADS, _encode([head_of(self._world.log, i) for i in snapshot.channels]))
+
+    def _gone(self, wire: Wire) -> None:
+        self.workers.pop(wire, None)
+        self._digests.pop(wire, None)
+        super()._gone(wire)
+
+    # Sessions
+
+    async def _find(self, session_id: str, asking: Wire | None) -> bytes:
+        wait_s = self._began + ARRIVE_S - self._world.clock.now()
+        found = await super()._find(session_id, asking)
+        if found or wait_s <= 0:
+            return found
+        await asyncio.sleep(wait_s)
+        return await super()._find(session_id, asking)
+
+    def _heirs(self) -> list[Wire]:
+        heirs = [each for each in super()._heirs() if "gateway" in self.workers[each].roles]
+        random.shuffle(heirs)
+        return heirs
+
+    def _place(self, session_id: str, place: tuple[int, Wire] | None) -> None:
+        for each in (self._sessions.get(session_id), place):
+            if each is not None and each[1] in self._digests:
+                self._digests[each[1]] ^= digest_of(session_id)
+        super()._place(session_id, place)
+
+    def _compare(self, wire: Wire, present: set[str]) -> list[str]:
+        """Return the sessions that a worker must announce again, and forget those that it lacks."""
+        known = {i: user_id for i, (user_id, of) in self._sessions.items() if of is wire}
+        if extra := known.keys() - present:
+            # They may have moved. Then their new worker announces them before they are forgotten.
+            nowhere = self.accept()
+            for session_id in extra:
+                self._place(session_id, (known[session_id], nowhere))
+            self._world.tasks.start(self._forget(nowhere), name="forget-sessions")
+        return [*(present - known.keys())]

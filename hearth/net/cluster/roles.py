@@ -1,0 +1,48 @@
+"""Refuses the requests that a node cannot serve: it lacks their role, or it has no owner."""
+
+import asyncio
+from collections.abc import Collection
+
+from aiohttp import web
+
+from hearth.core.errors import OTHER_NODE, SHUTTING_DOWN, Refused
+from hearth.core.wire import encode
+from hearth.net.cluster.line import APART
+from hearth.net.rest.serve import JSON, Rest
+
+RETRY_S = 5
+"""Seconds after which clients should try again. By then, a proxy has found a node that serves."""
+
+_ROLES = {"gateway": "gateway", "api": "rest", "upload": "rest", "cdn": "rest", "media": "rest"}
+"""The role that requests need, by the first part of their path."""
+
+
+class Roles:
+    """Stands before `rest` on a node with these `roles`. While `apart` is set, it serves none."""
+
+    def __init__(self, rest: Rest, roles: Collection[str], apart: asyncio.Event) -> None:
+        self._rest, self._roles, self._apart = rest, roles, apart
+
+    async def handle(self, request: web.BaseRequest) -> web.StreamResponse:
+        """Answer one request."""
+        first = request.path.removeprefix("/").partition("/")[0]
+        role = request.query.get("role") if first == "readyz" else _ROLES.get(first)
+        if role is not None and role not in self._roles:
+            return unavailable(request, Refused(OTHER_NODE))
+        if role is not None and self._apart.is_set():
+            return unavailable(request, Refused(SHUTTING_DOWN))
+        return await self._rest.handle(request)
+
+    def upgrade(self, transport: asyncio.Transport, data: bytes) -> bool:
+        """Begin a gateway connection if this node serves it; see `Rest.upgrade`."""
+        serves = "gateway" in self._roles and not self._apart.is_set()
+        return serves and self._rest.upgrade(transport, data)
+
+
+def unavailable(request: web.BaseRequest, refused: Refused) -> web.Response:
+    """Return the 503 that sends a client or a proxy to another node."""
+    body = encode({"status": APART} if request.path == "/readyz" else refused.body)
+    headers = {"Content-Type": JSON, "Retry-After": str(RETRY_S)}
+    response = web.Response(status=503, body=body, headers=headers)
+    response.force_close()
+    return response

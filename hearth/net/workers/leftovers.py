@@ -1,0 +1,102 @@
+"""Removes presences and voice states from a worker's copies if only a former owner knew them.
+
+Both live in memory. A new owner publishes those that go on again, which replaces their objects.
+"""
+
+import asyncio
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+
+from hearth.core.commits import IN_SNAPSHOT, Commit, Noun, apply
+from hearth.core.events.base import Event
+from hearth.core.events.presence import PresenceUpdate
+from hearth.core.events.social import FriendPresence
+from hearth.core.events.voice import CallDelete, StageInstanceDelete, VoiceStateUpdate
+from hearth.core.models.presence import Presence
+from hearth.core.models.voice import Call, StageInstance, VoiceState
+from hearth.core.ports.failures import Unavailable
+from hearth.net.gateway.connection import ABSENT_S
+from hearth.world.home import Home
+from hearth.world.world import World
+
+_VOICE = "voice_states", "voice_channels", "stages", "calls"
+
+Left = tuple[Home, Noun]
+
+
+class Leftovers:
+    """The leftovers in `world`. Presences stay for `ABSENT_S`, and voice states for `voice_s`."""
+
+    def __init__(self, world: World, voice_s: float) -> None:
+        self._world, self._voice_s = world, voice_s
+        self._waiting: asyncio.Task[None] | None = None
+
+    def note(self, homes: Sequence[Home]) -> None:
+        """Note what these copies hold before the first commit of a new owner."""
+        if self._waiting is not None:
+            self._waiting.cancel()
+        voice, presences = [*_held(homes, _VOICE)], [*_held(homes, ("presences",))]
+        if not self._voice_s:
+            self._remove(voice)
+        self._waiting = self._world.tasks.start(self._wait(voice, presences), name="leftovers")
+
+    async def _wait(self, voice: Sequence[Left], presences: Sequence[Left]) -> None:
+        await asyncio.sleep(self._voice_s)
+        self._remove(voice)
+        await asyncio.sleep(ABSENT_S - self._voice_s)
+        by_user: dict[int, list[Left]] = {}
+        for home, noun in filter(self._stays, presences):
+            assert isinstance(noun, Presence)
+            by_user.setdefault(noun.user_id, []).append((home, noun))
+        for user_id, left in by_user.items():
+            friends: Sequence[int] = ()
+            with suppress(Unavailable):
+                _, friends = await self._world.directory.audience(user_id)
+            if self._remove(left):
+                offline = [FriendPresence(each, user_id, None) for each in friends]
+                tell_here(self._world, self._world.nowhere, offline)
+
+    def _stays(self, left: Left) -> bool:
+        home, noun = left
+        if self._world.homes.get(home.key) is not home:
+            return False
+        table, key = IN_SNAPSHOT[type(noun)]
+        return getattr(home.snapshot, table).get(getattr(noun, key)) is noun
+
+    def _remove(self, left: Iterable[Left]) -> bool:
+        """Remove those that the owner has not replaced; return whether there were any."""
+        found = [*filter(self._stays, left)]
+        for home, noun in found:
+            tell_here(self._world, home, _ending(noun), [noun])
+        return bool(found)
+
+
+def tell_here(world: World, home: Home, tell: Sequence[Event], delete: Sequence[Noun] = ()) -> None:
+    """Change a copy and tell its sessions, in this process only. The copy keeps its number."""
+    commit = Commit(home.key, 0, home.n, (), delete, tell)
+    if delete and home.snapshot is not None:
+        home.see(apply(home.snapshot, commit), rebuild=False)
+        home.doubt()
+    for receiver in world.receivers:
+        receiver(home, home.views, commit)
+
+
+def _held(homes: Iterable[Home], tables: Sequence[str]) -> Iterator[Left]:
+    for home in homes:
+        for table in tables if home.snapshot is not None else ():
+            yield from ((home, noun) for noun in getattr(home.snapshot, table).values())
+
+
+def _ending(noun: Noun) -> list[Event]:
+    """Return the events that tell clients of an object's end."""
+    match noun:
+        case Presence():
+            return [PresenceUpdate(noun.user_id, None)]
+        case VoiceState():
+            return [VoiceStateUpdate(noun, None, gone=True)]
+        case StageInstance():
+            return [StageInstanceDelete(noun)]
+        case Call():
+            return [CallDelete(noun)]
+        case _:
+            return []
