@@ -56,7 +56,7 @@ dev)
     # Each test process loads these packages. Without bytecode, each would compile all of them.
     (cd .venv/lib/python3*/site-packages && ../../../bin/python -m compileall -q -j 2 \
         _pytest aiohttp anyio cryptography discord dns hikari hypothesis PIL playwright psycopg \
-        pydantic pydantic_settings schemathesis urllib3 werkzeug) || true
+        pydantic pydantic_settings redis schemathesis urllib3 werkzeug) || true
     .venv/bin/python -m compileall -q -j 2 hearth -x node_modules || true
     ;;
 web)

@@ -1,7 +1,8 @@
 #!/bin/sh
 # Installs programs for tests that PyPI does not have: chromium, firefox-esr, strace, nginx, caddy,
-# HAProxy, openssl, coturn, PostgreSQL, Cassandra with Java 17, a C compiler and discord.js. If one is not
-# available, the script names it, and the tests that need it are skipped. The script always succeeds.
+# HAProxy, openssl, coturn, PostgreSQL, Redis, Cassandra with Java 17, a C compiler and discord.js. If
+# one is not available, the script names it, and the tests that need it are skipped. With CI=true,
+# tests of a missing storage server fail instead. The script always succeeds.
 set -u
 cd "$(dirname "$0")/.."
 
@@ -13,6 +14,7 @@ command -v openssl >/dev/null 2>&1 || missing="$missing openssl"
 [ -x /usr/sbin/nginx ] || command -v nginx >/dev/null 2>&1 || missing="$missing nginx"
 command -v turnserver >/dev/null 2>&1 || missing="$missing coturn"
 ls /usr/lib/postgresql/*/bin/initdb >/dev/null 2>&1 || missing="$missing postgresql"
+command -v redis-server >/dev/null 2>&1 || missing="$missing redis-server"
 command -v caddy >/dev/null 2>&1 || missing="$missing caddy"
 [ -x /usr/sbin/haproxy ] || command -v haproxy >/dev/null 2>&1 || missing="$missing haproxy"
 # Cassandra 5 runs on Java 11 and 17.

@@ -19,9 +19,8 @@ from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-import pytest
-
 from tests.coturn import free_port
+from tests.engines import missing
 
 if TYPE_CHECKING:
     from hearth.store.cassandra.line import Line
@@ -159,7 +158,7 @@ def _accepts(port: int) -> bool:
 def port() -> int:
     """Return the port of the server. It runs as long as this process."""
     if not PROGRAMS.is_dir() or shutil.which("java") is None:
-        pytest.skip("Cassandra is not installed; packaging/test-deps.sh installs it")
+        missing("Cassandra")
     FOLDER.mkdir(mode=0o700, exist_ok=True)
     users = (FOLDER / "users").open("w")
     fcntl.flock(users, fcntl.LOCK_SH)  # Waits for the end of a server that nobody needed any more.

@@ -9,11 +9,10 @@ import tempfile
 from functools import cache
 from pathlib import Path
 
-import pytest
-
 from hearth.store.directory import SqlDirectory
 from hearth.store.sql.database import Connection
 from tests.coturn import free_port
+from tests.engines import missing
 
 _numbers = itertools.count()
 _OPTIONS = "-c listen_addresses=127.0.0.1 -c shared_buffers=32MB -c max_connections=60 -c fsync=off"
@@ -35,7 +34,7 @@ class Server:
         """With `follows`, this is a standby of that server."""
         programs = _programs()
         if programs is None:
-            pytest.skip("PostgreSQL is not installed; packaging/test-deps.sh installs it")
+            missing("PostgreSQL")
         self._programs = programs
         self.folder = Path(tempfile.mkdtemp(prefix="hearth-postgres-"))
         if os.getuid() == 0:

@@ -130,6 +130,22 @@ def look_at_messages(config: Path | None, data: str | None, as_json: bool) -> No
 
 
 @doctor.command()
+@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--data", help="Data directory of the server. Default: ./data.")
+@click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
+def counters(config: Path | None, data: str | None, as_json: bool) -> None:
+    """Check the Valkey or Redis of the server. Exits with 1 if something is wrong."""
+    import asyncio
+
+    from hearth.commands.checkup_counters import check_counters
+
+    chosen = settings(config, data)
+    if chosen.storage.counters is None:
+        require_data(chosen)
+    _report(asyncio.run(check_counters(chosen.storage.counters)), as_json)
+
+
+@doctor.command()
 @click.argument("address")
 @click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
 @click.option("--data", help="Data directory of the server. Default: ./data.")

@@ -101,6 +101,7 @@ class Operator:
                 "No node of the cluster runs on this machine. Start Hearth first."
             )
         from hearth.net.admin import answer
+        from hearth.net.gateway import saved
         from hearth.server.run import run
         from hearth.server.stores import opened
         from hearth.store.lock import AlreadyRunning
@@ -112,7 +113,8 @@ class Operator:
             async with opened(self.config) as world:
                 if asked["operation"] not in _READS:
                     # Saved sessions would resume without the events of this change.
-                    (data / "sessions").unlink(missing_ok=True)
+                    for path in saved.paths(data):
+                        path.unlink()
                 replies.append(await answer(world, json.dumps(asked).encode(), os.getuid()))
 
         with failures(self.config), acting_for_owner(data):

@@ -141,6 +141,7 @@ _SECRET = {
     ("storage", "s3_secret"),
     ("storage", "metadata"),
     ("storage", "messages"),
+    ("storage", "counters"),
     ("cluster", "key"),
 }
 """Settings whose values never appear in an error."""

@@ -44,6 +44,7 @@ from hearth.config.values import (
     ServerAddress,
     Switch,
     TurnUrl,
+    Valkey,
     Workers,
 )
 
@@ -171,6 +172,11 @@ class Storage(Struct, frozen=True, kw_only=True):
     """The keyspace of a Cassandra cluster (version 5 or later) that keeps all messages. The data
     directory then has a copy of them. Without this setting, they are in the data directory alone.
     See [Use Cassandra](operate.md#use-cassandra) before you change this on a server with data."""
+
+    counters: Valkey | None = None
+    """The servers of Valkey or Redis (version 7 or later) that keep failed log-ins, upload quotas
+    and similar counters. Without them, a restart or a takeover resets these counters. See
+    [Use Valkey](operate.md#use-valkey)."""
 
     map_size_bytes: Annotated[
         int,

@@ -119,6 +119,14 @@ Keyspace = Annotated[
         examples=["cassandra://hearth:password@db1.example.org,db2.example.org/hearth"],
     ),
 ]
+Valkey = Annotated[
+    str,
+    Meta(
+        pattern=r"^(valkey|redis)s?://[!-~]+$",
+        description="valkey://USER:PASSWORD@HOST1,HOST2, or valkeys:// for TLS",
+        examples=["valkey://:password@db1.example.org,db2.example.org"],
+    ),
+]
 File = Annotated[Path, Meta(description="the name of a file", examples=["/etc/hearth/tls.pem"])]
 KeyFile = Annotated[Path, Meta(description="the name of a file", examples=["/etc/hearth/tls.key"])]
 NodeName = Annotated[

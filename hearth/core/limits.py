@@ -1,8 +1,8 @@
 """Rate limits with fixed windows (Discord topic, "Rate limits")."""
 
-from collections.abc import Hashable
-
 from msgspec import Struct
+
+from hearth.core.counts import Count, Counts, Key
 
 
 class Rate(Struct, frozen=True, gc=False):
@@ -42,22 +42,16 @@ class Bucket:
         return True
 
 
-class Quota:
-    """The use of each user, or of another key, within an hour from the first use."""
+class Quota(Counts):
+    """The use of each user, or of another key, within a time from the first use."""
 
     PER_S = 3600.0
 
-    def __init__(self) -> None:
-        self._used: dict[Hashable, tuple[float, int]] = {}
-
-    def use(self, key: Hashable, amount: int, most: int, now: float) -> float:
+    def use(self, key: Key, amount: int, most: int, now: float, per_s: float = PER_S) -> float:
         """Count an amount and return 0, or return the seconds to wait if the quota is exceeded."""
-        ends, used = self._used.get(key, (0.0, 0))
-        if now >= ends:
-            if len(self._used) > 10_000:
-                self._used = {k: each for k, each in self._used.items() if each[0] > now}
-            ends, used = now + self.PER_S, 0
+        self.tidy(now)
+        used, ends, _ = self.get(key, now) or Count(0, now + per_s)
         if used + amount > most:
             return ends - now
-        self._used[key] = ends, used + amount
+        self.put(key, Count(used + amount, ends))
         return 0.0

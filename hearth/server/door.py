@@ -13,7 +13,6 @@ from hearth.core.ports.message_log import MessageLog
 from hearth.edge.clock import Clock
 from hearth.edge.metrics import Metrics
 from hearth.edge.tasks import Tasks
-from hearth.net.gateway import saved
 from hearth.net.gateway.connection import Gateway
 from hearth.net.rest.serve import Rest
 from hearth.net.workers.copies import Copies
@@ -35,6 +34,7 @@ from hearth.server.run import (
     finish_requests,
     listen,
 )
+from hearth.server.shelf import save_sessions
 from hearth.server.stores import settings_of
 from hearth.store.blobs_disk import DiskBlobs
 from hearth.store.images import ImagePool
@@ -76,7 +76,7 @@ async def serve_door(config: Config, worker: Worker) -> None:
             await door.moves.leave(line.inherit)
         await gateway.close()
         if whole:
-            saved.save(gateway, saved.path(data, number))
+            await save_sessions(config, gateway, number)
 
 
 class Door:

@@ -39,6 +39,7 @@ from hearth.server.crew import LEAVE_S
 from hearth.server.health import Watch
 from hearth.server.jobs import every
 from hearth.server.patience import LONGEST_PAUSE_S, PAUSE_S
+from hearth.server.shelf import check_shelf
 from hearth.store.identity import Identity, adopt, identity_of
 from hearth.store.lock import lock
 from hearth.store.message_place import follow_messages
@@ -115,6 +116,7 @@ class Member:
     async def join(self) -> None:
         """Become a member. Raises `Unusable`, which names the setting to change, and OSError."""
         self._lock = lock(self._data)
+        await check_shelf(self._config)
         Thread(target=self._loop.run_forever, name="cluster", daemon=True).start()
         await self._there(self._join())
         try:

@@ -38,6 +38,7 @@ from hearth.server.media_streams import MEDIA_SOCKET, accept_streams
 from hearth.server.metrics import count_stores, count_worker
 from hearth.server.patience import OWNER_S, entered
 from hearth.server.previews import open_previews
+from hearth.server.shelf import check_shelf, keep_counters, restore_sessions, save_sessions
 from hearth.server.stores import opened
 from hearth.server.voice import open_voice
 from hearth.server.ways import open_ways
@@ -120,6 +121,9 @@ async def serve(
             # Another node may have served since they were saved.
             for path in saved.paths(data):
                 path.unlink()
+        if member is None and not (worker and worker.others):  # Only at the start of a server.
+            await check_shelf(config)
+        keep_counters(config, world, metrics)
         open_mail(config, world)
         gateway = Gateway(world, scale=config.limits.scale)
         count, refusal = Everywhere(world).count, log_refusal(world)
@@ -135,8 +139,7 @@ async def serve(
             )
             await owner.open(worker.others if member is None else 0)
         # Other workers have saved sessions too if the whole server stopped.
-        for path in saved.paths(data):
-            await saved.restore(gateway, path)
+        await restore_sessions(config, gateway)
         await move_pictures(world)
         whole = Whole(
             count, at_once(refusal), at_once(metrics.text) if owner is None else owner.report
@@ -202,7 +205,7 @@ async def serve(
         if owner is not None:
             await owner.close()
         if member is None:
-            saved.save(gateway, saved.path(data, 0))
+            await save_sessions(config, gateway, 0)
 
 
 class Stop(asyncio.Event):

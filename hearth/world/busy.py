@@ -6,9 +6,9 @@ from hearth.core.limits import Bucket
 
 
 class Busy:
-    """The lock of a home (`turn`), its rate limits, running nonces and slow mode."""
+    """The lock of a home (`turn`), its short rate limits and running nonces."""
 
-    __slots__ = ("buckets", "calls", "inflight", "slow", "turn")
+    __slots__ = ("buckets", "calls", "inflight", "turn")
 
     def __init__(self) -> None:
         self.turn = asyncio.Lock()
@@ -19,15 +19,13 @@ class Busy:
         """
         self.buckets: dict[tuple[str, int | str, int], Bucket] = {}
         self.inflight: dict[bytes, asyncio.Future[None]] = {}
-        self.slow: dict[tuple[int, int], float] = {}
 
     def tidy(self, now: float) -> bool:
         """Delete expired limits; return whether nothing is left."""
         self.buckets = {key: each for key, each in self.buckets.items() if each.ends > now}
-        self.slow = {key: until for key, until in self.slow.items() if until > now}
         return self.idle
 
     @property
     def idle(self) -> bool:
         """Whether no call is running or counted."""
-        return not (self.calls or self.buckets or self.inflight or self.slow)
+        return not (self.calls or self.buckets or self.inflight)

@@ -6,6 +6,9 @@ from hearth.core.operations import Principal
 from hearth.world.home import Home
 from hearth.world.world import World
 
+LONG_S = 300.0
+"""Windows of at least this many seconds are lasting counters, which can survive a restart."""
+
 
 def count_call(
     world: World, home: Home, bucket_name: str, rate: Rate, who: Principal, major: int | str
@@ -19,14 +22,20 @@ def count_call(
         return None
     most = max(1, int(rate.limit * world.settings.scale))
     now = world.clock.now()
-    buckets = home.busy.buckets
     key = bucket_name, major, who.user_id
-    bucket = buckets.get(key)
-    if bucket is None:
-        bucket = buckets[key] = Bucket()
-    allowed = bucket.count(most, rate.per, now)
-    left = bucket.ends - now
-    limit = Limit(bucket_name, most, most - bucket.used, left)
+    if rate.per < LONG_S:
+        buckets = home.busy.buckets
+        bucket = buckets.get(key)
+        if bucket is None:
+            bucket = buckets[key] = Bucket()
+        allowed = bucket.count(most, rate.per, now)
+        used, ends = bucket.used, bucket.ends
+    else:
+        allowed = not world.counters.calls.use(key, 1, most, now, rate.per)
+        used, ends, _ = world.counters.calls.rows[key]
+        used = min(used, most)  # An earlier process can have had a higher limit.
+    left = ends - now
+    limit = Limit(bucket_name, most, most - used, left)
     if not allowed:
         refused = rate_limited(max(round(left, 3), 0.001))
         refused.limit = limit

@@ -2,7 +2,6 @@
 
 import asyncio
 
-from hearth.core.limits import Quota
 from hearth.core.ports.mailer import Mailer
 
 
@@ -19,8 +18,6 @@ class Mailing:
         """Set when a letter enters the queue."""
         self.done: set[int] = set()
         """Letters that were sent, while a full disk keeps them in the queue."""
-        self.sent = Quota()
-        """Letters of the last hour, by kind and person or address."""
 
     @property
     def on(self) -> bool:

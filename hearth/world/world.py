@@ -11,7 +11,6 @@ from hearth.core.errors import STORAGE_FULL, Refused
 from hearth.core.events.base import Event
 from hearth.core.events.messages import MessageAck
 from hearth.core.ids import IdMaker
-from hearth.core.limits import Quota
 from hearth.core.models.attachments import (
     Attachment,
     AttachmentObject,
@@ -41,11 +40,11 @@ from hearth.core.ports.processes import Alone, Bus, Placement
 from hearth.core.ports.voice import Health, IceServer, Route
 from hearth.core.ports.ways import Way
 from hearth.core.search import Search
-from hearth.core.throttle import Throttle
 from hearth.core.visibility import Views
 from hearth.edge.tasks import Tasks
 from hearth.world.activity import Activity
 from hearth.world.calls import Calls
+from hearth.world.counters import Counters
 from hearth.world.counting import Counting
 from hearth.world.home import Home
 from hearth.world.indexing import Indexing
@@ -133,10 +132,7 @@ class World:
         self.mail = Mailing()
         """Mail that leaves this server."""
 
-        self.sent_bytes = Quota()
-        """Bytes of files that each user has sent within the hour."""
-        self.failures = Throttle()
-        """Failed log-ins."""
+        self.counters = Counters()
         self.users = Users(directory)
         self.tokens = Tokens(directory, self.users)
         self.ties = Ties(directory)

@@ -24,6 +24,7 @@ from hearth.store.blobs_s3 import S3Blobs
 from hearth.store.bucket import Bucket
 from hearth.store.comparing import Stopped, is_sound
 from hearth.store.memory import MemoryBlobs
+from tests.engines import missing
 from tests.s3_server import S3Server
 
 MANY = 1 << 40
@@ -308,7 +309,7 @@ asyncio.run(main())
 def test_a_blob_is_flushed_before_it_gets_its_name(tmp_path: Path) -> None:
     strace = shutil.which("strace")
     if strace is None:
-        pytest.skip("strace is not installed")
+        missing("strace")
     command = [strace, "-f", "-y", "-e", "trace=fsync,rename,renameat2,write"]
     command += ["-o", str(tmp_path / "trace"), sys.executable, "-c", ONE, str(tmp_path / "blobs")]
     ran = subprocess.run(command, capture_output=True, check=False, timeout=60)

@@ -245,7 +245,7 @@ async def test_subscriptions_survive_a_restart(tmp_path: Path) -> None:
     await bob.next()
     session_id, seq = bob.client.session.id, bob.client.seq
     await inside.gateway.close()
-    saved.save(inside.gateway, tmp_path / "sessions")
+    await saved.save(inside.gateway, tmp_path / "sessions")
     await inside.stop()
     anew = Inside(inside.directory, 1)
     await saved.restore(anew.gateway, tmp_path / "sessions")

@@ -30,7 +30,7 @@ from tests.doors.inside import (
 async def restart(inside: Inside, path: Path) -> Inside:
     """Save the sessions, stop, and start again with the same data."""
     await inside.gateway.close()
-    saved.save(inside.gateway, path)
+    await saved.save(inside.gateway, path)
     await inside.stop()
     anew = Inside(inside.directory, 1)
     anew.clock.seconds = inside.clock.seconds + 5
@@ -94,7 +94,7 @@ async def test_leaving_a_guild_during_the_restart_ends_a_session(tmp_path: Path)
         await inside.connect(token)
     path = tmp_path / "sessions"
     await inside.gateway.close()
-    saved.save(inside.gateway, path)
+    await saved.save(inside.gateway, path)
     await inside.call("delete_guild_member", ANN, guild_id=DEN, user_id=BOB)
     await inside.stop()
     anew = Inside(inside.directory, 1)
@@ -162,7 +162,7 @@ async def test_shared_events_are_saved_once_in_a_private_file(
         await inside.call("create_message", ANN, {"content": "x" * 1000}, channel_id=TEXT)
     await inside.settle()
     path = tmp_path / "sessions"
-    saved.save(inside.gateway, path)
+    await saved.save(inside.gateway, path)
     assert path.stat().st_mode & 0o777 == 0o600
     assert path.stat().st_size < 3 * 2000 + 2000
     data = msgspec.msgpack.decode(path.read_bytes(), type=Saved)

@@ -200,7 +200,7 @@ async def test_voice_states_survive_a_normal_restart(den: Inside, tmp_path: Path
     await den.settle()
     # Ann's session does not survive the restart.
     del den.gateway.sessions[names[ANN]]
-    save(den.gateway, tmp_path / "sessions")
+    await save(den.gateway, tmp_path / "sessions")
     await den.stop()
     later = Inside(den.directory, 1)
     await restore(later.gateway, tmp_path / "sessions")

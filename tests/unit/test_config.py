@@ -64,6 +64,7 @@ TEXTS = {
     "token": "0123456789abcdef",
     "metadata": "postgresql://hearth:secret@db1,db2/hearth",
     "messages": "cassandra://hearth:secret@db1,db2/hearth",
+    "counters": "valkey://db",
     "level": "debug",
     "scale": "2.5",
     "mode": "open",

@@ -7,7 +7,7 @@ import secrets
 from collections.abc import AsyncIterable, AsyncIterator, Sequence
 from urllib.parse import unquote, urlsplit
 
-from msgspec import UNSET
+from msgspec import UNSET, Struct
 from msgspec.structs import replace
 
 from hearth.core.errors import (
@@ -41,13 +41,13 @@ from hearth.core.models.attachments import (
     signed,
 )
 from hearth.core.models.messages import MessageFields
-from hearth.core.operations import operation
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.permissions import P, has_message_access, resolve
 from hearth.core.ports.blobs import TooLarge
 from hearth.core.ports.failures import StorageFull
 from hearth.core.ports.pictures import BadPicture
-from hearth.world.gate import Check, Reader, Sent
-from hearth.world.scopes import InChannel, InMessages, Open, SignedIn
+from hearth.world.gate import Check, Reader, Sent, call
+from hearth.world.scopes import InChannel, InMessages, OfUser, Open, SignedIn
 from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
@@ -93,7 +93,9 @@ async def receive(
 
     try:
         blob = await world.blobs.put(watched(), most)
-        charge(world, who, blob.size)
+        await call(
+            world, OPERATIONS["count_upload"], SYSTEM, {"user_id": who}, SentBytes(blob.size)
+        )
         upload = Upload(
             part=part,
             filename=filename,
@@ -150,10 +152,18 @@ def _check_type(world: World, field: str, filename: str, content_type: str | Non
         raise invalid_form(((field,), "FILE_TYPE_NOT_ALLOWED", text))
 
 
-def charge(world: World, who: int, size: int) -> None:
+class SentBytes(Struct):
+    """The size of a file that a worker has received."""
+
+    size: int
+
+
+@operation()
+async def count_upload(here: OfUser, body: SentBytes) -> None:
     """Count the bytes that a user sends; refuse with 429 beyond the limit per hour."""
+    world = here.world
     most = int(world.settings.media.user_bytes_per_hour * max(1.0, world.settings.scale))
-    wait_s = world.sent_bytes.use(who, size, most, world.clock.now())
+    wait_s = world.counters.uploads.use(here.home.key, body.size, most, world.clock.now())
     if wait_s:
         raise rate_limited(round(wait_s, 3))
 

@@ -381,11 +381,9 @@ def _slow_down(here: InChannel) -> None:
     if here.may(P.BYPASS_SLOWMODE):
         return
     now = here.world.clock.now()
-    slow, key = here.home.busy.slow, (here.channel.id, here.who.user_id)
-    until = slow.get(key, 0.0)
-    if now < until:
-        raise rate_limited(round(until - now, 3), error=SLOWMODE)
-    slow[key] = now + here.channel.rate_limit_per_user
+    key, per_s = (here.channel.id, here.who.user_id), here.channel.rate_limit_per_user
+    if wait_s := here.world.counters.slow_mode.use(key, 1, 1, now, per_s):
+        raise rate_limited(round(wait_s, 3), error=SLOWMODE)
 
 
 def _reply(

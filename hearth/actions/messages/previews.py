@@ -17,7 +17,6 @@ from hearth.actions.messages.attachments import delete_files, rows_of_message
 from hearth.actions.messages.reading import load_named, message_of, referenced_by
 from hearth.core.errors import Refused
 from hearth.core.events.messages import MessageUpdate
-from hearth.core.limits import Quota
 from hearth.core.media import content_of
 from hearth.core.models.attachments import Attachment
 from hearth.core.models.embeds import EmbedObject, EmbedProviderObject
@@ -80,7 +79,6 @@ class LinkPreviews:
         """Leaves a process that reads pictures to the uploads of people."""
         self._known: dict[str, tuple[float, asyncio.Task[Preview | None]]] = {}
         """Pages by their URL, each with the time at which it is read again."""
-        self._people, self._hosts = Quota(), Quota()
 
     def add(self, home: Home, message: Message) -> None:
         """Start to read the links of a message that have no preview yet. Returns at once."""
@@ -178,9 +176,10 @@ class LinkPreviews:
             host = urlsplit(url).hostname
         except ValueError:
             return False  # The text only looks like a link.
+        pages = self._world.counters.previews
         return not (
-            self._people.use(author_id, 1, int(PAGES_OF_PERSON * scale), now)
-            or self._hosts.use(host, 1, int(PAGES_OF_HOST * scale), now)
+            pages.use(author_id, 1, int(PAGES_OF_PERSON * scale), now)
+            or pages.use(host, 1, int(PAGES_OF_HOST * scale), now)
         )
 
     async def _read(self, url: str) -> Preview | None:

@@ -164,10 +164,10 @@ def _be_patient(here: Open, what: str = "register") -> None:
     if not address:
         return
     key, now = (what, address), world.clock.now()
-    wait = world.failures.wait(key, now)
+    wait = world.counters.failures.wait(key, now)
     if wait > 0:
         raise rate_limited(round(wait, 3))
-    world.failures.attempt(key, max(1, int(FREE_ACCOUNTS * world.settings.scale)), now)
+    world.counters.failures.attempt(key, max(1, int(FREE_ACCOUNTS * world.settings.scale)), now)
 
 
 async def _check_invite(world: World, code: str) -> None:
@@ -306,7 +306,7 @@ async def reset_password(here: Open, body: Reset) -> ResetObject:
     await call(world, OPERATIONS["set_password"], SYSTEM, {"user_id": user.id}, wish)
     if tried is not None:
         tried.succeed()
-    world.failures.succeed(("name", user.username, None))
+    world.counters.failures.succeed(("name", user.username, None))
     await tell_of_password(here, user)
     return ResetObject(token=await give_token(world, user, here))
 

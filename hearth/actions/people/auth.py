@@ -17,6 +17,7 @@ from msgspec.structs import replace
 from hearth.actions.people.emails import user_at
 from hearth.actions.people.login_letters import watch_login
 from hearth.core.clients import client_of
+from hearth.core.counts import Key
 from hearth.core.errors import (
     ACCOUNT_DISABLED,
     INVALID_MFA_CODE,
@@ -188,8 +189,8 @@ class Attempt:
     def __init__(self, here: Scope, name: str, own: bool) -> None:
         world = here.world
         address = said(here, "address")
-        self._failures = world.failures
-        self._keys: list[tuple[object, int]] = [
+        self._failures = world.counters.failures
+        self._keys: list[tuple[Key, int]] = [
             (("name", name, address if own else None), FREE_OF_NAME)
         ]
         if address:

@@ -87,9 +87,10 @@ async def get_gateway(here: Open) -> GatewayObject:
 async def get_bot_gateway(here: AsBot) -> GatewayBotObject:
     """Return the URL of the gateway, the number of shards, and the limits for IDENTIFY."""
     total = max(1, int(DAY.limit * here.world.settings.scale))
-    bucket = here.home.busy.buckets.get((_DAY_BUCKET, here.home.key, here.who.user_id))
-    left = 0.0 if bucket is None else bucket.ends - here.world.clock.now()
-    remaining = total - bucket.used if bucket is not None and left > 0 else total
+    now = here.world.clock.now()
+    count = here.world.counters.calls.get((_DAY_BUCKET, here.home.key, here.who.user_id), now)
+    left = 0.0 if count is None else count.ends - now
+    remaining = total if count is None else max(0, total - count.amount)
     return GatewayBotObject(
         url=str(here.params["gateway_url"]),
         shards=1,

@@ -46,8 +46,8 @@ def address_hash(world: World, address: str) -> bytes:
 
 def may_post(world: World, user_id: int, kind: str, address: str) -> bool:
     """Count a letter against the limits of its person and its address. Return whether it may go."""
-    sent, now, scale = world.mail.sent, world.clock.now(), world.settings.scale
-    place = hash((kind, address_hash(world, address)))
+    sent, now, scale = world.counters.letters, world.clock.now(), world.settings.scale
+    place = kind, address_hash(world, address).hex()
     return not (
         sent.use(place, 1, max(1, int(MOST_TO_ADDRESS * scale)), now)
         or sent.use(user_id, 1, max(1, int(MOST_TO_PERSON * scale)), now)

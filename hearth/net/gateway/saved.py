@@ -2,6 +2,9 @@
 
 The file has one table of distinct payloads, and for each session its values and the indices of its
 events. It is used once. After a crash there is no file, and clients identify again.
+
+With a shelf, this content is there, and the file has only its random name. The file still decides
+whether the sessions are valid: a replica could bring back a value that was used already.
 """
 
 import asyncio
@@ -20,6 +23,8 @@ from hearth.core.events.base import EVERYTHING
 from hearth.core.models.presence import PresencePut
 from hearth.core.models.voice import KeptVoice
 from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.ports.failures import StorageAway
+from hearth.core.ports.shelf import Shelf, Shelved
 from hearth.net.gateway.codec import Payload
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.followed import Wish
@@ -60,6 +65,14 @@ class Saved(Struct, array_like=True):
 
 
 FORMAT = 1
+
+GROUP = "sessions"
+
+SHELVED = b"shelved "
+"""The beginning of a file whose content is the name of a value on the shelf."""
+
+SHELF_S = 2.0
+"""Seconds for storing sessions on the shelf. Afterwards they go into the file."""
 
 
 class Payloads:
@@ -122,8 +135,8 @@ def rebuild(one: SavedSession, payloads: Sequence[Payload]) -> Session:
     return session
 
 
-def save(gateway: Gateway, path: Path) -> None:
-    """Write all sessions to `path`. If writing fails, there is no file."""
+async def save(gateway: Gateway, path: Path, shelf: Shelf | None = None) -> None:
+    """Write all sessions to the shelf or to `path`. If writing fails, there is no file."""
     table = Payloads()
     sessions = [
         describe(gateway, session, table.places(session)) for session in gateway.sessions.values()
@@ -131,19 +144,31 @@ def save(gateway: Gateway, path: Path) -> None:
     payloads = table.rows
     voice = keep_voice(gateway.world)
     data = Saved(FORMAT, gateway.world.clock.wall(), payloads, sessions, voice)
+    content = msgspec.msgpack.encode(data)
+    if shelf is not None:
+        name = SHELVED + os.urandom(16)
+        with suppress(StorageAway, TimeoutError):
+            async with asyncio.timeout(SHELF_S):
+                await shelf.put(GROUP, [Shelved(name, content, DETACHED_S)])
+            content = name
+    if _write(path, content):
+        logger.info("saved sessions=%d payloads=%d", len(sessions), len(payloads))
+
+
+def _write(path: Path, content: bytes) -> bool:
     temporary = path.with_suffix(".new")
     try:
         descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
         with os.fdopen(descriptor, "wb") as file:
-            file.write(msgspec.msgpack.encode(data))
+            file.write(content)
             file.flush()
             os.fsync(file.fileno())
         temporary.replace(path)
     except OSError as error:
         temporary.unlink(missing_ok=True)
         logger.warning("sessions were not saved: %s", error.strerror)
-        return
-    logger.info("saved sessions=%d payloads=%d", len(sessions), len(payloads))
+        return False
+    return True
 
 
 def path(data: Path, worker: int) -> Path:
@@ -165,9 +190,21 @@ def _read_once(path: Path) -> bytes | None:
     return raw
 
 
-async def restore(gateway: Gateway, path: Path) -> None:
+async def _content(path: Path, shelf: Shelf | None) -> bytes | None:
+    """Return the saved sessions of a file once."""
+    found = await asyncio.to_thread(_read_once, path)
+    if found is None or not found.startswith(SHELVED):
+        return found
+    try:
+        return None if shelf is None else await shelf.take(GROUP, found)
+    except StorageAway as error:
+        logger.warning("saved sessions were dropped reason=%s", error)
+        return None
+
+
+async def restore(gateway: Gateway, path: Path, shelf: Shelf | None = None) -> None:
     """Restore the sessions as sessions without a connection, and remove the file."""
-    raw = await asyncio.to_thread(_read_once, path)
+    raw = await _content(path, shelf)
     if raw is None:
         return
     try:

@@ -1,0 +1,1 @@
+"""Drivers of the port `Shelf`: Valkey or Redis, and memory."""

@@ -1,0 +1,132 @@
+"""The counters that last for minutes or hours, and the job that keeps them on a shelf.
+
+Calls read and change memory only. The job saves changes afterwards, so no call waits for it.
+"""
+
+import asyncio
+import json
+import logging
+from contextlib import suppress
+from itertools import islice
+from typing import Any, cast
+
+from hearth.core.counts import Count, Counts, Key
+from hearth.core.limits import Quota
+from hearth.core.ports.clock import Clock
+from hearth.core.ports.failures import StorageAway
+from hearth.core.ports.shelf import Shelf, Shelved
+from hearth.core.throttle import Throttle
+
+logger = logging.getLogger(__name__)
+
+GROUP = "counters"
+
+PAUSE_S = 0.5
+"""Seconds between two saves. A crash loses the counts of this time."""
+
+LAST_S = 1.0
+"""Seconds for the last save when the server stops."""
+
+BATCH = 100
+"""Maximum counts that one step of the event loop saves."""
+
+
+class Counters:
+    """All lasting counters of a server. Their names are part of the stored form."""
+
+    def __init__(self) -> None:
+        self.failures = Throttle()
+        """Failed log-ins, and new accounts of each address."""
+        self.uploads = Quota()
+        """Bytes of files that each user has sent."""
+        self.letters = Quota()
+        """Mails to each person and to each address."""
+        self.previews = Quota()
+        """Pages that were read for each author and from each host."""
+        self.slow_mode = Quota()
+        """Messages by channel and author."""
+        self.calls = Quota()
+        """Calls under rate limits with long windows."""
+
+
+class Keeper:
+    """Loads the counts of earlier processes once, and saves each change."""
+
+    def __init__(self, counters: Counters, shelf: Shelf, clock: Clock) -> None:
+        self._tables: dict[str, Counts] = vars(counters)
+        self._shelf = shelf
+        self._clock = clock
+        self._is_loaded = False
+        self.fault = ""
+        """Why the last save failed. Empty if it succeeded."""
+        for table in self._tables.values():
+            table.changed = set(table.rows)
+
+    async def run(self) -> None:
+        """Save until cancelled, and once more then."""
+        try:
+            while True:
+                await self.save()
+                await asyncio.sleep(PAUSE_S)
+        finally:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(LAST_S):
+                    await self.save()
+
+    async def save(self) -> None:
+        """Bring the shelf up to date. If it is away, a later call does."""
+        try:
+            await self._shelf.put(GROUP, ())
+            if not self._is_loaded:
+                await self._load()
+            for name, table in self._tables.items():
+                await self._save(name, table)
+        except StorageAway as error:
+            if str(error) != self.fault:
+                logger.warning("counters are only in memory reason=%s", error)
+            self.fault = str(error)
+        else:
+            if self.fault:
+                logger.info("counters are saved again")
+            self.fault = ""
+
+    async def _load(self) -> None:
+        found: dict[tuple[str, Key], Count] = {}
+        ahead_s = self._clock.wall() - self._clock.now()
+        async for page in self._shelf.pages(GROUP):
+            for name, key, amount, ends, until, *_ in map(json.loads, page):
+                if name in self._tables:  # A later version can have more.
+                    found[name, _key(key)] = Count(amount, ends - ahead_s, until - ahead_s)
+        # In one step, so that a failure cannot add a count twice.
+        now = self._clock.now()
+        for (name, key), count in found.items():
+            self._tables[name].inherit(key, count, now)
+        self._is_loaded = True
+        logger.info("counters loaded count=%d", len(found))
+
+    async def _save(self, name: str, table: Counts) -> None:
+        assert table.changed is not None
+        if self.fault:  # The shelf may have lost everything.
+            table.changed.update(table.rows)
+        waiting = iter(list(table.changed))
+        while keys := list(islice(waiting, BATCH)):
+            table.changed.difference_update(keys)
+            try:
+                await self._shelf.put(GROUP, [self._shelved(name, key) for key in keys])
+            except BaseException:
+                table.changed.update(keys)
+                raise
+
+    def _shelved(self, table: str, key: Key) -> Shelved:
+        """Return the stored form of a count, whose times are Unix seconds."""
+        now, name = self._clock.now(), json.dumps([table, key]).encode()
+        count = self._tables[table].get(key, now)
+        if count is None:
+            return Shelved(name)
+        ahead_s = self._clock.wall() - now
+        value = [table, key, count.amount, count.ends + ahead_s, count.until + ahead_s]
+        return Shelved(name, json.dumps(value).encode(), count.ends - now)
+
+
+def _key(stored: Any) -> Key:
+    return tuple(cast("list[Any]", stored)) if isinstance(stored, list) else stored

@@ -1,0 +1,186 @@
+"""The port `Shelf` in memory and in Redis, and the counters that are kept on it."""
+
+import secrets
+import signal
+import subprocess
+import time
+from collections.abc import AsyncIterator, Iterator
+from pathlib import Path
+
+import pytest
+
+from hearth.core.ports.failures import Unusable
+from hearth.core.ports.shelf import Shelf, Shelved
+from hearth.edge.clock import Clock
+from hearth.server.shelf import open_shelf, try_shelf
+from hearth.store.shelf import line
+from hearth.store.shelf.address import parsed
+from hearth.store.shelf.memory import MemoryShelf
+from hearth.world.counters import Counters, Keeper
+from tests.harness import WAIT_S, own_port, until_yes
+from tests.valkey import Valkey, address
+
+KEY = bytes(32)
+
+
+@pytest.fixture(autouse=True)
+def patient(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Allow for a busy machine."""
+    monkeypatch.setattr(line, "ANSWER_S", WAIT_S)
+
+
+@pytest.fixture
+def valkey(tmp_path: Path) -> Iterator[Valkey]:
+    with Valkey(tmp_path) as running:
+        yield running
+
+
+@pytest.fixture(params=["memory", "redis"])
+async def shelf(request: pytest.FixtureRequest) -> AsyncIterator[Shelf | None]:
+    if request.param == "memory":
+        yield MemoryShelf(time.monotonic)
+        return
+    async with open_shelf(address(request.getfixturevalue("valkey").port), KEY) as opened:
+        yield opened
+
+
+async def values(shelf: Shelf, group: str = "g") -> set[bytes]:
+    return {value async for page in shelf.pages(group) for value in page}
+
+
+class Machine(Clock):
+    """The counters of a process whose clocks stand still."""
+
+    def __init__(self, shelf: Shelf, now: float = 0.0, wall: float = 1e9) -> None:
+        self.now, self.wall = lambda: now, lambda: wall
+        self.counters = Counters()
+        self.keeper = Keeper(self.counters, shelf, self)
+
+    async def saved(self) -> bool:
+        await self.keeper.save()
+        return not self.keeper.fault
+
+
+async def test_values_are_stored_replaced_and_deleted(shelf: Shelf) -> None:
+    names = [b"%d" % number for number in range(500)]
+    await shelf.put("g", [Shelved(name, name, 600) for name in names])
+    await shelf.put("other", [Shelved(b"2", b"apart", 600)])
+    await shelf.put("g", [Shelved(b"0"), Shelved(b"1", b"", 600), Shelved(b"unknown")])
+    await shelf.put("g", [])
+    assert await values(shelf) == {b"", *names[2:]}
+    assert await values(shelf, "other") == {b"apart"}
+
+
+async def test_a_value_is_taken_once(shelf: Shelf) -> None:
+    value = secrets.token_bytes(1 << 20)
+    await shelf.put("g", [Shelved(b"name", value, 600)])
+    assert await shelf.take("other", b"name") is None
+    assert await shelf.take("g", b"name") == value
+    assert await shelf.take("g", b"name") is None
+
+
+async def test_values_expire(shelf: Shelf) -> None:
+    await shelf.put("g", [Shelved(b"a", b"short", 0.0001), Shelved(b"b", b"long", 600)])
+
+    async def expired() -> bool:
+        return await values(shelf) == {b"long"}
+
+    await until_yes(expired)
+    assert await shelf.take("g", b"a") is None
+
+
+async def test_another_machine_continues_the_counts(shelf: Shelf) -> None:
+    first, second = Machine(shelf), Machine(shelf, now=5000, wall=1e9 + 10)
+    for name in ("ann", "bob", "cat") * 6:
+        first.counters.failures.attempt(("name", name, None), 1, 0)
+    first.counters.uploads.use(7, 60, 100, 0)
+    assert await first.saved()
+    first.counters.failures.succeed(("name", "bob", None))
+    assert await first.saved()
+
+    # These calls come before the earlier counts are loaded.
+    failures, uploads = second.counters.failures, second.counters.uploads
+    failures.succeed(("name", "cat", None))
+    uploads.use(7, 30, 100, 5000)
+    assert await second.saved()
+    assert await second.saved()
+    assert [failures.wait(("name", name, None), 5000) for name in ("ann", "bob", "cat")] == [
+        22,
+        0,
+        0,
+    ]
+    assert uploads.use(7, 11, 100, 5000)
+    assert not uploads.use(7, 10, 100, 5000)
+
+
+async def test_redis_can_neither_read_nor_change_values(valkey: Valkey) -> None:
+    at = address(valkey.port)
+    async with open_shelf(at, KEY) as ours, open_shelf(at, b"another server") as theirs:
+        await ours.put("g", [Shelved(name, b"private", 600) for name in (b"private", b"b")])
+        one, two = valkey.keys("g")
+        assert b"private" not in b"".join([one, two, *valkey.ask("MGET", one, two)])
+        assert not await values(theirs)
+        valkey.ask("SET", two, valkey.ask("GET", one))
+        valkey.ask("SET", one, "short")
+        assert not await values(ours)
+
+
+async def test_counts_return_to_a_server_that_lost_them(valkey: Valkey) -> None:
+    async with open_shelf(address(valkey.port), KEY) as shelf:
+        machine = Machine(shelf)
+        machine.counters.uploads.use(1, 1, 1, 0)
+        assert await machine.saved()
+        valkey.kill()
+        valkey.start()
+        await until_yes(machine.saved)
+        assert len(valkey.keys("counters")) == 1
+
+
+@pytest.mark.parametrize("failure", ["killed", "silent", "replica"])
+async def test_a_replica_takes_over(
+    valkey: Valkey, failure: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    with valkey.replica() as replica:
+        async with open_shelf(address(valkey.port, replica.port), KEY) as shelf:
+            machine = Machine(shelf)
+            machine.counters.uploads.use(1, 1, 1, 0)
+            assert await machine.saved()
+            monkeypatch.setattr(line, "ANSWER_S", 0.3)
+            if failure == "replica":
+                valkey.ask("REPLICAOF", "127.0.0.1", replica.port)
+            else:
+                valkey.process.send_signal(
+                    signal.SIGKILL if failure == "killed" else signal.SIGSTOP
+                )
+            while await machine.saved():
+                pass
+            machine.counters.uploads.use(2, 1, 1, 0)
+            replica.ask("REPLICAOF", "NO", "ONE")
+            await until_yes(machine.saved)
+            assert len(replica.keys("counters")) == 2
+
+
+async def test_tls_needs_a_trusted_certificate_of_the_host(tmp_path: Path) -> None:
+    ca, key, port = tmp_path / "ca.pem", tmp_path / "key.pem", own_port()
+    words = (
+        "openssl req -x509 -newkey ed25519 -nodes -subj /CN=db -addext subjectAltName=IP:127.0.0.1"
+    )
+    subprocess.run([*words.split(), "-out", ca, "-keyout", key], check=True)  # noqa: ASYNC221
+    files = "--tls-cert-file", ca, "--tls-key-file", key
+    at = address(port, scheme="valkeys")
+    with Valkey(tmp_path, "--tls-port", port, "--tls-auth-clients", "no", *files):
+        await try_shelf(f"{at}/3?ca={ca}")
+        for wrong in (at, f"{at}?ca={ca}".replace("127.0.0.1", "localhost")):
+            with pytest.raises(Unusable, match="certificate"):
+                await try_shelf(wrong)
+
+
+@pytest.mark.parametrize("rest", ["", "a,,b", "a:port", "a/db", "a?x=1", "a?ca=f", "[::1", "a..b"])
+def test_an_invalid_address_names_the_setting(rest: str) -> None:
+    with pytest.raises(Unusable, match=r"counters in section \[storage\]"):
+        parsed(f"valkey://:secret@{rest}")
+
+
+def test_old_versions_and_other_modes_are_refused() -> None:
+    assert "version 7 or later" in line.fault_of({"redis_version": "6.2.1"})
+    assert "sentinel" in line.fault_of({"redis_version": "7.2.4", "server_mode": "sentinel"})

@@ -1,0 +1,110 @@
+"""A server with Valkey or Redis: counters and sessions survive a restart, and nothing needs it."""
+
+import json
+import signal
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from tests.command import hearth
+from tests.doors.conftest import Den
+from tests.doors.test_bucket import send
+from tests.doors.test_workers import connections
+from tests.harness import Client, Gateway, Server, until
+from tests.valkey import Valkey, address
+
+
+@pytest.fixture
+def valkey(tmp_path: Path) -> Iterator[Valkey]:
+    with Valkey(tmp_path) as running:
+        yield running
+
+
+@pytest.fixture
+def server(tmp_path: Path, valkey: Valkey, request: pytest.FixtureRequest) -> Iterator[Server]:
+    running = Server(
+        tmp_path / "data",
+        scale=1,
+        HEARTH_STORAGE_COUNTERS=address(valkey.port),
+        HEARTH_MEDIA_USER_BYTES_PER_HOUR="1000",
+        HEARTH_SERVER_WORKERS=getattr(request, "param", "1"),
+    ).start()
+    yield running
+    assert running.stop() == 0
+    assert "Traceback" not in running.log.read_text()
+
+
+async def resume(who: Client, old: Gateway) -> Gateway:
+    await old.close()
+    who.gateway = await Gateway.open(who.server)
+    await who.gateway.send(6, {"token": who.token, "session_id": old.session_id, "seq": old.seq})
+    return who.gateway
+
+
+async def test_counters_survive_a_crash(den: Den, server: Server, valkey: Valkey) -> None:
+    await den.ann.patch(f"/channels/{den.channel}", {"rate_limit_per_user": 3600})
+    await den.say(den.bob, "first")
+    assert (await send(den.ann, den.channel, bytes(600))).status == 200
+    assert (await den.ann.post("/guilds", {"name": "One"})).headers["X-RateLimit-Remaining"] == "9"
+    await until(lambda: len(valkey.keys("counters")) == 3)
+    server.kill()
+    for each in den.clients:
+        await each.close()
+    server.start()
+    await until(lambda: "counters loaded count=3" in server.log.read_text())
+    assert (await den.bob.post(f"/channels/{den.channel}/messages", {"content": "x"})).status == 429
+    assert (await send(den.ann, den.channel, bytes(600))).status == 429
+    assert (await den.ann.post("/guilds", {"name": "Two"})).headers["X-RateLimit-Remaining"] == "8"
+
+
+@pytest.mark.parametrize("server", ["2"], indirect=True)
+async def test_uploads_count_once_for_all_workers(den: Den, server: Server) -> None:
+    assert (await send(den.ann, den.channel, bytes(600))).status == 200
+    while 0 in connections(server).values():
+        den.clients.append(other := Client(server, den.ann.id, den.ann.token, name="ann"))
+        assert (await send(other, den.channel, bytes(600))).status == 429
+
+
+async def test_saved_sessions_are_used_once(den: Den, server: Server, valkey: Valkey) -> None:
+    old = await den.bob.connect()
+    assert server.stop() == 0
+    [key] = valkey.keys("sessions")
+    sealed = valkey.ask("GET", key)
+    assert old.session_id.encode() not in sealed + (server.data / "sessions").read_bytes()
+    server.start()
+    await (await resume(den.bob, old)).event("RESUMED")
+    assert not valkey.keys("sessions")
+    server.kill()
+    await den.bob.close()
+    valkey.ask("SET", key, sealed)  # As a replica that missed the deletion.
+    server.start()
+    await (await resume(den.bob, old)).other(9)
+
+
+async def test_a_server_works_without_valkey(den: Den, server: Server, valkey: Valkey) -> None:
+    valkey.process.send_signal(signal.SIGSTOP)
+    old = await den.bob.connect()
+    assert [(await send(den.ann, den.channel, bytes(600))).status for _ in "12"] == [200, 429]
+    valkey.kill()
+    assert server.stop() == 0
+    server.start()
+    await (await resume(den.bob, old)).event("RESUMED")
+
+
+def test_wrong_settings_are_explained(valkey: Valkey, tmp_path: Path) -> None:
+    def refusal(at: str) -> str:
+        words = "serve", "--data", tmp_path / "data", "--listen", "127.0.0.1:0"
+        done = hearth(*words, HEARTH_STORAGE_COUNTERS=at)
+        assert done.returncode == 1
+        assert "counters in section [storage]" in done.stderr
+        assert "mistyped" not in done.stderr
+        return done.stderr
+
+    assert "the password" in refusal(f"redis://:mistyped@127.0.0.1:{valkey.port}")
+    with Valkey(tmp_path) as second:
+        both = {"HEARTH_STORAGE_COUNTERS": address(second.port, valkey.port)}
+        assert "Several hosts accept writes" in hearth("doctor", "counters", **both).stdout
+    found = json.loads(hearth("doctor", "counters", "--json", **both).stdout)["findings"]
+    assert [each["state"] for each in found] == ["warning", "ok", "ok"]
+    assert "cannot be used" in refusal(address(second.port))
