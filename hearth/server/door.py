@@ -7,7 +7,7 @@ from contextlib import AsyncExitStack
 
 from hearth.config import Config
 from hearth.core.commits import Commit
-from hearth.core.events.messages import MessageAck
+from hearth.core.events.messages import MessageAck, MessageCreate
 from hearth.core.ids import IdMaker
 from hearth.core.ports.message_log import MessageLog
 from hearth.edge.clock import Clock
@@ -170,7 +170,7 @@ async def open_world(stack: AsyncExitStack, config: Config, line: Line, log: Mes
 
 
 class _Marks(ReadMarks):
-    """The read marks that the owner may not have written yet."""
+    """The read marks and mentions that the owner may not have written yet."""
 
     def __init__(self, world: World, line: Line) -> None:
         super().__init__(world.directory, world.tasks)
@@ -178,6 +178,8 @@ class _Marks(ReadMarks):
         self._now = world.clock.now
         self._set: dict[int, float] = {}
         """When each user last read something, in monotonic seconds."""
+        self._mentions = self._counted = 0
+        """The number of messages with mentions, and of those that the owner has counted."""
         world.bus.subscribe(self._learn)
 
     def _learn(self, commit: Commit) -> None:
@@ -185,13 +187,20 @@ class _Marks(ReadMarks):
             if isinstance(event, MessageAck):
                 self._set.pop(event.user, None)
                 self._set[event.user] = self._now()
+            elif type(event) is MessageCreate:
+                message = event.message
+                named = message.mentions or message.mention_roles or message.mention_everyone
+                # Each message in a private channel counts as a mention.
+                self._mentions += bool(named) or message.channel_id == commit.home
         while self._set and self._now() - next(iter(self._set.values())) > 2 * WRITE_AFTER_S:
             del self._set[next(iter(self._set))]
 
     def has_unwritten(self, user_id: int) -> bool:
-        """Return whether SQL may lack a mark of this user."""
-        return user_id in self._set
+        """Return whether SQL may lack a mark or a mention of this user."""
+        return user_id in self._set or self._counted < self._mentions
 
     async def flush(self) -> None:
-        """Let the owner write all marks."""
+        """Let the owner write all marks and mentions."""
+        mentions = self._mentions
         await self._line.flush()
+        self._counted = mentions

@@ -10,6 +10,7 @@ from weakref import WeakSet
 import msgspec
 from msgspec import Struct
 
+from hearth.actions.messages.consumers.unread import catch_up
 from hearth.core.commits import Commit, pack
 from hearth.core.errors import Refused
 from hearth.core.models.guilds import Snapshot
@@ -299,6 +300,7 @@ class Owner:
             return link.pack_snapshot(home.snapshot, home.n)
         if kind is Kind.FLUSH:
             await self._world.read_marks.flush()
+            await catch_up(self._world)
             return b""
         if kind is Kind.FIND:
             return await self._find(data.decode(), wire)

@@ -34,7 +34,7 @@ class Kind(IntEnum):
     UNFOLLOW = 5
     COMMIT = 6
     FLUSH = 7
-    """Write read marks to SQL."""
+    """Write read marks and mentions to SQL."""
     VANISHED = 8
     """A client vanished without a goodbye."""
     FIND = 9
