@@ -27,7 +27,8 @@ from tests.s3_server import S3Server, settings
 ANSWER_S = 10.0
 """Time for a node to answer a request. One that was stopped never does."""
 
-LOOK_S = 0.1
+LOOK_S, LOOK_LIMIT_S = 0.1, 3.0
+"""Pause between two looks at the nodes, and the time for one look."""
 
 KEY = "the-secret-of-this-cluster"
 
@@ -70,7 +71,7 @@ class Node(Server):
 
     async def _get(self, path: str) -> tuple[int, str]:
         try:
-            timeout = aiohttp.ClientTimeout(total=1)
+            timeout = aiohttp.ClientTimeout(total=LOOK_LIMIT_S)
             async with (
                 aiohttp.ClientSession(timeout=timeout) as http,
                 http.get(self.url + path) as answer,

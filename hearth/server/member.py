@@ -8,8 +8,7 @@ import asyncio
 import logging
 import os
 import socket
-import time
-from collections.abc import Callable, Coroutine
+from collections.abc import Coroutine
 from contextlib import suppress
 from pathlib import Path
 from threading import Thread
@@ -21,7 +20,7 @@ from hearth.config import Config
 from hearth.config.sections import Cluster
 from hearth.core.cluster.leases import SILENT_S
 from hearth.core.cluster.nodes import Address, Node, Report, State
-from hearth.core.cluster.status import STATUS_SOCKET, Seen, Status, Work
+from hearth.core.cluster.status import STATUS_SOCKET, Status, Work
 from hearth.core.ports.failures import Unavailable, Unreachable, Unusable
 from hearth.edge.tasks import Tasks
 from hearth.net.admin import AdminDoor
@@ -40,6 +39,7 @@ from hearth.server.health import Watch
 from hearth.server.jobs import every
 from hearth.server.patience import LONGEST_PAUSE_S, PAUSE_S
 from hearth.server.shelf import check_shelf
+from hearth.server.status import WORK, Telling, ahead_of, status_of
 from hearth.store.identity import Identity, adopt, identity_of
 from hearth.store.lock import lock
 from hearth.store.message_place import follow_messages
@@ -67,9 +67,6 @@ CLOCK_S = SKEW_S / 3
 
 LOOK_S = 0.1
 """Interval at which the view of the workers is renewed."""
-
-WORK, WORK_S = "work", 2.0
-"""The service at which a node tells its `Work`, and the time for the answer."""
 
 
 class Member:
@@ -110,6 +107,8 @@ class Member:
         self._guided = Guided(self._data / GUIDE_SOCKET)
         self._prepared = False
         """Whether the data directory belongs to the server."""
+        self._newest = 0, 0.0
+        """The ID of the node that started last, and when this one heard of it."""
         self._lease_by = 0.0
         """When a node that has just joined should have its first lease."""
 
@@ -160,11 +159,16 @@ class Member:
         return owner
 
     async def retire(self, *, whole: bool) -> None:
-        """Take no slot any more. If the `whole` node stops, wait for its workers: they need it."""
+        """Take no slot any more, and wait until nobody needs this process.
+
+        If the `whole` node stops, its workers end first. A node that has just started does not vote
+        yet, so the others could lose their majority.
+        """
         self.watch.willing = False
         latest = now() + LEAVE_S
         while whole and self._guided.loads and now() < latest:  # noqa: ASYNC110
             await asyncio.sleep(LOOK_S)
+        await asyncio.sleep(max(0.0, self._newest[1] + SILENT_S - now()))
 
     async def share(self) -> None:
         """Let other nodes use the same stores. Call this once they are open."""
@@ -248,7 +252,7 @@ class Member:
         except OSError as error:
             raise OSError(error.errno, error.strerror, self._config.cluster.address) from None
         await self._guided.open()
-        self._status = await listen(self._data / STATUS_SOCKET, lambda: _Telling(self._tell))
+        self._status = await listen(self._data / STATUS_SOCKET, lambda: Telling(self._tell))
 
     async def _open_places(self, database: str) -> PostgresPlaces:
         """Connect to the database. Wait for one that was used before."""
@@ -363,6 +367,8 @@ class Member:
         self._other_owner = next(found, None)
 
     def _heard(self, report: Report) -> None:
+        if report.node.id > self._newest[0]:
+            self._newest = report.node.id, now()
         if report.state is State.DEAD and self._owner is not None:
             with suppress(RuntimeError):  # The server has just ended.
                 self._server_loop.call_soon_threadsafe(self._owner.cut, report.node.address)
@@ -375,66 +381,12 @@ class Member:
         logger.error("this node ends reason=%s", reason)
         os._exit(1)
 
-    async def _work_of(self, address: Address) -> Work | None:
-        try:
-            async with asyncio.timeout(WORK_S):
-                return msgspec.msgpack.decode(await self.services.ask(address, WORK), type=Work)
-        except OSError:
-            return None
-
     async def _tell(self) -> Status:
         assert self._node is not None
-        assert self._node.gossip is not None
-        assert self._node.lease is not None
         assert self._places is not None
         assert self._ownership is not None
-        voters = self._node.lease.voters.addresses
-        running = sorted(self._node.gossip.running, key=lambda node: node.name)
-        able = self._node.gossip.able
-        works = await asyncio.gather(*(self._work_of(each.address) for each in running))
-        nodes = [
-            Seen(each.name, shown(each.address), each.address in voters, each.address in able, work)
-            for each, work in zip(running, works, strict=True)
-        ]
-        there = {each.address for each in running}
         owner = self._ownership.owners.get(SLOT)
-        at, since, ahead_s, database = None if owner is None else owner.address, 0, 0.0, ""
-        try:
-            since = await self._places.taken_at(SLOT)
-            ahead_s = await ahead_of(self._places)
-        except Unavailable as error:
-            database = str(error)
-        follower = self._follower
-        return Status(
-            self._name,
-            shown(self._address),
-            nodes,
-            [shown(each) for each in voters if each not in there],
-            None if at is None else shown(at),
-            0 if owner is None else owner.epoch,
-            since,
-            round(ahead_s, 1),
-            database,
-            "" if follower is None else follower.fault or "",
-            self.watch.reason,
-        )
-
-
-class _Telling(asyncio.Protocol):
-    """A connection of `hearth cluster`, which gets the status as JSON."""
-
-    def __init__(self, tell: Callable[[], Coroutine[Any, Any, Status]]) -> None:
-        self._tell = tell
-
-    def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        assert isinstance(transport, asyncio.Transport)
-        self._task = asyncio.get_running_loop().create_task(self._answer(transport))
-
-    async def _answer(self, transport: asyncio.Transport) -> None:
-        try:
-            transport.write(msgspec.json.encode(await self._tell()) + b"\n")
-        finally:
-            transport.close()
+        return await status_of(self._node, owner, self._places, self.services, self.watch)
 
 
 async def _result(future: asyncio.Future[T]) -> T:
@@ -451,19 +403,6 @@ def address_of(text: str) -> Address:
     """Return an address such as `10.0.0.1:7000` or `[fd00::1]:7000`."""
     host, _, port = text.rpartition(":")
     return Address(host.removeprefix("[").removesuffix("]"), int(port))
-
-
-def shown(address: Address) -> str:
-    """Return an address as it stands in the settings."""
-    host = f"[{address.host}]" if ":" in address.host else address.host
-    return f"{host}:{address.port}"
-
-
-async def ahead_of(places: PostgresPlaces) -> float:
-    """Return how far this machine's clock is ahead of the database's, in seconds."""
-    began = time.time()
-    there = await places.wall()
-    return (began + time.time()) / 2 - there  # The answer itself takes time.
 
 
 def check_clock(ahead_s: float) -> None:

@@ -215,6 +215,7 @@ class MemoryLog:
         )
         if row:
             self._rows.append(JournalRow(self._trimmed + len(self._rows) + 1, row))
+            queue[-1].row = self.last_row()
         for entry in queue:
             if self._pending.get((entry.channel_id, entry.id)) is entry:
                 del self._pending[entry.channel_id, entry.id]

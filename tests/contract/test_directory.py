@@ -279,6 +279,8 @@ async def test_records_are_found_by_name_and_location(world: SqlDirectory) -> No
     second = Token(hash=b"second", user_id=ANN, created_at_ms=1)
     await world.commit([second], [])
     assert await world.tokens_of(ANN) == [second, worlds.token]
+    assert await world.token_hashes([ANN, 1]) == {second.hash, worlds.token.hash}
+    assert await world.token_hashes([]) == set()
     assert await world.audit_entries(GUILD, 1) == [worlds.operator_entry]
     assert await world.audit_entries(GUILD, 9, before=1011) == [worlds.entry]
     assert await world.audit_entries(1, 9) == []

@@ -369,6 +369,7 @@ async def test_trimming_the_journal_keeps_its_last_row(rig: Rig):
     assert [row.n for row in await rig.log.journal(0, 50)] == [3, 4, 5]
     assert [row.n for row in await rig.log.journal(3, 1)] == [4]
     assert await rig.log.trim(50) == 2
+    assert rig.log.last_row() == 5
     await rig.create(1, 6)
     assert [row.n for row in await rig.log.journal(0, 50)] == [5, 6]
     assert not [said for said in await rig.log.check(decode) if "ournal" in said]

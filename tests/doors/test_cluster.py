@@ -13,7 +13,7 @@ import pytest
 
 from tests import apart
 from tests.command import hearth
-from tests.harness import Client
+from tests.harness import Client, Gateway
 from tests.nodes import KEY, Node, cluster, insist, linked, owner, put_apart, tried
 from tests.s3_server import S3Server
 
@@ -50,8 +50,8 @@ async def nodes(started: list[Node]) -> list[Node]:
 class Talk:
     """A person who writes to a channel until each message is acknowledged."""
 
-    def __init__(self, nodes: list[Node], ann: Client, channel: int) -> None:
-        self.nodes, self.ann = nodes, ann
+    def __init__(self, nodes: list[Node], ann: Client, guild: int, channel: int) -> None:
+        self.nodes, self.ann, self.guild = nodes, ann, guild
         self.place = f"/channels/{channel}/messages"
 
     @classmethod
@@ -59,8 +59,8 @@ class Talk:
         """Create the person and the channel."""
         serving, name = await owner(nodes), f"ann{next(_names)}"
         ann = await asyncio.to_thread(serving.person, name)
-        _, channel = await asyncio.to_thread(serving.guild, "Den", name)
-        return cls(nodes, ann, channel)
+        guild, channel = await asyncio.to_thread(serving.guild, "Den", name)
+        return cls(nodes, ann, guild, channel)
 
     async def say(self, content: str) -> None:
         """Write a message at the node that serves."""
@@ -123,6 +123,61 @@ async def test_a_node_that_hangs_is_replaced(nodes: list[Node]) -> None:
     await talk.say("two")
     await linked(nodes)
     assert await talk.end() == ["one", "two"]
+
+
+async def test_a_node_for_the_gateway_joins_and_leaves(
+    started: list[Node], nodes: list[Node]
+) -> None:
+    """It has two workers, and its session goes on at another node."""
+    talk, fourth = await Talk.begin(nodes), started[3]
+    fourth.env |= {"HEARTH_CLUSTER_ROLES": "gateway", "HEARTH_SERVER_WORKERS": "2"}
+    await asyncio.to_thread(fourth.start)
+    await linked(started)
+    ann = Client(fourth, talk.ann.id, talk.ann.token, name=talk.ann.name)
+    refused = await ann.get("/users/@me")
+    assert (refused.status, "role" in refused.body["message"]) == (503, True)
+    assert await fourth.status("?role=rest") == (503, "another node serves")
+    assert await fourth.status("?role=gateway") == (200, "ready")
+    assert not (fourth.data / "messages").exists()
+
+    before = await ann.connect()
+    await talk.say("one")
+    assert (await before.event("MESSAGE_CREATE"))["content"] == "one"
+    assert await fourth.metric("hearth_sessions") == 1
+    await ann.session.close()
+    assert await asyncio.to_thread(fourth.stop) == 0
+    await before.other(7)
+    await talk.say("two")
+    after = await Gateway.open(nodes[0])
+    await after.send(6, {"token": ann.token, "session_id": before.session_id, "seq": before.seq})
+    assert (await after.event("MESSAGE_CREATE"))["content"] == "two"
+    await after.event("RESUMED")
+    await asyncio.gather(after.close(), ann.close(), talk.end())
+
+
+async def test_a_mention_counts_at_a_log_in_on_another_node(nodes: list[Node]) -> None:
+    talk, first = await Talk.begin(nodes), await owner(nodes)
+    bob = await asyncio.to_thread(first.person, "bob")
+    await asyncio.to_thread(first.join, talk.guild, "bob")
+    bob.server = next(each for each in nodes if each is not first)
+    await talk.say(f"<@{bob.id}>")
+    await bob.get("/users/@me")  # The answer follows the event of the message.
+    ready = (await bob.connect()).dispatches[0][2]
+    assert [each["mention_count"] for each in ready["read_state"]["entries"]] == [1]
+    await asyncio.gather(bob.close(), talk.end())
+
+
+async def test_sessions_go_on_while_the_owner_replaces_its_processes(nodes: list[Node]) -> None:
+    talk, first = await Talk.begin(nodes), await owner(nodes)
+    other = next(each for each in nodes if each is not first)
+    listener = Client(other, talk.ann.id, talk.ann.token, name=talk.ann.name)
+    staying, moving = await listener.connect(), await talk.ann.connect()
+    assert first.process is not None
+    first.process.send_signal(signal.SIGHUP)
+    await moving.other(7, within=60)
+    await talk.say("one")
+    assert (await staying.event("MESSAGE_CREATE"))["content"] == "one"
+    await asyncio.gather(listener.close(), talk.end())
 
 
 async def test_machines_without_the_key_or_a_name_cannot_join(

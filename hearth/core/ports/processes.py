@@ -1,6 +1,6 @@
 """The ports between the processes of one Hearth: who owns a home, and how changes reach the rest.
 
-Today a single process owns every home (`Alone`). Tests run the same rules through two processes.
+A single process owns every home (`Alone`). Tests run the same rules through two processes.
 """
 
 from collections.abc import Callable, Sequence

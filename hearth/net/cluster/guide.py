@@ -98,7 +98,10 @@ class Guide:
                     lambda: Wire(self._heard, lambda wire: gone.set()), str(self._path)
                 )
                 self.report(Load())
-                await gone.wait()
+                try:
+                    await gone.wait()
+                finally:
+                    self._wire.cut()
             await asyncio.sleep(RETRY_S)
 
     def report(self, load: Load) -> None:

@@ -187,6 +187,7 @@ class NodeLine(Line):
 
     def _gone(self, wire: Wire) -> None:
         if wire is self._wire and self._timer is None and not self._closing:
+            self.lag_s = None
             self._timer = asyncio.get_running_loop().call_later(APART_S, self._part)
         super()._gone(wire)
 

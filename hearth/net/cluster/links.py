@@ -57,12 +57,27 @@ async def accept_links(
 
 async def open_link(address: Address, key: Key, make: Callable[[], P]) -> P:
     """Connect to a node, and return the protocol of the link. Raises OSError."""
+    # uvloop logs an error for a handshake that is cancelled, so it ends by itself.
+    opening = asyncio.ensure_future(_open(address, key, make))
+    try:
+        return (await asyncio.shield(opening))[1]
+    except asyncio.CancelledError:
+        opening.add_done_callback(_abandon)
+        raise
+
+
+def _abandon(opening: asyncio.Future[tuple[asyncio.Transport, P]]) -> None:
+    if not opening.cancelled() and opening.exception() is None:
+        opening.result()[0].abort()
+
+
+async def _open(address: Address, key: Key, make: Callable[[], P]) -> tuple[asyncio.Transport, P]:
     loop = asyncio.get_running_loop()
     client = _socket(address)
     try:
         async with asyncio.timeout(CONNECT_S):
             await loop.sock_connect(client, tuple(address))
-        _, protocol = await loop.create_connection(
+        return await loop.create_connection(
             make,
             sock=client,
             ssl=key.tls(ssl.PROTOCOL_TLS_CLIENT),
@@ -72,4 +87,3 @@ async def open_link(address: Address, key: Key, make: Callable[[], P]) -> P:
     except BaseException:
         client.close()
         raise
-    return protocol

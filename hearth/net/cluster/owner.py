@@ -115,6 +115,12 @@ class ClusterOwner(Owner):
     def _of_node(self, address: Address) -> list[Wire]:
         return [wire for wire, worker in self.workers.items() if worker.address == address]
 
+    def _heard(self, wire: Wire, kind: Kind, number: int, data: bytes) -> None:
+        if self._ending and wire not in self.workers:
+            wire.cut()
+        else:
+            super()._heard(wire, kind, number, data)
+
     async def _say(self, wire: Wire, kind: Kind, data: bytes) -> bytes:
         if kind is Kind.JOIN:
             return _encode(await self._welcome(wire, _decode(data, type=Joining)))

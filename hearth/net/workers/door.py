@@ -207,8 +207,14 @@ class Line:
         frame = link.pack_call(name, who, params, body, query, reason, uploads)
         operation = OPERATIONS.get(name)
         again = operation is None or operation.method in ("", "GET") or _is_once(body)
-        gather_s = GATHER_S if name == "set_session_presence" else 0.0
-        answer = await self._ask(Kind.CALL, frame, again=again, gather_s=gather_s)
+        is_presence = name == "set_session_presence"
+        try:
+            gather_s = GATHER_S if is_presence else 0.0
+            answer = await self._ask(Kind.CALL, frame, again=again, gather_s=gather_s)
+        except Refused:
+            if is_presence:  # The next owner gets all presences anyway.
+                return Reply(None, None)
+            raise
         return link.unpack_reply(name, answer)
 
     async def count(self, name: str, who: Principal, params: dict[str, int | str]) -> Limit | None:

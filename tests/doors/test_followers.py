@@ -1,0 +1,195 @@
+"""The sessions of a cluster's worker that was cut off, or whose owner was replaced."""
+
+import asyncio
+from collections.abc import AsyncIterator
+from contextlib import AsyncExitStack
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from hearth.core.errors import Refused
+from hearth.net.cluster import feed, missed
+from hearth.net.cluster.digests import repair
+from hearth.net.workers import leftovers, owner
+from tests.doors.followers import Follower, Followers, told
+from tests.doors.inside import ANN, BOB, DEN, TEXT, Client, Inside, token_of, told_status
+from tests.harness import until
+
+INVALID_SESSION = 9
+
+
+@pytest.fixture
+async def group(inside: Inside, tmp_path: Path) -> AsyncIterator[Followers]:
+    async with AsyncExitStack() as stack:
+        made = Followers(inside, tmp_path, stack)
+        await made.next_owner()
+        yield made
+
+
+@pytest.fixture
+async def worker(group: Followers) -> Follower:
+    return await group.follower()
+
+
+@pytest.fixture
+async def bob(worker: Follower) -> Client:
+    return await worker.connect(BOB)
+
+
+def messages(client: Client) -> list[tuple[str, Any]]:
+    """Return the events of messages since the last call, with their texts."""
+    return [(t[8:], d.get("content")) for t, d in client.take() if t.startswith("MESSAGE_")]
+
+
+async def test_a_worker_that_returns_gets_each_message_once(
+    group: Followers, worker: Follower, bob: Client
+) -> None:
+    await group.say("one")
+    await told(bob, "MESSAGE_CREATE")
+    await worker.cut()
+    with pytest.raises(Refused):
+        await worker.line.flush()
+    assert await worker.line.unready() == "another node serves"
+    await group.say("two")
+    await worker.mend()
+    assert messages(bob) == [("CREATE", "two")]
+    assert await worker.line.unready() is None
+
+
+@pytest.mark.parametrize("owners", [1, 2])
+async def test_a_new_owner_tells_what_former_ones_only_stored(
+    group: Followers, worker: Follower, bob: Client, owners: int
+) -> None:
+    first, second = await group.say("one"), await group.say("two")
+    await worker.mend()
+    bob.take()
+    await worker.cut()
+    await group.inside.call(
+        "update_message", ANN, {"content": "1"}, channel_id=TEXT, message_id=first
+    )
+    await group.inside.call("delete_message", ANN, channel_id=TEXT, message_id=second)
+    await group.say("three")
+    for _ in range(owners):
+        await group.next_owner()
+        await group.say("more")
+    await worker.mend()
+    before = [("UPDATE", "1"), ("DELETE", None), ("CREATE", "three")]
+    assert messages(bob) == before + owners * [("CREATE", "more")]
+
+
+async def test_changes_of_a_new_owner_reach_a_late_worker_in_order(
+    group: Followers, worker: Follower, bob: Client
+) -> None:
+    await worker.cut()
+    await group.next_owner()
+    await group.say("for all")
+    await group.inside.call(
+        "update_guild_role", ANN, {"permissions": "0"}, guild_id=DEN, role_id=DEN
+    )
+    await group.say("secret")
+    await worker.mend()
+    assert bob.names() == ["MESSAGE_CREATE", "CHANNEL_DELETE", "GUILD_ROLE_UPDATE"]
+    assert INVALID_SESSION not in bob.ops()
+
+
+@pytest.mark.parametrize("lost", ["permission", "pin", "frames", "rows"])
+async def test_sessions_identify_again_if_events_cannot_be_repeated(
+    group: Followers, worker: Follower, bob: Client, monkeypatch: pytest.MonkeyPatch, lost: str
+) -> None:
+    await worker.cut()
+    message = await group.say("secret")
+    if lost == "permission":
+        await group.inside.call(
+            "update_guild_role", ANN, {"permissions": "0"}, guild_id=DEN, role_id=DEN
+        )
+    elif lost == "pin":
+        await group.inside.call("create_pin", ANN, channel_id=TEXT, message_id=message)
+    else:
+        monkeypatch.setattr(
+            *((feed, "KEPT_BYTES") if lost == "frames" else (missed, "MOST_ROWS")), 0
+        )
+    await group.next_owner()
+    await group.say("secret")
+    await worker.mend()
+    assert not messages(bob)
+    assert INVALID_SESSION in bob.ops()
+
+
+async def test_a_token_that_a_former_owner_revoked_ends_its_session(
+    group: Followers, worker: Follower, bob: Client
+) -> None:
+    await worker.cut()
+    await group.world.save([], delete=[token_of(BOB)])
+    await group.say("secret")
+    await group.next_owner()
+    await worker.mend()
+    assert not messages(bob)
+    assert bob.code == 4004
+
+
+async def test_workers_know_the_newest_message_and_the_pins(group: Followers) -> None:
+    message = await group.say("one")
+    at = {"channel_id": TEXT, "message_id": message}
+    await group.inside.call("create_pin", ANN, **at)
+    last = await group.say("two")
+    bob = await (await group.follower()).connect(BOB)
+    [channel] = bob.told[0][2]["guilds"][0]["channels"]
+    assert channel["last_message_id"] == str(last)
+    assert channel["last_pin_timestamp"]
+    await group.say("three")
+    await group.inside.call("update_message", ANN, {"content": "1"}, **at)
+    assert (await told(bob, "MESSAGE_UPDATE"))["pinned"]
+    await group.inside.call("delete_pin", ANN, **at)
+    assert not (await told(bob, "CHANNEL_PINS_UPDATE")).get("last_pin_timestamp")
+
+
+@pytest.mark.parametrize("with_owner", [False, True])
+async def test_the_people_of_a_lost_node_go_offline(
+    group: Followers,
+    worker: Follower,
+    bob: Client,
+    monkeypatch: pytest.MonkeyPatch,
+    with_owner: bool,
+) -> None:
+    monkeypatch.setattr(leftovers if with_owner else owner, "ABSENT_S", 0.1)
+    lost = await group.follower(2)
+    await lost.connect(ANN)
+    await until(lambda: told_status(bob, ANN) == ["online"])
+    await lost.cut()
+    if with_owner:
+        await group.next_owner()
+        await worker.mend()
+    await until(lambda: told_status(bob, ANN) == ["offline"])
+    await until(lambda: [*worker.world.homes[DEN].snapshot.presences] == [BOB])
+
+
+async def test_digests_repair_lost_announcements(
+    group: Followers,
+    worker: Follower,
+    bob: Client,
+    monkeypatch: pytest.MonkeyPatch,
+    caplog: pytest.LogCaptureFixture,
+) -> None:
+    monkeypatch.setattr(owner, "ABSENT_S", 0.0)
+    caplog.set_level("INFO")
+    ann = await worker.connect(ANN)
+    await repair(worker.gateway, worker.line)
+    assert "presences compared" not in caplog.text
+    # The owner believes the opposite of the worker: that Ann is there, and Bob is gone.
+    ann.session.present = False
+    await worker.gateway.announce(bob.session, None)
+    await repair(worker.gateway, worker.line)
+    await until(lambda: [*group.world.homes[DEN].snapshot.presences] == [BOB])
+    await repair(worker.gateway, worker.line)
+    assert caplog.text.count("presences compared") == 1
+
+
+async def test_a_worker_waits_for_an_owner_that_has_its_migrations(
+    group: Followers, caplog: pytest.LogCaptureFixture
+) -> None:
+    starting = asyncio.create_task(group.follower(migrations=2))
+    await until(lambda: "a node of its version" in caplog.text)
+    assert not starting.done()
+    await group.next_owner(migrations=2)
+    await starting
