@@ -4,150 +4,26 @@ clients.
 
 import asyncio
 import io
-import json
-import os
-import re
 import shutil
-import signal
-import socket
-import ssl
-import subprocess
-from collections.abc import AsyncIterator, Callable, Iterator
+from collections.abc import AsyncIterator, Iterator
 from pathlib import Path
 from typing import Any
 
 import aiohttp
 import pytest
 
-from tests.command import hearth
-from tests.harness import PASSWORD, Client, Gateway, Server
-
-Recipe = Callable[[Path, int, int, str, str], list[str]]
-"""Returns a command for a folder, the ports of server and proxy, a certificate and its key."""
-
-PACKAGING = Path(__file__).parents[2] / "packaging"
-
-PATH = f"{os.environ.get('PATH', '')}:/usr/sbin"
+from tests.harness import PASSWORD, Client, Gateway, Server, own_port
+from tests.proxies import Proxy, Recipe, caddy, haproxy, nginx, program
 
 pytestmark = pytest.mark.skipif(
     shutil.which("openssl") is None, reason="the openssl command is missing"
 )
 
 
-def changed(recipe: str, *changes: tuple[str, str]) -> str:
-    """Return a configuration after replacing each pattern exactly once."""
-    text = (PACKAGING / recipe).read_text()
-    for old, new in changes:
-        text, count = re.subn(old, new, text)
-        assert count == 1, old
-    return text
-
-
-def nginx(folder: Path, server: int, port: int, certificate: str, key: str) -> list[str]:
-    """Return the command that runs packaging/nginx.conf."""
-    recipe = changed(
-        "nginx.conf",
-        (r"server 127\.0\.0\.1:8080;", f"server 127.0.0.1:{server};"),
-        (r"listen 443 ssl;", f"listen 127.0.0.1:{port} ssl;"),
-        (r"\n *listen \[::\]:443 ssl;", ""),
-        (r"ssl_certificate /.*;", f"ssl_certificate {certificate};"),
-        (r"ssl_certificate_key /.*;", f"ssl_certificate_key {key};"),
-    )
-    paths = "".join(
-        f"{name}_temp_path {folder / name};\n"
-        for name in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
-    )
-    user = "user root;\n" if os.geteuid() == 0 else ""
-    file = folder / "nginx.conf"
-    file.write_text(
-        f"{user}daemon off;\nworker_processes 1;\nerror_log {folder / 'error.log'};\n"
-        f"pid {folder / 'pid'};\nevents {{}}\n"
-        f"http {{\naccess_log off;\n{paths}{recipe}}}\n"
-    )
-    return ["nginx", "-c", str(file)]
-
-
-def caddy(folder: Path, server: int, port: int, certificate: str, key: str) -> list[str]:
-    """Return the command that runs packaging/Caddyfile with a given certificate."""
-    recipe = changed(
-        "Caddyfile",
-        (
-            r"\nchat\.example\.org \{\n",
-            f"\nhttps://localhost:{port} {{\n\tbind 127.0.0.1\n\ttls {certificate} {key}\n",
-        ),
-        (r"127\.0\.0\.1:8080", f"127.0.0.1:{server}"),
-    )
-    file = folder / "Caddyfile"
-    file.write_text(f"{{\n\tadmin off\n\tauto_https off\n}}\n{recipe}")
-    return ["caddy", "run", "--adapter", "caddyfile", "--config", str(file)]
-
-
-def haproxy(folder: Path, server: int, port: int, certificate: str, key: str) -> list[str]:
-    """Return the command that runs packaging/haproxy.cfg."""
-    both = folder / "both.pem"
-    both.write_text(Path(certificate).read_text() + Path(key).read_text())
-    file = folder / "haproxy.cfg"
-    file.write_text(
-        changed(
-            "haproxy.cfg",
-            (r"bind :443 ssl crt \S+", f"bind 127.0.0.1:{port} ssl crt {both}"),
-            (r"server one 127\.0\.0\.1:8080", f"server one 127.0.0.1:{server}"),
-        )
-    )
-    return ["haproxy", "-db", "-f", str(file)]
-
-
-class Proxy:
-    """A proxy in front of a server. Only names, addresses and files of its configuration are
-    changed.
-    """
-
-    def __init__(self, recipe: Recipe, folder: Path, server: Server) -> None:
-        self.server = server
-        with socket.create_server(("127.0.0.1", 0)) as probe:
-            self.port = probe.getsockname()[1]
-        done = hearth("admin", "--data", server.data, "cert", "--json")
-        made = json.loads(done.stdout)
-        self.trust = ssl.create_default_context(cafile=made["ca"])
-        command = recipe(folder, server.port, self.port, made["certificate"], made["key"])
-        command[0] = shutil.which(command[0], path=PATH) or command[0]
-        env = {**os.environ, "XDG_DATA_HOME": str(folder), "XDG_CONFIG_HOME": str(folder)}
-        log = folder / "proxy.log"
-        with log.open("wb") as told:
-            self.process = subprocess.Popen(command, stdout=told, stderr=told, env=env)
-        while True:
-            try:
-                socket.create_connection(("127.0.0.1", self.port)).close()
-            except ConnectionRefusedError:
-                assert self.process.poll() is None, log.read_text()
-            else:
-                break
-
-    @property
-    def url(self) -> str:
-        """Return the address of the proxy."""
-        return f"https://localhost:{self.port}"
-
-    def http(self, address: str = "127.0.0.1") -> aiohttp.ClientSession:
-        """Return an HTTP client that uses a given local address."""
-        connector = aiohttp.TCPConnector(
-            ssl=self.trust, local_addr=(address, 0), family=socket.AF_INET
-        )
-        return aiohttp.ClientSession(connector=connector)
-
-    def stop(self) -> None:
-        """Stop the proxy."""
-        self.process.terminate()
-        # HAProxy ends by the signal itself.
-        assert self.process.wait(20) in (0, -signal.SIGTERM)
-
-
 @pytest.fixture(scope="module", params=[nginx, caddy, haproxy], ids=lambda each: each.__name__)
 def recipe(request: pytest.FixtureRequest) -> Recipe:
     """Return each configuration whose program is installed."""
-    name = request.param.__name__
-    if shutil.which(name, path=PATH) is None:
-        pytest.skip(f"{name} is not installed: see packaging/test-deps.sh")
+    program(request.param)
     return request.param
 
 
@@ -268,18 +144,10 @@ async def test_the_server_gets_the_real_client_address(recipe: Recipe, tmp_path:
 
 
 async def test_haproxy_leaves_out_a_machine_that_is_away(tmp_path: Path) -> None:
-    if shutil.which("haproxy", path=PATH) is None:
-        pytest.skip("haproxy is not installed: see packaging/test-deps.sh")
-
-    def two(folder: Path, server: int, port: int, certificate: str, key: str) -> list[str]:
-        command = haproxy(folder, server, port, certificate, key)
-        with Path(command[-1]).open("a") as file:
-            # Nothing listens on this address.
-            file.write("    server two 127.0.0.9:1\n")
-        return command
-
+    program(haproxy)
+    away = Server(tmp_path / "away", port=own_port())
     server = Server(tmp_path / "data", HEARTH_HTTP_TRUSTED_PROXIES="127.0.0.1").start()
-    proxy = await asyncio.to_thread(Proxy, two, tmp_path, server)
+    proxy = await asyncio.to_thread(Proxy, haproxy, tmp_path, server, away)
     async with proxy.http() as http:
         for _ in range(20):
             async with http.get(f"{proxy.url}/api/v10/gateway") as answer:
