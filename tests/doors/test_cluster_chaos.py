@@ -1,0 +1,106 @@
+"""One of three nodes fails at random, while people write and listen on all of them.
+
+`HEARTH_SEEDS=17,18 make soak ARGS='tests/doors/test_cluster_chaos.py -k random'` repeats runs.
+"""
+
+import asyncio
+import os
+import random
+import traceback
+from collections.abc import Iterator
+from statistics import median
+from typing import NamedTuple, Self
+
+import pytest
+
+from tests import apart
+from tests.nodes import owner
+from tests.outages import Crowd, Outage, away, kill, show, three_nodes, whole
+from tests.s3_server import S3Server
+
+SEEDS = 200
+"""Number of random failures in `make soak`."""
+
+RUN_S = 120.0
+"""Timeout for one run, in seconds."""
+
+OUTAGES: list[Outage] = ["kill", "freeze", "cut"]
+
+
+class Plan(NamedTuple):
+    """A failure: its kind, its node, its moment and its duration."""
+
+    outage: Outage
+    place: int
+    """Counted from the owner."""
+    after_s: float
+    lasts_s: float
+    """With 0, the failure lasts until the other nodes serve again."""
+
+    @classmethod
+    def draw(cls, seed: int) -> Self:
+        """Return the failure of a seed. Many end at about the time of the takeover."""
+        chance = random.Random(seed)
+        outage, place = chance.choice(OUTAGES), chance.choice([0, 0, 0, 0, 1, 2])
+        return cls(outage, place, chance.random(), chance.uniform(0.2, 7.0))
+
+    def __str__(self) -> str:
+        return f"{self.outage} {'other' if self.place else 'owner'}"
+
+
+@pytest.fixture(scope="module")
+def crowd(tmp_path_factory: pytest.TempPathFactory, s3: S3Server) -> Iterator[Crowd]:
+    """Start three nodes that can be cut off."""
+    if not apart.is_possible():
+        pytest.skip("this system allows no network namespaces")
+    with three_nodes(tmp_path_factory.mktemp("chaos"), s3, apart=True) as nodes:
+        yield Crowd(nodes)
+
+
+async def run(crowd: Crowd, plan: Plan) -> tuple[float, str]:
+    """Check all messages around a failure. Return the pause of text, and a report."""
+    nodes, traffic = crowd.nodes, None
+    try:
+        async with asyncio.timeout(RUN_S):
+            await whole(nodes)
+            traffic = await crowd.traffic()
+            async with traffic.running():
+                node = nodes[nodes.index(await owner(nodes)) - plan.place]
+                await asyncio.sleep(plan.after_s)
+                async with away(node, plan.outage):
+                    await (asyncio.sleep(plan.lasts_s) if plan.lasts_s else traffic.flows(node))
+    except TimeoutError as error:
+        raise AssertionError(f"no end of {plan!r}\n{traffic}") from error
+    here = traffic.lost([node])
+    lost = f"sessions_lost_there={here} elsewhere={traffic.lost(nodes) - here}"
+    return traffic.pause_s(node), f"{node.data.name} messages={len(traffic.posts)} {lost}"
+
+
+@pytest.mark.timeout(300)
+@pytest.mark.parametrize("outage", OUTAGES)
+async def test_a_failure_loses_and_doubles_no_message(crowd: Crowd, outage: Outage) -> None:
+    await run(crowd, Plan(outage, 0, 0, 0))
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(0)
+async def test_random_failures(crowd: Crowd, capsys: pytest.CaptureFixture[str]) -> None:
+    """The runs go on after a fault, so that one pass shows all faults."""
+    chosen = [int(each) for each in os.environ.get("HEARTH_SEEDS", "").split(",") if each]
+    pauses: dict[str, list[float]] = {}
+    failed: list[int] = []
+    for seed in chosen or range(SEEDS):
+        plan = Plan.draw(seed)
+        try:
+            pause_s, report = await run(crowd, plan)
+            pauses.setdefault(str(plan), []).append(pause_s)
+            report = f"pause_s={pause_s:.1f} {report}"
+        except Exception:  # noqa: BLE001
+            failed.append(seed)
+            report = f"FAILED\n{traceback.format_exc()}"
+            for node in crowd.nodes:
+                kill(node)
+        show(capsys, f"seed={seed} {plan} for_s={plan.lasts_s:.1f} {report}")
+    for name, its in sorted(pauses.items()):
+        show(capsys, f"{name} runs={len(its)} median_s={median(its):.1f} longest_s={max(its):.1f}")
+    assert not failed

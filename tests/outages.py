@@ -1,0 +1,138 @@
+"""Three running nodes, and the ways in which one of them goes away and comes back."""
+
+import asyncio
+import re
+import signal
+import time
+from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, asynccontextmanager, contextmanager
+from pathlib import Path
+from typing import Literal
+
+import pytest
+
+from tests.doors.conftest import Den
+from tests.harness import Client
+from tests.nodes import Node, cluster, insist, put_apart
+from tests.s3_server import S3Server
+from tests.traffic import Traffic
+
+Outage = Literal["kill", "freeze", "cut", "stop"]
+"""SIGKILL, SIGSTOP, the loss of the network, and SIGTERM."""
+
+LOOK_S = 0.1
+"""Pause between two questions to a node that is not ready, in seconds."""
+
+START_S = 180.0
+"""Timeout for the start of a cluster, in seconds."""
+
+ATTEMPTS = 3
+"""Number of attempts of a test that needs a cluster without failures."""
+
+_UPSET = re.compile(r"this node starts again|clients are sent to other nodes")
+
+
+@contextmanager
+def three_nodes(
+    folder: Path, s3: S3Server, *, apart: bool = False, roles: Sequence[str] = (), **env: str
+) -> Generator[list[Node]]:
+    """Run a cluster during the block. With `apart`, its nodes can be cut off."""
+    with ExitStack() as stack, ThreadPoolExecutor() as threads:
+        nodes = threads.submit(asyncio.run, cluster(folder, s3)).result()[:3]
+        if apart:
+            stack.callback(put_apart(nodes).close)
+        for node, its in zip(nodes, roles, strict=False):
+            node.env["HEARTH_CLUSTER_ROLES"] = its
+        for node in nodes:
+            node.env |= env
+            stack.callback(kill, node)
+        nodes[0].start()
+        threads.submit(asyncio.run, asyncio.wait_for(whole(nodes), START_S)).result()
+        yield nodes
+
+
+def kill(node: Node) -> None:
+    """End all processes of a node at once, if it runs."""
+    if node.process is not None:
+        node.signal(signal.SIGKILL)
+        node.kill()
+
+
+async def whole(nodes: Sequence[Node]) -> None:
+    """Start the nodes that do not run, and wait until all of them serve."""
+    await asyncio.gather(*(asyncio.to_thread(each.start) for each in nodes if not each.process))
+    for node in nodes:
+        while (await node.status())[0] != 200:
+            assert node.process is not None
+            assert node.process.poll() is None, node.log.read_text()[-2000:]
+            await asyncio.sleep(LOOK_S)
+
+
+@asynccontextmanager
+async def away(node: Node, outage: Outage) -> AsyncGenerator[None]:
+    """Keep a node away during the block, and then wait until it serves again."""
+    with ExitStack() as back:
+        if outage == "kill":
+            kill(node)
+        elif outage == "stop":
+            assert await asyncio.to_thread(node.stop) == 0
+        elif outage == "freeze":
+            node.signal(signal.SIGSTOP)
+            back.callback(node.signal, signal.SIGCONT)
+        else:
+            assert node.machine is not None
+            node.machine.cut()
+            back.callback(node.machine.mend)
+        yield
+    await whole([node])
+
+
+async def undisturbed(nodes: Sequence[Node], attempt: Callable[[], Awaitable[object]]) -> None:
+    """Run a test, and repeat it if it failed while a lease ran out, as on an overloaded machine."""
+
+    def upsets() -> int:
+        return sum(len(_UPSET.findall(each.log.read_text())) for each in nodes)
+
+    for _ in range(ATTEMPTS):
+        await whole(nodes)
+        before = upsets()
+        try:
+            await attempt()
+            return
+        except Exception:
+            if upsets() == before:
+                raise
+    pytest.skip("this machine is so busy that nodes lose their leases")
+
+
+class Crowd:
+    """A guild with two people for each node."""
+
+    def __init__(self, nodes: Sequence[Node]) -> None:
+        self.nodes = nodes
+        self.people: list[Client] = []
+        self.guild = 0
+
+    async def traffic(self) -> Traffic:
+        """Return the traffic for a new channel."""
+        if not self.guild:
+            await undisturbed(self.nodes, lambda: asyncio.to_thread(self._gather))
+        ann, place = self.people[0], f"/guilds/{self.guild}/channels"
+        try:
+            made = await insist(ann, self.nodes, "POST", place, json={"name": "talk"})
+        finally:
+            await ann.close()
+        return Traffic(self.nodes, self.people, int(made["id"]))
+
+    def _gather(self) -> None:
+        den = Den(self.nodes[0])
+        for _ in range(2 * len(self.nodes) - 2):
+            den.member("cat")
+        self.people, self.guild = den.clients, den.guild
+
+
+def show(capsys: pytest.CaptureFixture[str], progress: str) -> None:
+    """Print a line during a long test, with the time as the logs of nodes have it."""
+    with capsys.disabled():
+        print(time.strftime("%H:%M:%SZ", time.gmtime()), progress, flush=True)  # noqa: T201
