@@ -87,6 +87,7 @@ export interface ChannelForm {
   topic?: string | null;
   parent_id?: Id | null;
   rate_limit_per_user?: number;
+  rtc_region?: string | null;
   link_previews?: boolean;
   /** Picture of a group, as a data URI. */
   icon?: string | null;
@@ -97,6 +98,11 @@ export async function createChannel(guildId: Id, form: ChannelForm): Promise<Cha
   const made = await request<Channel>("POST", `/guilds/${guildId}/channels`, { body: form });
   apply("CHANNEL_CREATE", made);
   return made;
+}
+
+/** Return the regions that a voice channel can choose. */
+export function voiceRegions(guildId: Id): Promise<{ id: string; name: string }[]> {
+  return request("GET", `/guilds/${guildId}/regions`);
 }
 
 export async function changeChannel(channelId: Id, change: Partial<ChannelForm>): Promise<void> {

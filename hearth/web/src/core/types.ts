@@ -76,6 +76,7 @@ export interface Channel {
   last_message_id?: Id | null;
   last_pin_timestamp?: string | null;
   rate_limit_per_user?: number;
+  rtc_region?: string | null;
   /** False if links in messages get no previews. */
   link_previews?: boolean;
   /** Maximum people in a voice channel; 0 is no limit. */

@@ -38,6 +38,15 @@ test("a cut connection is resumed from the last event", () => {
   expect(machine.receive({ op: 0, s: 8, t: "RESUMED", d: {} }, at)).toContainEqual({ do: "state", state: "ready" });
 });
 
+test("in voice, a lost session is replaced at once, but a refused log-in still waits", () => {
+  const machine = connected();
+  machine.urgent = true;
+  machine.receive({ op: 9, d: false }, 1000);
+  expect(machine.tick(1000)).toEqual([{ do: "send", op: 2, d: { token: "t" } }]);
+  machine.receive({ op: 9, d: false }, 1010);
+  expect(machine.tick(1010)).toEqual([]);
+});
+
 test("a session that is gone is identified anew after a while", () => {
   const machine = connected();
   machine.closed(1006, 100);

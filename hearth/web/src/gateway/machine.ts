@@ -23,7 +23,7 @@ export interface Payload {
 
 const OP = { DISPATCH: 0, HEARTBEAT: 1, IDENTIFY: 2, RESUME: 6, RECONNECT: 7, INVALID: 9, HELLO: 10, ACK: 11 };
 const LONGEST_WAIT_MS = 15_000;
-/** Longest pause before a new IDENTIFY. After a crash, all clients return within this time, and calls within five seconds. */
+/** Longest pause before a new IDENTIFY. After a crash, all clients return within this time. */
 const REFUSED_MS = 1_500;
 const HELLO_MS = 15_000;
 /** Close codes after which another attempt would fail too. */
@@ -38,6 +38,8 @@ const SESSION_GONE = new Set([4007, 4009, 4003]);
 /** The connection of one person. It always goes to the server of the page. Times are monotonic milliseconds; `random` gives 0 ≤ x < 1. */
 export class Machine {
   state: State = "waiting";
+  /** Whether the person is in voice. A lost session is then replaced without a pause, because sound may depend on it. */
+  urgent = false;
   private readonly url: string;
   private readonly identify: Record<string, unknown>;
   private readonly random: () => number;
@@ -81,8 +83,8 @@ export class Machine {
       case OP.RECONNECT:
         return this.giveUp(now);
       case OP.INVALID:
+        this.identifyAt = this.urgent && this.session && d !== true ? now : now + REFUSED_MS * (0.2 + 0.8 * this.random());
         if (d !== true) this.forget();
-        this.identifyAt = now + REFUSED_MS * (0.2 + 0.8 * this.random());
         return [];
       case OP.DISPATCH:
         return this.dispatch(payload.t ?? "", d);

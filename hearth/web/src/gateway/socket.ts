@@ -3,6 +3,8 @@ import { gatewayUrl, introduction, takeSocket } from "../core/early.ts";
 import { Driver, type Wire } from "./driver.ts";
 import { Machine, type Output, type Payload, type State } from "./machine.ts";
 
+const VOICE_STATE = 4;
+
 export interface Listener {
   dispatch(name: string, d: unknown): void;
   state(state: State): void;
@@ -27,6 +29,7 @@ export class Connection {
 
   /** Send a command. Without a connection the command is dropped. */
   send(op: number, d: unknown): void {
+    if (op === VOICE_STATE) this.machine.urgent = (d as { channel_id: unknown }).channel_id !== null;
     if (this.machine.state === "ready") this.driver.run([{ do: "send", op, d }]);
   }
 

@@ -93,6 +93,7 @@ export const audit = texts("audit", {
     mentionable: "Anyone can mention it",
     nsfw: "Age-restricted",
     rate_limit_per_user: "Slow mode",
+    rtc_region: "Region",
     link_previews: "Link previews",
     communication_disabled_until: "Timed out until",
     $add: "Roles added",

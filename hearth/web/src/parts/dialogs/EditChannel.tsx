@@ -1,6 +1,6 @@
-// Settings of a channel or category: name, topic, slow mode, link previews and permissions.
-import { createSignal, type JSX, lazy, Show, Suspense } from "solid-js";
-import { changeChannel } from "../../actions/guilds.ts";
+// Settings of a channel or category: name, topic, slow mode, region, link previews and permissions.
+import { createSignal, type JSX, lazy, onMount, Show, Suspense } from "solid-js";
+import { changeChannel, voiceRegions } from "../../actions/guilds.ts";
 import { ChannelType, type Id } from "../../core/types.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
 import { channelName, channels, isVoice, may } from "../../store/channels.ts";
@@ -25,6 +25,20 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
   const topic = draftOf(`${props.channelId}.topic`, () => channel()?.topic ?? "");
   const slow = draftOf(`${props.channelId}.slow`, () => String(channel()?.rate_limit_per_user ?? 0));
   const previews = draftOf(`${props.channelId}.previews`, () => String(channel()?.link_previews !== false));
+  const region = draftOf(`${props.channelId}.region`, () => channel()?.rtc_region ?? "");
+  const [regions, setRegions] = createSignal<[string, string][]>([]);
+  onMount(async () => {
+    const one = channel();
+    if (!one?.guild_id || !isVoice(one)) return;
+    // Without the list, all other settings still work.
+    const found = await voiceRegions(one.guild_id).catch(() => []);
+    setRegions(found.map(({ id, name }) => [id, name]));
+  });
+  const regionChoices = (): [string, string][] => {
+    const saved = channel()?.rtc_region;
+    const away: [string, string][] = saved && !regions().some(([id]) => id === saved) ? [[saved, `${saved} (${text.regionAway})`]] : [];
+    return [["", text.automatic], ...regions(), ...away];
+  };
   const category = () => channel()?.type === ChannelType.CATEGORY;
   const manage = () => may(channel(), "MANAGE_CHANNELS");
   const slowModes = (): [string, string][] => {
@@ -37,10 +51,11 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
       ...(name.changed() && { name: name().trim() }),
       ...(topic.changed() && { topic: topic().trim() || null }),
       ...(slow.changed() && { rate_limit_per_user: Number(slow()) }),
+      ...(region.changed() && { rtc_region: region() || null }),
       ...(previews.changed() && { link_previews: previews() === "true" }),
     };
     if (Object.keys(change).length && !(await attempt(() => changeChannel(props.channelId, change)))) return;
-    for (const field of [name, topic, slow, previews]) field.clear();
+    for (const field of [name, topic, slow, region, previews]) field.clear();
     props.onClose();
   };
   return (
@@ -80,6 +95,16 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
                 value={slow()}
                 onChange={(event) => slow.set(event.currentTarget.value)}
               />
+              <Show when={regions().length > 1}>
+                <SelectField
+                  label={text.region}
+                  hint={text.regionHint}
+                  options={regionChoices()}
+                  disabled={!manage()}
+                  value={region()}
+                  onChange={(event) => region.set(event.currentTarget.value)}
+                />
+              </Show>
               <Switch
                 label={text.previews}
                 hint={text.previewsHint}
