@@ -3,11 +3,12 @@
 import asyncio
 import logging
 import socket
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from importlib import import_module
 
 from hearth.config import Config
 from hearth.core.ports.voice import Media, MediaListener, MediaSettings
+from hearth.core.voice_nodes import TICK_S
 from hearth.edge.addresses import LOOPBACK, own_ipv4
 from hearth.edge.metrics import Metrics
 from hearth.net.gateway.connection import Gateway
@@ -15,7 +16,8 @@ from hearth.net.rest.serve import Rest
 from hearth.net.rest.sockets import HttpServer
 from hearth.net.voice.connection import VoiceConnection
 from hearth.net.voice.door import VoiceDoor
-from hearth.net.voice.turn import Turn, stun_of
+from hearth.net.voice.placing import Placing
+from hearth.net.voice.turn import GUEST, TRY_S, Turn, stun_of
 from hearth.server.jobs import every
 from hearth.server.metrics import count_voice
 from hearth.sfu.udp import bound
@@ -40,10 +42,9 @@ def open_voice(
 
     Return None if there is no address for media.
     """
-    voice = _door(config, world, gateway, http, places)
+    voice = voice_door(config, gateway, http, places)
     if voice is None:
         gateway.has_voice = False
-        logger.info("no voice: the server has no TCP address, and [voice] udp is not set")
         return None
 
     def connect(
@@ -55,20 +56,40 @@ def open_voice(
     rest.same_address = config.voice.same_address
     rest.voice_ip = next((ip for ip in config.voice.addresses if "." in ip), "")
     world.check_voice = voice.check
-    world.settings.guests_check_voice = config.voice.guests_check
-    world.voice_relays = voice.relays
+    _offer_tests(config, world)
     world.voice_health = voice.health
     world.tasks.start(every(1.0, voice.sweep), name="voice")
     count_voice(metrics, voice)
     return voice
 
 
-def _door(
-    config: Config, world: World, gateway: Gateway, http: HttpServer, places: Sequence[Place]
+def place_voice(config: Config, world: World, name: str) -> None:
+    """Place the rooms of a cluster, as its owner on the node `name`."""
+    placing = Placing(world, name)
+    world.check_voice, world.voice_health = placing.check, placing.health
+    _offer_tests(config, world)
+    world.tasks.start(every(TICK_S, placing.tick), name="voice")
+
+
+def _offer_tests(config: Config, world: World) -> None:
+    """Let browsers test their connection, with short-lived passwords. User 0 is a guest."""
+    turn = Turn(config.voice.turn, config.voice.turn_secret or "")
+    world.settings.guests_check_voice = config.voice.guests_check
+    world.voice_relays = lambda user_id: turn.servers(user_id or GUEST, world.clock.wall(), TRY_S)
+
+
+def voice_door(
+    config: Config,
+    gateway: Gateway,
+    http: HttpServer,
+    places: Sequence[Place],
+    node: str = "",
+    level: Callable[[], Awaitable[object]] | None = None,
 ) -> VoiceDoor | None:
     """Return the voice gateway, which starts the media server at its first use."""
     place = _place(config, places)
     if place is None:
+        logger.info("no voice: the server has no TCP address, and [voice] udp is not set")
         return None
     settings = _settings(config, place, places)
 
@@ -98,14 +119,23 @@ def _door(
         return media
 
     return VoiceDoor(
-        world,
+        gateway.world,
         open_media,
         away=gateway.is_away,
         scale=config.limits.scale,
         turn=Turn(config.voice.turn, config.voice.turn_secret or ""),
         p2p=config.voice.p2p,
         stun=stun_of(config.voice.turn, config.voice.stun),
+        node=node,
+        level=level,
     )
+
+
+def media_ip_of(config: Config, places: Sequence[Place]) -> str:
+    """Return the address of this node for the media of bots, which know only IPv4."""
+    place = _place(config, places)
+    hosts = () if place is None else _settings(config, place, places).hosts
+    return next((host for host in hosts if "." in host), "") or own_ipv4()
 
 
 def _place(config: Config, places: Sequence[Place]) -> Place | None:

@@ -11,14 +11,14 @@ class AlreadyRunning(Exception):
     """Another process has the data directory."""
 
 
-def lock(data: Path) -> int:
+def lock(data: Path, name: str = "lock") -> int:
     """Lock the data directory for this process, and create it if it is missing.
 
     The lock lasts until the returned descriptor is closed. Raises AlreadyRunning, and Unusable if
-    the file system has no locks.
+    the file system has no locks. Another `name` makes a lock of its own.
     """
     data.mkdir(mode=0o700, parents=True, exist_ok=True)
-    path = data / "lock"
+    path = data / name
     descriptor = os.open(path, os.O_RDWR | os.O_CREAT, 0o600)
     try:
         fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)

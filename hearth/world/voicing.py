@@ -25,6 +25,7 @@ from hearth.core.models.voice import Call, StageInstance, VoiceChannel, VoiceSta
 from hearth.core.ports.message_log import Entry, Kind
 from hearth.core.record import BadRecord, decode, encode
 from hearth.core.voice import Ticket, settled
+from hearth.core.voice_nodes import node_of
 from hearth.world.home import Home
 from hearth.world.world import World
 
@@ -204,8 +205,17 @@ def settle(world: World, home: Home) -> None:
         change(world, home, moved)
 
 
-def admit(world: World, home: Home, state: VoiceState) -> VoiceServerUpdate:
-    """Return a new voice token, as an event for its session."""
+def node_for(world: World, home: Home, channel_id: int) -> str:
+    """Return the node for somebody who enters a channel. Only a cluster has nodes."""
+    if world.voice_nodes is None or home.snapshot is None:
+        return ""
+    return node_of(home.snapshot, channel_id) or world.voice_nodes.place(home.snapshot, channel_id)
+
+
+def admit(world: World, home: Home, state: VoiceState) -> list[Event]:
+    """Return a new voice token, as an event for its session. A room without a node has none yet."""
+    if world.voice_nodes is not None and not state.node:
+        return []
     snapshot = home.snapshot
     assert snapshot is not None
     token = secrets.token_urlsafe(24)
@@ -213,7 +223,7 @@ def admit(world: World, home: Home, state: VoiceState) -> VoiceServerUpdate:
         token, state.session_id, state.channel_id, world.clock.now() + IDENTIFY_S
     )
     private = snapshot.guild is None
-    return VoiceServerUpdate(
+    told = VoiceServerUpdate(
         state.user_id,
         state.session,
         token,
@@ -221,3 +231,4 @@ def admit(world: World, home: Home, state: VoiceState) -> VoiceServerUpdate:
         guild_id=None if private else home.key,
         channel=home.key if private else None,
     )
+    return [told]

@@ -41,6 +41,7 @@ from hearth.core.ports.voice import Health, IceServer, Route
 from hearth.core.ports.ways import Way
 from hearth.core.search import Search
 from hearth.core.visibility import Views
+from hearth.core.voice_nodes import VoiceNodes
 from hearth.edge.tasks import Tasks
 from hearth.world.activity import Activity
 from hearth.world.calls import Calls
@@ -124,6 +125,8 @@ class World:
         """Return the relays that a user can try; guests have the ID 0."""
         self.voice_health: Callable[[], Sequence[Health]] = lambda: ()
         """Return the state of each media process."""
+        self.voice_nodes: VoiceNodes | None = None
+        """The nodes that carry voice, in the owner of a cluster."""
         self.preview_links: Callable[[Home, Message], None] = lambda home, message: None
         """Add link previews to a message in the background, unless the operator turned them off."""
         self.ways: dict[str, Way] = {}

@@ -103,7 +103,7 @@ async def get_call(here: InChannel) -> Ringable:
 
 @operation("PATCH", "/channels/{channel_id}/call")
 async def update_call(here: InChannel, body: CallPatch) -> None:
-    """Ask for another voice region. There is only one, so nothing changes."""
+    """Ask for another voice region. Nothing changes: the server places calls by itself."""
     _private(here)
 
 
@@ -121,8 +121,12 @@ async def ring_call(here: InChannel, body: Ring) -> None:
     inside = here.snapshot.voice_states
     rung = [i for i in wanted if i not in inside]
     _ring(here, made, {*made.ringing, *rung})
-    loop = asyncio.get_running_loop()
-    loop.call_later(RING_S, _rang_long, here.world, here.home.key, Rung(made.message_id, rung))
+    end_ringing_later(here.world, here.home.key, Rung(made.message_id, rung))
+
+
+def end_ringing_later(world: World, home_id: int, rung: Rung) -> None:
+    """Stop ringing these people after `RING_S`."""
+    asyncio.get_running_loop().call_later(RING_S, _rang_long, world, home_id, rung)
 
 
 def _rang_long(world: World, home_id: int, rung: Rung) -> None:

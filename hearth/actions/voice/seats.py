@@ -14,7 +14,7 @@ from hearth.core.errors import (
     Refused,
 )
 from hearth.core.models.guilds import Snapshot
-from hearth.core.models.voice import KeptVoice
+from hearth.core.models.voice import KeptVoice, VoiceState
 from hearth.core.operations import Principal, operation
 from hearth.core.permissions import P, resolve
 from hearth.core.voice import may_stay
@@ -41,6 +41,12 @@ class InHome(Scope):
         if self.home.snapshot is None:
             raise Refused(UNKNOWN_CHANNEL)
         self.snapshot = self.home.snapshot
+
+
+def _carried(here: InHome) -> VoiceState | None:
+    """Return the voice state of `user_id`, unless its room has left the `node` that calls."""
+    state = here.snapshot.voice_states.get(int(here.params["user_id"]))
+    return state if state and here.params.get("node", state.node) == state.node else None
 
 
 class VoiceToken(Struct, frozen=True):
@@ -79,7 +85,7 @@ async def leave_voice(here: InHome) -> None:
 
     `session` is a gateway session, `session_id` a voice connection.
     """
-    state = here.snapshot.voice_states.get(int(here.params["user_id"]))
+    state = _carried(here)
     if state is not None and (
         state.session == here.params.get("session")
         or state.session_id == here.params.get("session_id")
@@ -91,9 +97,12 @@ async def leave_voice(here: InHome) -> None:
 async def move_to_afk(here: InHome) -> None:
     """Move `user_id`, who is idle, to the guild's AFK channel."""
     guild = here.snapshot.guild
-    state = here.snapshot.voice_states.get(int(here.params["user_id"]))
+    state = _carried(here)
     if guild is None or state is None or guild.afk_channel_id in (None, state.channel_id):
         return
+    user = here.world.homes.get(state.user_id)
+    if state.node and user is not None and not all(each.put.afk for each in user.presences):
+        return  # The room's node knows only its own sessions.
     channel = here.snapshot.channels.get(guild.afk_channel_id or 0)
     member = here.snapshot.members.get(state.user_id)
     if channel is None or member is None:
@@ -106,7 +115,7 @@ async def move_to_afk(here: InHome) -> None:
 @operation(commits=True)
 async def set_streaming(here: InHome) -> None:
     """Note whether `user_id` shares a screen by the connection `session_id`."""
-    state = here.snapshot.voice_states.get(int(here.params["user_id"]))
+    state = _carried(here)
     on = bool(here.params["on"])
     if state is None or state.session_id != here.params["session_id"] or state.self_stream == on:
         return
@@ -116,12 +125,12 @@ async def set_streaming(here: InHome) -> None:
 @operation(commits=True)
 async def readmit_voice(here: InHome) -> None:
     """Let `user_id` reconnect after the connection `session_id` has crashed."""
-    state = here.snapshot.voice_states.get(int(here.params["user_id"]))
+    state = _carried(here)
     if state is None or state.session_id != here.params["session_id"]:
         return
     if state.self_stream:
         change(here.world, here.home, [(state, replace(state, self_stream=False))])
-    here.tell([admit(here.world, here.home, state)])
+    here.tell(admit(here.world, here.home, state))
 
 
 class Returned(Struct):
@@ -151,9 +160,8 @@ async def restore_voice(here: InHome, body: Returned) -> None:
     gone: list[StateChange] = [(each, None) for each in states if each.user_id not in here_still]
     if gone:
         change(world, home, gone)
-    world.publish(
-        home, tell=[admit(world, home, each) for each in states if each.user_id in here_still]
-    )
+    staying = [each for each in states if each.user_id in here_still]
+    world.publish(home, tell=[told for each in staying for told in admit(world, home, each)])
 
 
 def keep_voice(world: World) -> list[KeptVoice]:

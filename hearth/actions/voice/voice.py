@@ -18,7 +18,7 @@ from hearth.core.errors import (
     invalid_form,
 )
 from hearth.core.events.base import Event
-from hearth.core.events.voice import REGION, VoiceChannelStatusUpdate, VoiceStateUpdate
+from hearth.core.events.voice import VoiceChannelStatusUpdate, VoiceStateUpdate
 from hearth.core.limits import Rate
 from hearth.core.models.audit import AuditAction
 from hearth.core.models.channels import Channel, ChannelType
@@ -29,7 +29,6 @@ from hearth.core.models.voice import (
     UpdateVoiceState,
     VoiceChannel,
     VoicePatch,
-    VoiceRegionObject,
     VoiceState,
     VoiceStateObject,
     VoiceStatusPut,
@@ -40,8 +39,8 @@ from hearth.core.permissions import P, resolve
 from hearth.core.voice import SPOKEN, is_full, is_silenced, may_show
 from hearth.core.wire import parse_timestamp
 from hearth.world.home import Home
-from hearth.world.scopes import Audit, InChannel, InGuild, SignedIn
-from hearth.world.voicing import admit, change
+from hearth.world.scopes import Audit, InChannel, InGuild
+from hearth.world.voicing import admit, change, node_for
 from hearth.world.world import World
 
 SLACK_MS = 60_000
@@ -109,6 +108,7 @@ def join(here: InGuild, before: VoiceState | None, channel_id: int, body: Update
         self_mute=body.self_mute,
         self_deaf=body.self_deaf,
         self_video=body.self_video,
+        node=node_for(world, home, channel_id),
     )
     if before is not None and same and before.channel_id == channel_id:
         after = replace(
@@ -118,15 +118,16 @@ def join(here: InGuild, before: VoiceState | None, channel_id: int, body: Update
             request_to_speak_ms=before.request_to_speak_ms,
             let_in=before.let_in,
             self_stream=before.self_stream,
+            node=before.node,
         )
         after = _as_allowed(here.snapshot, after, world.wall_ms())
         if after == before:
-            change(world, home, [(before, after)], [admit(world, home, after)])
+            change(world, home, [(before, after)], admit(world, home, after))
         else:
             change(world, home, [(before, after)])
         return
     after = _as_allowed(here.snapshot, after, world.wall_ms())
-    change(world, home, [(before, after)], [admit(world, home, after)])
+    change(world, home, [(before, after)], admit(world, home, after))
 
 
 def _as_allowed(snapshot: Snapshot, state: VoiceState, wall_ms: int) -> VoiceState:
@@ -152,10 +153,11 @@ def move(world: World, home: Home, state: VoiceState, channel: Channel) -> None:
         request_to_speak_ms=None,
         let_in=True,
         self_stream=False,
+        node=node_for(world, home, channel.id),
         joined_at_ms=world.wall_ms(),
     )
     after = _as_allowed(snapshot, after, world.wall_ms())
-    change(world, home, [(state, after)], [admit(world, home, after)])
+    change(world, home, [(state, after)], admit(world, home, after))
 
 
 # Moderation: mute, deaf and channel_id of update_guild_member
@@ -222,18 +224,6 @@ class Moderated:
 
 
 # Operations with paths
-
-
-@operation("GET", "/voice/regions")
-async def list_voice_regions(here: SignedIn) -> list[VoiceRegionObject]:
-    """Return the voice regions. There is one: this server."""
-    return [VoiceRegionObject(id=REGION, name="Hearth")]
-
-
-@operation("GET", "/guilds/{guild_id}/regions")
-async def list_guild_voice_regions(here: InGuild) -> list[VoiceRegionObject]:
-    """Return the voice regions of a guild. There is one: this server."""
-    return [VoiceRegionObject(id=REGION, name="Hearth")]
 
 
 @operation("GET", "/guilds/{guild_id}/voice-states/@me")

@@ -173,4 +173,4 @@ class CallDelete(_CallEvent):
 
 
 REGION = "hearth"
-"""The only voice region."""
+"""The voice region of one machine, and of nodes that name none."""

@@ -37,6 +37,8 @@ class VoiceState(Struct, frozen=True, gc=False, kw_only=True):
     request_to_speak_ms: int | None = None
     let_in: bool = False
     self_stream: bool = False
+    node: str = ""
+    """In a cluster, the ID of the node that carries the room, once there is one."""
 
 
 class VoiceChannel(Struct, frozen=True, gc=False, kw_only=True):

@@ -7,18 +7,14 @@ from collections.abc import Callable
 import msgspec
 
 from hearth.core.ports.voice import MODES
-from hearth.net.gateway.framed import Framed
-from hearth.net.gateway.frames import Message, close_frame, text_frame
+from hearth.net.gateway.frames import Message
 from hearth.net.voice import conversation
 from hearth.net.voice.conversation import (
-    HEARTBEAT_ACK,
-    HELLO,
     READY,
     RESUMED,
     SESSION_DESCRIPTION,
     Beat,
     Close,
-    Conversation,
     Identify,
     Output,
     Resume,
@@ -31,27 +27,21 @@ from hearth.net.voice.conversation import (
 from hearth.net.voice.direct_messages import Word
 from hearth.net.voice.door import VoiceDoor
 from hearth.net.voice.seat import Seat
+from hearth.net.voice.sockets import VoiceSocket
 
 logger = logging.getLogger(__name__)
-
-STALLED_BYTES = 1 << 20
-"""Maximum bytes that wait to be sent. With more, the connection is closed."""
 
 _encode = msgspec.json.Encoder().encode
 
 Work = Identify | Resume | SelectProtocol
 
 
-class VoiceConnection(Framed):
+class VoiceConnection(VoiceSocket):
     """One client's socket after the WebSocket upgrade.
 
     `ip` is its address, or empty if unknown. `media_ip` is the address that it should send media
     to.
     """
-
-    NAME = "voice"
-    UNREADABLE = conversation.DECODE_ERROR
-    FAULT = conversation.BAD_REQUEST
 
     def __init__(
         self,
@@ -62,18 +52,12 @@ class VoiceConnection(Framed):
         media_ip: str,
         left: Callable[[], None] = lambda: None,
     ) -> None:
-        super().__init__(transport, conversation.SDP_BYTES + conversation.LIMIT_BYTES)
         self.door = door
         self.ip, self.media_ip = ip, media_ip
         self.left = left
         self.seat: Seat | None = None
-        now = door.world.clock.now()
-        self.talk = Conversation(now, sends=max(1, int(conversation.SENDS * door.scale)))
         door.lines.add(self)
-        self._wake: asyncio.TimerHandle | None = None
-        d = b'{"v":8,"heartbeat_interval":%d}' % int(conversation.HEARTBEAT_S * 1000)
-        self.say(HELLO, d)
-        self._watch()
+        super().__init__(transport, door.world.clock, door.scale)
         if door.closing:
             self.close(conversation.GOING_AWAY)
 
@@ -81,36 +65,20 @@ class VoiceConnection(Framed):
 
     def said(self, message: Message) -> None:
         """Handle one complete message."""
-        now = self.door.world.clock.now()
-        self._act(self.talk.receive(message.data, now, binary=message.binary))
+        self._act(self.understand(message))
 
     def connection_lost(self, exc: Exception | None) -> None:
         """Release the seat, so that the client can resume."""
         self._detach()
-        if self._wake is not None:
-            self._wake.cancel()
+        super().connection_lost(exc)
         self.door.lines.discard(self)
         self.left()
-
-    # Sending
-
-    def write(self, data: bytes) -> None:
-        """Send one text message. Clients that read nothing are disconnected."""
-        if not self.transport.is_closing():
-            self.transport.write(text_frame(data))
-            if self.transport.get_write_buffer_size() > STALLED_BYTES:
-                self.transport.abort()
-
-    def say(self, op: int, d: bytes) -> None:
-        """Send a message without a number."""
-        self.write(b'{"op":%d,"d":%b}' % (op, d))
 
     def close(self, code: int) -> None:
         """Close the socket. The client can resume its seat, if it still has one."""
         if not self.transport.is_closing():
             self._detach()
-            self.transport.write(close_frame(code, conversation.REASONS.get(code, "")))
-            self.transport.close()
+            super().close(code)
 
     def goodbye(self, code: int) -> None:
         """Handle the client's close code. After 1000, 1001 and 4014 it cannot resume."""
@@ -118,21 +86,12 @@ class VoiceConnection(Framed):
         self._detach()
         if seat is not None and seat.line is None and code in (1000, 1001, 4014):
             self.door.hang_up(seat)
-        self.transport.write(close_frame(code))
-        self.transport.close()
+        super().goodbye(code)
 
     def _detach(self) -> None:
         seat, self.seat = self.seat, None
         if seat is not None:
             self.door.detach(seat, self)
-
-    def _watch(self) -> None:
-        """Close the connection if its heartbeats have stopped."""
-        loop = asyncio.get_running_loop()
-        now = self.door.world.clock.now()
-        self._act(self.talk.tick(now))
-        if not self.transport.is_closing():
-            self._wake = loop.call_later(max(0.1, self.talk.wake_at() - now), self._watch)
 
     def _act(self, output: Output | None) -> None:
         if output is None:
@@ -141,8 +100,7 @@ class VoiceConnection(Framed):
         if isinstance(output, Beat):
             if seat is not None and output.seq_ack is not None:
                 seat.sent.acknowledge(output.seq_ack)
-            d = b'{"t":%d}' % output.nonce if output.whole else b"%d" % output.nonce
-            self.say(HEARTBEAT_ACK, d)
+            self.acknowledge(output)
         elif isinstance(output, Close):
             self.close(output.code)
         elif isinstance(output, Work):

@@ -18,9 +18,10 @@ from hearth.core.models.members import Member
 from hearth.core.models.voice import VoiceState
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.permissions import P, resolve
-from hearth.core.ports.voice import Health, IceServer, May, Media, MediaListener, Route
+from hearth.core.ports.voice import Health, May, Media, MediaListener, Route
 from hearth.core.visibility import Views
 from hearth.core.voice import flags
+from hearth.net.voice.asking import ask_later
 from hearth.net.voice.conversation import (
     CALL_TERMINATED,
     DISCONNECTED,
@@ -32,7 +33,7 @@ from hearth.net.voice.conversation import (
 from hearth.net.voice.direct import Direct
 from hearth.net.voice.room_events import RoomEvents
 from hearth.net.voice.seat import Line, Seat, Seats
-from hearth.net.voice.turn import GUEST, TRY_S, Turn
+from hearth.net.voice.turn import Turn
 from hearth.world.gate import call
 from hearth.world.home import Home
 from hearth.world.world import World
@@ -50,13 +51,16 @@ AFK_EVERY_S = 5.0
 PRIORITY = 4
 FLAGS = 7
 
+NOTHING = May(False, False, False, False)
+
 
 class VoiceDoor:
     """All voice sessions of this process.
 
     `open_media` starts the media server for the first client. `away` tells whether all clients of
     a user are idle. `turn` has the relays for browsers. `p2p` allows direct connections in calls
-    of two, and `stun` lists the servers that browsers may ask for their public address.
+    of two, and `stun` lists the servers that browsers may ask for their public address. In a
+    cluster, only the rooms of `node` are here, and `level` waits until the copies are current.
     """
 
     def __init__(
@@ -69,8 +73,13 @@ class VoiceDoor:
         turn: Turn | None = None,
         p2p: bool = False,
         stun: Sequence[str] = (),
+        node: str = "",
+        level: Callable[[], Awaitable[object]] | None = None,
     ) -> None:
         self.world = world
+        self.node = node
+        self._level = level
+        self._trusted = True
         self.turn = turn or Turn((), "")
         self.scale = scale
         self.media: Media | None = None
@@ -115,6 +124,9 @@ class VoiceDoor:
             logger.info("voice refused user=%d code=%d", wish.user_id, refused.error.code)
             return None
         media = await self._opened()
+        if self._level is not None:
+            await self._follow(home_id)
+            await self._level()
         # Never await below: a commit could change the voice state in between.
         home = self.world.homes.get(home_id)
         snapshot = None if home is None else home.snapshot
@@ -122,6 +134,7 @@ class VoiceDoor:
         if (
             snapshot is None
             or state is None
+            or state.node != self.node
             or (state.session_id, state.channel_id) != (wish.session_id, reply.value)
         ):
             return None
@@ -148,10 +161,6 @@ class VoiceDoor:
     async def check(self) -> Sequence[Route]:
         """Return the ways to the media server, to be tested. Raises OSError if it cannot start."""
         return await (await self._opened()).check()
-
-    def relays(self, user_id: int) -> Sequence[IceServer]:
-        """Return relays with a short-lived password, for a test. User 0 is a guest."""
-        return self.turn.servers(user_id or GUEST, self.world.wall_ms() / 1000, TRY_S)
 
     def introduce(self, seat: Seat) -> None:
         """Tell a client that can receive media about the room, and tell the room about it."""
@@ -223,14 +232,8 @@ class VoiceDoor:
 
     def _ask(self, name: str, home_id: int, user_id: int, session_id: str, **more: int) -> None:
         """Call an operation on a voice state. It does nothing if the connection is not current."""
-
-        async def ask() -> None:
-            at: dict[str, int | str] = {"home_id": home_id, "user_id": user_id}
-            with suppress(Refused):
-                at |= {"session_id": session_id, **more}
-                await call(self.world, OPERATIONS[name], SYSTEM, at)
-
-        self.world.tasks.start(ask(), name=name)
+        at = {"home_id": home_id, "user_id": user_id, "session_id": session_id}
+        ask_later(self.world, name, **at, node=self.node, **more)
 
     # Rights
 
@@ -248,8 +251,7 @@ class VoiceDoor:
             return
         snapshot = None if home is None else home.snapshot
         if snapshot is None:
-            for seat in list(seats.values()):
-                self._disconnect(seat, DISCONNECTED)
+            self._lose(commit.home)
             return
         voices = [
             noun for noun in (*commit.save, *commit.delete) if isinstance(noun, VoiceState | Member)
@@ -260,10 +262,52 @@ class VoiceDoor:
         if voices:
             self.direct.settle(commit.home)
 
+    def _lose(self, home_id: int) -> None:
+        """Handle a home that was deleted, or whose copy is out of date."""
+        if not self.node:
+            self._review(home_id)
+            return
+        for seat in self._seats.in_home(home_id).values():
+            seat.may = NOTHING
+            self._allow(seat)
+
+        async def load() -> None:
+            await self._follow(home_id)
+            self._review(home_id)
+
+        self.world.tasks.start(load(), name="voice-home")
+
+    async def _follow(self, home_id: int) -> None:
+        with suppress(Refused):
+            await self.world.home(home_id)
+
+    def _review(self, home_id: int) -> None:
+        home = self.world.homes.get(home_id)
+        for seat in list(self._seats.in_home(home_id).values()):
+            if home is None or home.snapshot is None:
+                self._disconnect(seat, DISCONNECTED)
+            else:
+                self._settle(seat, home.snapshot)
+        self.direct.settle(home_id)
+
+    def readmit(self) -> None:
+        """Send new tokens to people who must still connect. A new owner knows no older ones."""
+        for (home_id, user_id), (session_id, _, _) in self._waiting.items():
+            self._ask("readmit_voice", home_id, user_id, session_id)
+
+    def trust(self, trusted: bool) -> None:
+        """Say whether the rights in this process are current. If not, nothing is forwarded."""
+        if trusted != self._trusted:
+            self._trusted = trusted
+            for seat in self.seats.values():
+                self._allow(seat)
+
     def _joined(self, state: VoiceState) -> None:
         """Expect the connection of somebody who joined a channel."""
         seat = self.seats.get(state.session_id)
-        if seat is None or seat.channel_id != state.channel_id:
+        if state.node != self.node:
+            self._waiting.pop((state.home_id, state.user_id), None)
+        elif seat is None or seat.channel_id != state.channel_id:
             until = self.world.clock.now() + CONNECT_S
             key = (state.home_id, state.user_id)
             known = self._waiting.get(key)
@@ -275,7 +319,7 @@ class VoiceDoor:
         state = snapshot.voice_states.get(seat.user_id)
         if state is None or state.session_id != seat.session_id:
             self._disconnect(seat, CALL_TERMINATED if snapshot.guild is None else DISCONNECTED)
-        elif state.channel_id != seat.channel_id:
+        elif (state.channel_id, state.node) != (seat.channel_id, self.node):
             self._disconnect(seat, DISCONNECTED)
         else:
             seat.may, seat.vad = self._rights(snapshot, state)
@@ -295,7 +339,7 @@ class VoiceDoor:
 
     def _allow(self, seat: Seat) -> None:
         """Apply the rights. Without voice activity, people are heard while their client says so."""
-        may = seat.may
+        may = seat.may if self._trusted else NOTHING
         if not seat.vad and not seat.says:
             may = may._replace(audio_in=False)
         seat.peer.allow(may)
@@ -367,9 +411,7 @@ class VoiceDoor:
             for seat in seats.values():
                 silent = now - seat.active_at >= guild.afk_timeout
                 if silent and seat.channel_id != guild.afk_channel_id and self._away(seat.user_id):
-                    at: dict[str, int | str] = {"home_id": home_id, "user_id": seat.user_id}
-                    work = call(self.world, OPERATIONS["move_to_afk"], SYSTEM, at)
-                    self.world.tasks.start(work, name="afk")
+                    ask_later(self.world, "move_to_afk", home_id=home_id, user_id=seat.user_id)
 
     def health(self) -> Sequence[Health]:
         """Return the state of each voice process, or nothing before the first client."""

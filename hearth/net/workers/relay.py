@@ -25,6 +25,12 @@ class Caller(Struct, array_like=True):
     media_ip: str
 
 
+def head_of(caller: Caller) -> bytes:
+    """Return the first bytes of a relayed connection."""
+    head = msgspec.msgpack.encode(caller)
+    return len(head).to_bytes(LENGTH_BYTES) + head
+
+
 class Relay(asyncio.Protocol):
     """The client's side of a relayed connection, in the worker that accepted it.
 
@@ -38,8 +44,7 @@ class Relay(asyncio.Protocol):
         self._left = left
         self._owner: asyncio.Transport | None = None
         transport.pause_reading()
-        head = msgspec.msgpack.encode(caller)
-        self._first = len(head).to_bytes(LENGTH_BYTES) + head
+        self._first = head_of(caller)
         self._task = asyncio.get_running_loop().create_task(self._connect(path), name="relay")
 
     async def _connect(self, path: Path) -> None:
