@@ -2,7 +2,7 @@
 
 import asyncio
 import logging
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from contextlib import AsyncExitStack
 
 from hearth.config import Config
@@ -18,7 +18,7 @@ from hearth.net.rest.serve import Rest
 from hearth.net.workers.copies import Copies
 from hearth.net.workers.door import Line
 from hearth.net.workers.moves import Moves
-from hearth.net.workers.relay import Caller, Relay
+from hearth.net.workers.relay import VOICE_SOCKET, Caller, Relay, head_of
 from hearth.server.crew import Worker
 from hearth.server.files import open_copy
 from hearth.server.jobs import start_sweeps
@@ -26,7 +26,6 @@ from hearth.server.media_streams import MEDIA_SOCKET, hand_over
 from hearth.server.metrics import count_worker
 from hearth.server.run import (
     OWNER_SOCKET,
-    VOICE_SOCKET,
     Stop,
     Whole,
     allow_sockets,
@@ -97,8 +96,8 @@ class Door:
         metrics = self.metrics = Metrics()
         gateway = self.gateway = Gateway(world, scale=config.limits.scale)
         self.moves = line.moves = Moves(gateway, number, line)
-        self.hooks: list[Callable[[], None]] = []
-        """Called when this worker has an owner again, before it applies the owner's commits."""
+        self.hooks: list[Callable[[], Awaitable[None]]] = []
+        """Awaited when this worker has an owner again, before it compares its copies."""
         line.metrics, line.revoke = metrics.text, world.tokens.learn
         world.activity.hooks.append(line.lose)
         # The owner counts all calls.
@@ -109,10 +108,10 @@ class Door:
         copies = Copies(world, gateway, line, voice_s)
 
         async def again() -> None:
+            for hook in self.hooks:
+                await hook()
             await copies.compare()
             _follow(line, world, gateway, self.rest, config)
-            for hook in self.hooks:
-                hook()
 
         def drop() -> None:
             before = set(world.homes)
@@ -133,9 +132,10 @@ def _follow(line: Line, world: World, gateway: Gateway, rest: Rest, config: Conf
         transport: asyncio.Transport, ip: str, media_ip: str, left: Callable[[], None]
     ) -> asyncio.Protocol:
         path = config.server.data / VOICE_SOCKET
-        return Relay(transport, path, Caller(ip, media_ip), left)
+        return Relay(transport, path, head_of(Caller(ip, media_ip)), left)
 
-    rest.voice = relay if told.has_voice else None
+    if config.cluster.address is None:  # In a cluster, rooms are not in the owner.
+        rest.voice = relay if told.has_voice else None
     rest.same_address = config.voice.same_address
     rest.voice_ip = next((ip for ip in config.voice.addresses if "." in ip), "")
 

@@ -33,7 +33,7 @@ from hearth.net.cluster.owner import SERVICE, ClusterOwner
 from hearth.net.cluster.ownership import Owner, Ownership
 from hearth.net.cluster.services import Services
 from hearth.net.gateway.connection import Gateway
-from hearth.net.workers.relay import listen, remove
+from hearth.net.workers.relay import VOICE_SERVICE, VOICE_SOCKET, Bridge, listen, remove
 from hearth.server.crew import LEAVE_S
 from hearth.server.health import Watch
 from hearth.server.jobs import every
@@ -78,7 +78,7 @@ class Member:
         assert cluster.key is not None
         self._config, self.url = config, url
         self._data = config.server.data
-        self._name = name_of(cluster)
+        self.name = name_of(cluster)
         self._address = address_of(cluster.address)
         self._seeds = [address_of(each) for each in cluster.nodes] or [self._address]
         self._loop = asyncio.new_event_loop()
@@ -97,9 +97,10 @@ class Member:
         )
         self._watching: list[asyncio.Task[None]] = []
         self._lock = -1
-        self.services = Services(self._name, self._key)
+        self.services = Services(self.name, self._key)
         """The services for other nodes."""
         self.services.answer(WORK, self._work)
+        self.services.offer(VOICE_SERVICE, lambda node: Bridge(self._data / VOICE_SOCKET))
         self.admin = Admin(self.services, lambda: self._other_owner)
         self._admin_door: AdminDoor | None = None
         self._other_owner: Node | None = None
@@ -227,9 +228,7 @@ class Member:
             # A takeover would be too late to refuse a foreign directory.
             if not await self._prepare() and not has_data(self._data):
                 await self._check_new(places)
-            node = self._node = LocalNode(
-                self._name, self._key, heard=self._heard, ousted=self._end
-            )
+            node = self._node = LocalNode(self.name, self._key, heard=self._heard, ousted=self._end)
             await node.join(self._address, self._seeds)
             # A node that cannot join must never be the only voter.
             await places.begin(self._address)

@@ -20,6 +20,7 @@ from hearth.net.cluster.roles import Roles
 from hearth.server.crew import Worker
 from hearth.server.door import Door, open_world
 from hearth.server.member import address_of, name_of
+from hearth.server.node_voice import NodeVoice
 from hearth.server.run import OWNER_SOCKET, Stop, allow_sockets, finish_requests, listen
 from hearth.server.waiting import CLOSED_S, answer_during
 from hearth.store.sql.migrate import migrations
@@ -49,13 +50,16 @@ async def serve_node_door(
         gateway = door.gateway
         roles = Roles(door.rest, config.cluster.roles, line.apart)
         door.http.request_handler, door.http.upgrade = roles.handle, roles.upgrade
-        line.parted = gateway.send_away
+        line.parted.append(gateway.send_away)
+        voice = NodeVoice(config, door, line)
         world.tasks.start(line.watch(lambda: len(gateway.sessions)), name="watch")
         world.tasks.start(keep_presences(gateway, line), name="digests")
         _count(door.metrics, line)
         # Until now, signals end this process at once: it has no clients yet.
         stop = Stop(worker, always_alone=True)
         listeners = await listen(config, door.http, world.tasks, worker)
+        if worker.place == 1 and "voice" in config.cluster.roles:
+            voice.carry([each.place for each in listeners if each.place])
         for listener in listeners:
             ready(listener.url)
         worker.up()
@@ -65,7 +69,7 @@ async def serve_node_door(
         logger.info("draining worker=%d connections=%d", worker.number, len(gateway.connections))
         # Both at once: a proxy may cut all connections soon after the port is closed.
         await asyncio.gather(
-            finish_requests(door.http, door.rest, listeners, stop), _give_sessions(door, line)
+            finish_requests(door.http, door.rest, listeners, stop), _leave(door, line, voice)
         )
 
 
@@ -91,6 +95,12 @@ async def _connect(config: Config, worker: Worker, waits: Callable[[str], None])
     soon = worker.replaces or guide.view.owner is not None
     await answer_during(line.connect(), config, worker, CLOSED_S if soon else 0.0, wait)
     return line
+
+
+async def _leave(door: Door, line: NodeLine, voice: NodeVoice) -> None:
+    """Move voice first, while its clients still get their new tokens at once."""
+    wait_s = await voice.leave()
+    await asyncio.gather(_give_sessions(door, line), asyncio.sleep(wait_s))
 
 
 async def _give_sessions(door: Door, line: NodeLine) -> None:

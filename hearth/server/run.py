@@ -31,6 +31,7 @@ from hearth.net.rest.serve import Rest, http_logger
 from hearth.net.rest.sockets import Counts, HttpServer
 from hearth.net.tls import Certificate
 from hearth.net.workers.owner import Owner, OwnerBus
+from hearth.net.workers.relay import VOICE_SOCKET
 from hearth.server.crew import OWNER, Worker
 from hearth.server.jobs import DAY_S, every, start_consumers, start_jobs
 from hearth.server.mail import open_mail
@@ -40,7 +41,7 @@ from hearth.server.patience import OWNER_S, entered
 from hearth.server.previews import open_previews
 from hearth.server.shelf import check_shelf, keep_counters, restore_sessions, save_sessions
 from hearth.server.stores import opened
-from hearth.server.voice import open_voice
+from hearth.server.voice import open_voice, place_voice
 from hearth.server.ways import open_ways
 from hearth.store.messages.log import LmdbLog
 from hearth.store.share import share_of
@@ -55,8 +56,8 @@ T = TypeVar("T")
 
 logger = logging.getLogger(__name__)
 
-OWNER_SOCKET, VOICE_SOCKET = "workers.sock", "voice.sock"
-"""Names of the sockets in the data directory where other workers reach the owner."""
+OWNER_SOCKET = "workers.sock"
+"""Name of the socket in the data directory where other workers reach the owner."""
 
 LINE_BYTES = 16 << 10
 """Maximum length of a request's first line. A search can have 1024 characters of 12 bytes."""
@@ -160,7 +161,11 @@ async def serve(
         listeners = await listen(config, http, world.tasks, worker)
         world.settings.origin = config.http.public_url or (member or listeners[0]).url
         places = [each.place for each in listeners if each.place]
-        voice = open_voice(config, world, gateway, rest, http, metrics, places)
+        voice = None
+        if member is None:
+            voice = open_voice(config, world, gateway, rest, http, metrics, places)
+        else:
+            place_voice(config, world, member.name)
         if owner is not None:
             if rest.voice is not None:
                 await owner.accept_voice(data / VOICE_SOCKET, rest.voice)

@@ -49,7 +49,7 @@ class NodeLine(Line):
         self.heads = Heads()
         self.apart = asyncio.Event()
         """Set while this worker cannot serve, because it is cut off or has no owner for long."""
-        self.parted: Callable[[], None] = lambda: None
+        self.parted: list[Callable[[], None]] = []
         """Called when `apart` is set."""
         self.lag_s: float | None = None
         self._position: Position | None = None
@@ -173,7 +173,8 @@ class NodeLine(Line):
         if self._position is not None and not self.apart.is_set():
             logger.warning("clients are sent to other nodes worker=%d", self.number)
             self.apart.set()
-            self.parted()
+            for hook in self.parted:
+                hook()
 
     async def _wait(self) -> None:
         waits = [asyncio.ensure_future(each.wait()) for each in (self._up, self.apart)]

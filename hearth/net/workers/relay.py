@@ -1,4 +1,4 @@
-"""Carries voice connections from any worker to the owner, which has the media server.
+"""Carries voice connections from any worker to the process that has the media server.
 
 A relayed connection begins with its length and a `Caller`. Then it is the client's WebSocket after
 the handshake.
@@ -18,6 +18,13 @@ LENGTH_BYTES = 4
 HIGH_WATER_BYTES = 1 << 20
 
 
+VOICE_SOCKET = "voice.sock"
+"""Name of the socket in the data directory that accepts relayed connections."""
+
+VOICE_SERVICE = "voice"
+"""Name of the service by which other nodes reach that socket."""
+
+
 class Caller(Struct, array_like=True):
     """A client of the voice gateway: its address, and the address that it should send media to."""
 
@@ -34,17 +41,17 @@ def head_of(caller: Caller) -> bytes:
 class Relay(asyncio.Protocol):
     """The client's side of a relayed connection, in the worker that accepted it.
 
-    `left` is called when the connection ends.
+    `head` is sent first. `left` is called when the connection ends.
     """
 
     def __init__(
-        self, transport: asyncio.Transport, path: Path, caller: Caller, left: Callable[[], None]
+        self, transport: asyncio.Transport, path: Path, head: bytes, left: Callable[[], None]
     ) -> None:
         self._client = transport
         self._left = left
         self._owner: asyncio.Transport | None = None
         transport.pause_reading()
-        self._first = head_of(caller)
+        self._first = head
         self._task = asyncio.get_running_loop().create_task(self._connect(path), name="relay")
 
     async def _connect(self, path: Path) -> None:
@@ -65,6 +72,8 @@ class Relay(asyncio.Protocol):
 
     def back(self, data: bytes) -> None:
         """Send the owner's data to the client."""
+        if self._client.is_closing():
+            return
         self._client.write(data)
         if self._client.get_write_buffer_size() > HIGH_WATER_BYTES:
             self._client.abort()
@@ -77,7 +86,7 @@ class Relay(asyncio.Protocol):
         """Send the client's data to the owner."""
         if self._owner is None:
             self._first += data
-        else:
+        elif not self._owner.is_closing():
             self._owner.write(data)
 
     def connection_lost(self, exc: Exception | None) -> None:
@@ -85,6 +94,25 @@ class Relay(asyncio.Protocol):
         self._left()
         if self._owner is not None:
             self._owner.close()
+
+
+class Bridge(asyncio.Protocol):
+    """Carries a connection that another node relays to the socket at `path`."""
+
+    def __init__(self, path: Path) -> None:
+        self._path = path
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        """Connect to the socket."""
+        self._relay = Relay(cast(asyncio.Transport, transport), self._path, b"", lambda: None)
+
+    def data_received(self, data: bytes) -> None:
+        """Pass data on."""
+        self._relay.data_received(data)
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        """End the other connection too."""
+        self._relay.connection_lost(exc)
 
 
 class _Back(asyncio.Protocol):
