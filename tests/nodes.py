@@ -61,17 +61,22 @@ class Node(Server):
 
     async def status(self, query: str = "") -> tuple[int, str]:
         """Return the answer of `/readyz`, or 0 if there is none."""
-        status, text = await self._get(f"/readyz{query}")
+        status, text = await self._get(f"/readyz{query}", ANSWER_S)
         return status, json.loads(text)["status"] if status else ""
+
+    async def shows(self, name: str, value: float) -> None:
+        """Wait until a metric has a value."""
+        while await self.metric(name) != value:  # noqa: ASYNC110
+            await asyncio.sleep(LOOK_S)
 
     async def metric(self, name: str) -> float | None:
         """Return one metric of the node, or None if it does not tell."""
         lines = (await self._get("/metrics"))[1].splitlines()
         return next((float(each.split()[1]) for each in lines if each.split()[0] == name), None)
 
-    async def _get(self, path: str) -> tuple[int, str]:
+    async def _get(self, path: str, within_s: float = LOOK_LIMIT_S) -> tuple[int, str]:
         try:
-            timeout = aiohttp.ClientTimeout(total=LOOK_LIMIT_S)
+            timeout = aiohttp.ClientTimeout(total=within_s)
             async with (
                 aiohttp.ClientSession(timeout=timeout) as http,
                 http.get(self.url + path) as answer,

@@ -120,7 +120,7 @@ def _links(status: Status) -> list[Finding]:
             todo = "Allow TCP with this port between all nodes, and update Hearth there."
         elif each.work.lag_s is None and status.owner is not None:
             text = f"{each.name} does not reach the owner, so it serves nobody."
-            todo = f"If this lasts, allow TCP from there to {status.owner}, and look at its log."
+            todo = f"Update the owner if it is older, and allow TCP from there to {status.owner}."
         elif (lag_s := each.work.lag_s or 0.0) > LAG_S:
             text = f"{each.name} gets events {lag_s:.1f} s late."
             todo = "If all nodes are late, give the owner a machine of its own. Else add workers."

@@ -227,13 +227,17 @@ def pack(commit: Commit) -> bytes:
 def unpack(data: bytes) -> Commit:
     """Return the commit that `pack` turned into `data`."""
     home, epoch, n, saved, deleted, parts = msgspec.msgpack.decode(data)
-    nouns: list[Any] = [msgspec.msgpack.decode(raw, type=_TYPES[name]) for name, raw in parts]
-    nouns = [frugal(each) if type(each) is Presence else each for each in nouns]
+    told = saved + deleted
     return Commit(
-        home,
-        epoch,
-        n,
-        nouns[:saved],
-        nouns[saved : saved + deleted],
-        nouns[saved + deleted :],
+        home, epoch, n, _decoded(parts[:saved]), _decoded(parts[saved:told]), _decoded(parts[told:])
     )
+
+
+def _decoded(parts: list[tuple[str, bytes]]) -> list[Any]:
+    """Return objects and events, without those that only a newer version knows."""
+    found: list[Any] = []
+    for name, raw in parts:
+        if name in _TYPES:
+            each: Any = msgspec.msgpack.decode(raw, type=_TYPES[name])
+            found.append(frugal(each) if type(each) is Presence else each)
+    return found

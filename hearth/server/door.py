@@ -24,6 +24,7 @@ from hearth.server.files import open_copy
 from hearth.server.jobs import start_sweeps
 from hearth.server.media_streams import MEDIA_SOCKET, hand_over
 from hearth.server.metrics import count_worker
+from hearth.server.patience import patiently
 from hearth.server.run import (
     OWNER_SOCKET,
     Stop,
@@ -143,7 +144,7 @@ def _follow(line: Line, world: World, gateway: Gateway, rest: Rest, config: Conf
 async def open_world(stack: AsyncExitStack, config: Config, line: Line, log: MessageLog) -> World:
     """Return the world of a worker whose owner has opened the stores. `stack` closes them."""
     data, clock, number = config.server.data, Clock(), line.number
-    directory = await open_metadata_copy(data, config.storage.metadata)
+    directory = await patiently(lambda: open_metadata_copy(data, config.storage.metadata))
     stack.push_async_callback(directory.close)
     stack.push_async_callback(line.tasks.close)
     draft, reserve_bytes = f"tmp-{number}", config.storage.reserve_bytes

@@ -10,6 +10,7 @@ import os
 import socket
 from collections.abc import Coroutine
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from threading import Thread
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
@@ -21,7 +22,7 @@ from hearth.config.sections import Cluster
 from hearth.core.cluster.leases import SILENT_S
 from hearth.core.cluster.nodes import Address, Node, Report, State
 from hearth.core.cluster.status import STATUS_SOCKET, Status, Work
-from hearth.core.ports.failures import Unavailable, Unreachable, Unusable
+from hearth.core.ports.failures import Unavailable, Unusable
 from hearth.edge.tasks import Tasks
 from hearth.net.admin import AdminDoor
 from hearth.net.cluster.admin import Admin
@@ -37,7 +38,7 @@ from hearth.net.workers.relay import VOICE_SERVICE, VOICE_SOCKET, Bridge, listen
 from hearth.server.crew import LEAVE_S
 from hearth.server.health import Watch
 from hearth.server.jobs import every
-from hearth.server.patience import LONGEST_PAUSE_S, PAUSE_S
+from hearth.server.patience import patiently
 from hearth.server.shelf import check_shelf
 from hearth.server.status import WORK, Telling, ahead_of, status_of
 from hearth.store.identity import Identity, adopt, identity_of
@@ -46,7 +47,7 @@ from hearth.store.message_place import follow_messages
 from hearth.store.sql.migrate import migrations
 from hearth.store.sql.postgres_claim import Owned
 from hearth.store.sql.postgres_places import PostgresPlaces
-from hearth.store.whole import has_data
+from hearth.store.whole import ELSEWHERE, has_data
 from hearth.world.world import World
 
 if TYPE_CHECKING:
@@ -108,6 +109,8 @@ class Member:
         self._guided = Guided(self._data / GUIDE_SOCKET)
         self._prepared = False
         """Whether the data directory belongs to the server."""
+        self._too_late = False
+        """Whether another node has begun to create the server. Only that node can finish."""
         self._newest = 0, 0.0
         """The ID of the node that started last, and when this one heard of it."""
         self._lease_by = 0.0
@@ -194,6 +197,8 @@ class Member:
         """
         assert self._node is not None
         assert self._node.gossip is not None
+        if self._too_late and not self._prepared:
+            return False
         if not self.watch.willing or (self._follower is not None and self._follower.is_loading):
             return False
         return not self.watch.reason or not self._node.gossip.has_spare
@@ -255,18 +260,8 @@ class Member:
 
     async def _open_places(self, database: str) -> PostgresPlaces:
         """Connect to the database. Wait for one that was used before."""
-        pause_s, reason = PAUSE_S, ""
-        while True:
-            try:
-                return await PostgresPlaces.open(database, SLOTS)
-            except Unreachable as error:
-                if not has_data(self._data):
-                    raise
-                if str(error) != reason:
-                    reason = str(error)
-                    logger.warning("waiting for the database reason=%s", reason)
-            await asyncio.sleep(pause_s)
-            pause_s = min(2 * pause_s, LONGEST_PAUSE_S)
+        connect = partial(PostgresPlaces.open, database, SLOTS)
+        return await (patiently(connect) if has_data(self._data) else connect())
 
     async def _check_new(self, places: PostgresPlaces) -> None:
         """Refuse to replace a server whose data directory is on another machine."""
@@ -297,10 +292,12 @@ class Member:
 
     async def _prepare_later(self) -> None:
         """Wait until the first owner has created the server."""
+        assert self._places is not None
         while not self._prepared:
             await asyncio.sleep(2 * LOOK_S)
             try:
-                await self._prepare()
+                if not await self._prepare() and not (self._data / ELSEWHERE).exists():
+                    self._too_late = await self._places.has_server()
             except Unavailable:
                 continue
             except Unusable as error:
@@ -368,7 +365,12 @@ class Member:
     def _heard(self, report: Report) -> None:
         if report.node.id > self._newest[0]:
             self._newest = report.node.id, now()
-        if report.state is State.DEAD and self._owner is not None:
+        if report.state is not State.DEAD or self._owner is None:
+            return
+        assert self._node is not None
+        assert self._node.gossip is not None
+        # If only its member has started again, the workers of a node go on.
+        if all(each.address != report.node.address for each in self._node.gossip.running):
             with suppress(RuntimeError):  # The server has just ended.
                 self._server_loop.call_soon_threadsafe(self._owner.cut, report.node.address)
 

@@ -8,6 +8,7 @@ from contextlib import AsyncExitStack
 from typing import cast
 
 from hearth.config import Config
+from hearth.core.operations import OPERATIONS
 from hearth.core.ports.message_log import MessageLog
 from hearth.edge.metrics import Metrics
 from hearth.edge.tasks import Tasks
@@ -48,6 +49,7 @@ async def serve_node_door(
         # Workers of different nodes have the same numbers, so moves need another one.
         door = Door(config, worker, world, line, secrets.randbits(62), VOICE_S)
         gateway = door.gateway
+        gateway.person_left = line.leave
         roles = Roles(door.rest, config.cluster.roles, line.apart)
         door.http.request_handler, door.http.upgrade = roles.handle, roles.upgrade
         line.parted.append(gateway.send_away)
@@ -79,8 +81,15 @@ async def _connect(config: Config, worker: Worker, waits: Callable[[str], None])
     assert cluster.address is not None
     assert cluster.key is not None
     name, address = name_of(cluster), address_of(cluster.address)
+    calls = tuple(each.name for each in OPERATIONS.values() if not each.path)
     me = Joining(
-        name, address, cluster.roles, cluster.region or "", worker.number, len(migrations())
+        name,
+        address,
+        cluster.roles,
+        cluster.region or "",
+        worker.number,
+        len(migrations()),
+        calls=calls,
     )
     guide = Guide(data / GUIDE_SOCKET, name, Key(cluster.key))
     line = NodeLine(data / OWNER_SOCKET, me, guide, MemoryBus(), tasks)

@@ -3,7 +3,7 @@
 import asyncio
 import logging
 import time
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from contextlib import AbstractAsyncContextManager, AsyncExitStack, suppress
 from math import inf
 from typing import TypeVar
@@ -23,6 +23,20 @@ another one should own the cluster then."""
 
 _TOLD_S = 60.0
 """Seconds between two lines in the log with the same reason."""
+
+
+async def patiently(connect: Callable[[], Awaitable[T]]) -> T:
+    """Return the result of `connect`. While it raises `Unreachable`, try again after pauses."""
+    pause_s, reason = PAUSE_S, ""
+    while True:
+        try:
+            return await connect()
+        except Unreachable as error:
+            if str(error) != reason:
+                reason = str(error)
+                logger.warning("waiting for the database reason=%s", reason)
+        await asyncio.sleep(pause_s)
+        pause_s = min(2 * pause_s, LONGEST_PAUSE_S)
 
 
 async def entered(

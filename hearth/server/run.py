@@ -17,6 +17,7 @@ from msgspec import Struct
 from hearth.actions.all import MODULES
 from hearth.actions.messages.emojis import move_pictures
 from hearth.actions.people.accounts import make_link
+from hearth.actions.people.sessions import write_uses
 from hearth.config import Config
 from hearth.core.errors import Refused
 from hearth.core.operations import Principal
@@ -182,6 +183,7 @@ async def serve(
 
         await stop.wait()
         if member is not None:
+            await write_uses(world)  # If all nodes stop, the lease can end first.
             await member.retire(whole=not stop.alone)
         if owner is not None and not stop.alone:
             owner.stop()
@@ -229,7 +231,9 @@ class Stop(asyncio.Event):
         """Whether another worker accepts the connections of this one."""
         self._place = None if worker is None else worker.place
         self._loop = asyncio.get_running_loop()
-        self._loop.add_signal_handler(signal.SIGINT, self._leave if always_alone else self._stop)
+        self._loop.add_signal_handler(
+            signal.SIGINT, self._stop_soon if always_alone else self._stop
+        )
         self._loop.add_signal_handler(signal.SIGTERM, self._stop if worker is None else self._hear)
         if worker is not None:
             self._loop.add_signal_handler(signal.SIGHUP, self._leave)
@@ -243,6 +247,10 @@ class Stop(asyncio.Event):
 
     def _stop(self) -> None:
         self.whole.set()
+        self.set()
+
+    def _stop_soon(self) -> None:
+        self._loop.call_later(DRAIN_S, self.whole.set)
         self.set()
 
     def _leave(self) -> None:

@@ -9,7 +9,7 @@ from msgspec import Raw, Struct
 from hearth.core.models.attachments import Attachment, AttachmentObject
 from hearth.core.models.guilds import Snapshot
 from hearth.core.models.members import Member, member_object
-from hearth.core.models.presence import Shown
+from hearth.core.models.presence import Presence, Shown
 from hearth.core.models.users import User
 from hearth.core.ports.clock import Clock
 from hearth.core.ports.message_log import MessageLog
@@ -142,6 +142,11 @@ class Home:
         self.snapshot = snapshot
         if rebuild and snapshot.guild is not None:
             self.views = tables(snapshot)
+
+    def shows(self, saved: Sequence[object]) -> bool:
+        """Return whether the snapshot has a presence among these objects already."""
+        known = {} if self.snapshot is None else self.snapshot.presences
+        return any(type(each) is Presence and known.get(each.user_id) == each for each in saved)
 
     def member_json(self, member: Member) -> Raw:
         """Return a member as JSON for lists of all members, rendered once and kept."""

@@ -76,7 +76,9 @@ async def answer(
     `note` is called before the operation, and can refuse the call.
     """
     asked = msgspec.msgpack.decode(frame, type=Asked)
-    operation = _NAMED[asked.name]
+    operation = _NAMED.get(asked.name)
+    if operation is None:  # The caller has a newer version, and this process is updated later.
+        return _encode(_Answer(None, None, (_ROW_NAMES[id(errors.SHUTTING_DOWN)], {}, {})))
     body = _decoded(asked.body, operation.body)
     query = _decoded(asked.query, operation.query)
     try:

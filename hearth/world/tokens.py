@@ -8,6 +8,9 @@ from hearth.core.operations import Principal
 from hearth.core.ports.directory import Directory
 from hearth.world.users import Users
 
+MOST_REVOKED = 10_000
+"""Revoked tokens that are remembered for workers whose cache is late."""
+
 
 class Tokens:
     """A cache of valid tokens. Commits remove revoked ones."""
@@ -17,6 +20,8 @@ class Tokens:
         self._users = users
         self._principals: dict[bytes, Principal] = {}
         self._revocations = 0
+        self.revoked: dict[bytes, None] = {}
+        """The tokens that were revoked last."""
         self.used: set[bytes] = set()
         """Tokens that were used since their last use was written down."""
 
@@ -65,6 +70,9 @@ class Tokens:
             if isinstance(noun, Token):
                 self._principals.pop(noun.hash, None)
                 self.used.discard(noun.hash)
+                self.revoked[noun.hash] = None
+                if len(self.revoked) > MOST_REVOKED:
+                    del self.revoked[next(iter(self.revoked))]
                 self._revocations += 1
 
     def clear(self) -> None:

@@ -459,6 +459,8 @@ class World:
                 home.n = commit.n
                 if not is_presence:
                     home.doubt()
+                elif follows and home.shows(commit.save):
+                    commit.tell = ()  # A new owner has learned what the sessions here know.
                 before = home.views
                 if any(isinstance(noun, Guild) for noun in commit.delete):
                     # Calls that wait for the lock find no guild any more.

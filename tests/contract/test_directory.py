@@ -281,6 +281,10 @@ async def test_records_are_found_by_name_and_location(world: SqlDirectory) -> No
     assert await world.tokens_of(ANN) == [second, worlds.token]
     assert await world.token_hashes([ANN, 1]) == {second.hash, worlds.token.hash}
     assert await world.token_hashes([]) == set()
+    guild_ids = (await world.entering(ANN)).guild_ids
+    assert await world.memberships([ANN, 1], private=False) == [(ANN, guild_ids[0])]
+    [private] = await world.private_channel_ids(ANN)
+    assert await world.memberships([ANN], private=True) == [(ANN, private)]
     assert await world.audit_entries(GUILD, 1) == [worlds.operator_entry]
     assert await world.audit_entries(GUILD, 9, before=1011) == [worlds.entry]
     assert await world.audit_entries(1, 9) == []

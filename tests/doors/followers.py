@@ -1,6 +1,7 @@
 """An owner and the workers of a cluster in the test's process, joined by real sockets.
 
 The test takes the part of the lease: it says when an owner ends, and when a worker learns of it.
+Clients stay connected while their worker is cut off, so they get what a resume would bring.
 """
 
 import asyncio
@@ -42,6 +43,7 @@ class Follower:
         line = self.line = NodeLine(group.path, me, Guide(path, me.name, KEY), MemoryBus(), Tasks())
         self.world = group.make_world(line.heads, line.bus, line, line.tasks)
         self.gateway = Gateway(self.world, scale=1000.0)
+        self.gateway.person_left, line.revoke = line.leave, self.world.tokens.learn
         line.moves = Moves(self.gateway, number, line)
 
     async def start(self) -> Self:
@@ -121,10 +123,15 @@ class Followers:
         """Return a new worker."""
         return await Follower(self, number, migrations).start()
 
-    async def say(self, content: str) -> int:
+    async def say(self, content: str, to: int = TEXT) -> int:
         """Let Ann write a message at the owner; return its ID."""
-        made = await self.inside.call("create_message", ANN, {"content": content}, channel_id=TEXT)
-        return int(msgspec.json.decode(msgspec.json.encode(made))["id"])
+        made = await self.inside.call("create_message", ANN, {"content": content}, channel_id=to)
+        return id_of(made)
+
+
+def id_of(reply: Any) -> int:
+    """Return the ID in the reply of an operation."""
+    return int(msgspec.json.decode(msgspec.json.encode(reply))["id"])
 
 
 async def told(client: Client, name: str) -> Any:

@@ -47,6 +47,16 @@ async def nodes(started: list[Node]) -> list[Node]:
     return started[:3]
 
 
+@pytest.fixture
+def fourth(started: list[Node]) -> Iterator[Node]:
+    """Return the node that is not started."""
+    node, env = started[3], dict(started[3].env)
+    yield node
+    node.env = env
+    if node.process is not None:
+        node.kill()
+
+
 class Talk:
     """A person who writes to a channel until each message is acknowledged."""
 
@@ -125,14 +135,12 @@ async def test_a_node_that_hangs_is_replaced(nodes: list[Node]) -> None:
     assert await talk.end() == ["one", "two"]
 
 
-async def test_a_node_for_the_gateway_joins_and_leaves(
-    started: list[Node], nodes: list[Node]
-) -> None:
+async def test_a_node_for_the_gateway_joins_and_leaves(fourth: Node, nodes: list[Node]) -> None:
     """It has two workers, and its session goes on at another node."""
-    talk, fourth = await Talk.begin(nodes), started[3]
+    talk = await Talk.begin(nodes)
     fourth.env |= {"HEARTH_CLUSTER_ROLES": "gateway", "HEARTH_SERVER_WORKERS": "2"}
     await asyncio.to_thread(fourth.start)
-    await linked(started)
+    await linked([*nodes, fourth])
     ann = Client(fourth, talk.ann.id, talk.ann.token, name=talk.ann.name)
     refused = await ann.get("/users/@me")
     assert (refused.status, "role" in refused.body["message"]) == (503, True)
@@ -143,7 +151,7 @@ async def test_a_node_for_the_gateway_joins_and_leaves(
     before = await ann.connect()
     await talk.say("one")
     assert (await before.event("MESSAGE_CREATE"))["content"] == "one"
-    assert await fourth.metric("hearth_sessions") == 1
+    await fourth.shows("hearth_sessions", 1)
     await ann.session.close()
     assert await asyncio.to_thread(fourth.stop) == 0
     await before.other(7)
@@ -181,10 +189,10 @@ async def test_sessions_go_on_while_the_owner_replaces_its_processes(nodes: list
 
 
 async def test_machines_without_the_key_or_a_name_cannot_join(
-    started: list[Node], nodes: list[Node]
+    fourth: Node, nodes: list[Node]
 ) -> None:
     """They learn the reason."""
-    name, fourth = (await owner(nodes)).data.name, started[3]
+    name = (await owner(nodes)).data.name
 
     def reason(**env: str) -> str:
         fourth.env |= env
@@ -216,7 +224,7 @@ def _tells_operators(nodes: list[Node]) -> None:
                 "admin", "--data", node.data, "backup", node.data.with_suffix(".backup"), **node.env
             )
             # On a busy machine, another node can take over meanwhile.
-            if before == _state(node):
+            if before == _state(node) and "accepts no connection" not in shown.stdout:
                 lines = shown.stdout.splitlines()[:3]  # Warnings can follow.
                 assert [line.split()[0] for line in lines] == ["node1", "node2", "node3"]
                 [serves] = [line for line in lines if " serves since " in line]

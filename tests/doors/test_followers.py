@@ -9,11 +9,12 @@ from typing import Any
 import pytest
 
 from hearth.core.errors import Refused
+from hearth.core.operations import Principal
 from hearth.net.cluster import feed, missed
 from hearth.net.cluster.digests import repair
 from hearth.net.workers import leftovers, owner
-from tests.doors.followers import Follower, Followers, told
-from tests.doors.inside import ANN, BOB, DEN, TEXT, Client, Inside, token_of, told_status
+from tests.doors.followers import Follower, Followers, id_of, told
+from tests.doors.inside import ANN, BOB, DEN, NEXT, TEXT, Client, Inside, token_of, told_status
 from tests.harness import until
 
 INVALID_SESSION = 9
@@ -89,6 +90,8 @@ async def test_changes_of_a_new_owner_reach_a_late_worker_in_order(
     )
     await group.say("secret")
     await worker.mend()
+    await until(lambda: group.world.homes[DEN].snapshot.presences)
+    await worker.mend()
     assert bob.names() == ["MESSAGE_CREATE", "CHANNEL_DELETE", "GUILD_ROLE_UPDATE"]
     assert INVALID_SESSION not in bob.ops()
 
@@ -126,6 +129,62 @@ async def test_a_token_that_a_former_owner_revoked_ends_its_session(
     await worker.mend()
     assert not messages(bob)
     assert bob.code == 4004
+
+
+async def test_the_owner_refuses_a_token_that_a_worker_still_trusts(
+    group: Followers, worker: Follower
+) -> None:
+    who = Principal(kind="user", user_id=BOB, token=token_of(BOB).hash)
+    await worker.line.call("get_my_user", who, {}, None, None, None)
+    await group.world.save([], delete=[token_of(BOB)])
+    with pytest.raises(Refused) as refused:
+        await worker.line.call("get_my_user", who, {}, None, None, None)
+    assert refused.value.error.status == 401
+
+
+@pytest.mark.parametrize("same_owner", [True, False])
+async def test_a_private_channel_begins_while_a_worker_is_away(
+    group: Followers, worker: Follower, bob: Client, same_owner: bool
+) -> None:
+    await worker.cut()
+    dm = id_of(await group.inside.call("create_dm", ANN, {"recipient_id": str(BOB)}))
+    await group.say("one", dm)
+    if not same_owner:
+        await group.next_owner()
+    await group.say("two", dm)
+    await worker.mend()
+    if same_owner:
+        await group.say("three", dm)
+        await until(lambda: any(d.get("content") == "three" for _, d in bob.take()))
+        assert [d["content"] for _, t, d in bob.told if t == "MESSAGE_CREATE"] == [
+            "one",
+            "two",
+            "three",
+        ]
+    assert (INVALID_SESSION not in bob.ops()) == same_owner
+
+
+async def test_a_guild_that_was_joined_under_a_former_owner_arrives(
+    group: Followers, worker: Follower, bob: Client
+) -> None:
+    await worker.cut()
+    await group.inside.guild(NEXT + 1000, ANN, [BOB])
+    await group.next_owner()
+    await worker.mend()
+    assert (await told(bob, "GUILD_CREATE"))["id"] == str(NEXT + 1000)
+
+
+async def test_a_person_has_left_with_the_last_connection_of_all_nodes(
+    group: Followers, worker: Follower, bob: Client
+) -> None:
+    other = await group.follower(2)
+    second = Client(other.gateway)
+    second.say((2, {"token": f"token{BOB}", "properties": {}}))
+    await told(bob, "SESSIONS_REPLACE")
+    for client, line, has_left in (bob, worker.line, False), (second, other.line, True):
+        client.cut()
+        await line.flush()
+        assert (BOB in group.world.activity.left) == has_left
 
 
 async def test_workers_know_the_newest_message_and_the_pins(group: Followers) -> None:

@@ -40,6 +40,10 @@ class People(Protocol):
         """Return the private channels in a user's list, by ID."""
         ...
 
+    async def memberships(self, user_ids: Iterable[int], *, private: bool) -> list[tuple[int, int]]:
+        """Return the guilds of these users, or their `private` channels, as (user, home)."""
+        ...
+
     async def private_channel_ids(self, user_id: int) -> list[int]:
         """Return the IDs of all private channels that a user is in, ascending."""
         ...

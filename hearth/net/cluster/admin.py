@@ -47,9 +47,15 @@ class Admin:
         with suppress(msgspec.DecodeError, UnicodeError):  # The owner explains the error.
             if msgspec.json.decode(raw, type=Asked).operation in ON_DISK:
                 return _error(f"This command writes to the owner's disk. Run it on {owner.name}.")
+        asked = asyncio.ensure_future(
+            self._services.ask(owner.address, SERVICE, uid.to_bytes(4) + raw)
+        )
+        # A call can take long, but an owner that hangs never answers.
+        while not asked.done() and self._owner() == owner:
+            await asyncio.wait((asked,), timeout=RETRY_S)
         try:
-            return await self._services.ask(owner.address, SERVICE, uid.to_bytes(4) + raw)
-        except Gone:
+            return await asyncio.wait_for(asked, RETRY_S)
+        except (Gone, TimeoutError):
             return _error("The owner stopped before it answered.")
         except OSError:
             return b""

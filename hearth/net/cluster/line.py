@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
@@ -17,7 +18,7 @@ from hearth.net.cluster.feed import Logged, Position
 from hearth.net.cluster.guide import Guide, Load
 from hearth.net.cluster.heads import Head, Heads
 from hearth.net.cluster.owner import SERVICE, Joining, Welcome
-from hearth.net.workers.door import ANSWER_S, Gap, Line
+from hearth.net.workers.door import ANSWER_S, GATHER_S, Gap, Line
 from hearth.net.workers.owner import Told
 from hearth.net.workers.wire import Failed, Gone, Kind, Wire
 from hearth.world.bus import MemoryBus
@@ -86,6 +87,14 @@ class NodeLine(Line):
                 return await super().report()
         return self.metrics()
 
+    def lose(self, user_id: int, heard: float) -> None:
+        """Tell the owner how long ago a vanished client was heard. Each machine has its clock."""
+        super().lose(user_id, time.monotonic() - heard)
+
+    def leave(self, user_id: int) -> None:
+        """Tell the owner that a person has no connection here any more."""
+        self._wire.say(Kind.LEFT, _encode(user_id), gather_s=GATHER_S)
+
     async def digest(self) -> int:
         """Return the owner's digest of the sessions that this worker has announced."""
         return _decode(await self._ask(Kind.DIGEST, again=False, within_s=ANSWER_S), type=int)
@@ -114,7 +123,7 @@ class NodeLine(Line):
         assert welcome is not None
         is_new = self._position is None or self._position.epoch != welcome.position.epoch
         missed = [*map(unpack, welcome.missed.commits)]
-        return Gap(welcome.told.complete, is_new, welcome.age_s, missed, welcome.missed.homes)
+        return Gap(welcome.told.complete, is_new, missed, welcome.missed.homes)
 
     def compared(self) -> None:
         """Count the frames of the present owner from now on."""

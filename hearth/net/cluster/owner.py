@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from hearth.core.cluster.nodes import Address
 from hearth.core.errors import SHUTTING_DOWN, Refused
 from hearth.core.models.guilds import Snapshot
-from hearth.core.operations import Principal
+from hearth.core.operations import OPERATIONS, Principal
 from hearth.net.cluster.feed import Feed, Position
 from hearth.net.cluster.heads import head_of
 from hearth.net.cluster.missed import Missed, missed
@@ -47,6 +47,8 @@ class Joining(Struct, frozen=True):
     """The number of migrations that the metadata must have for this worker."""
     position: Position | None = None
     """The part of the feed that the worker has. None for a new worker."""
+    calls: tuple[str, ...] = ()
+    """The operations that the worker calls by itself."""
 
 
 class Welcome(Struct):
@@ -55,8 +57,6 @@ class Welcome(Struct):
     told: Told
     position: Position
     """The position from which the worker gets the feed."""
-    age_s: float
-    """The time since this owner began."""
     missed: Missed
 
 
@@ -91,6 +91,8 @@ class ClusterOwner(Owner):
         """The connected workers of all nodes."""
         self._digests: dict[Wire, int] = {}
         """The digest of the sessions that each worker has announced."""
+        self._closed: set[str] = set()
+        """Announced sessions whose connection has closed."""
         world.logging_hooks.append(lambda results: feed.begin_batch(world.log, results))
         world.logged_hooks.insert(0, feed.end_batch)
 
@@ -118,6 +120,11 @@ class ClusterOwner(Owner):
     def _heard(self, wire: Wire, kind: Kind, number: int, data: bytes) -> None:
         if self._ending and wire not in self.workers:
             wire.cut()
+        elif kind is Kind.VANISHED:
+            user_id, ago_s = _decode(data, type=tuple[int, float])
+            self._world.activity.lose(user_id, self._world.clock.now() - ago_s)
+        elif kind is Kind.LEFT:
+            self._leave(wire, _decode(data, type=int))
         else:
             super()._heard(wire, kind, number, data)
 
@@ -136,7 +143,7 @@ class ClusterOwner(Owner):
     async def _welcome(self, wire: Wire, worker: Joining) -> Welcome | None:
         """Send a worker what it has missed. Return None if it needs an owner of a newer version."""
         await self._up.wait()
-        if worker.migrations > self._migrations:
+        if worker.migrations > self._migrations or not OPERATIONS.keys() >= {*worker.calls}:
             return None
         feed = self._feed
         position, lacking = worker.position or feed.position, Missed()
@@ -154,7 +161,7 @@ class ClusterOwner(Owner):
         logger.info("worker joined node=%s worker=%d", worker.name, worker.number)
         told = Told(self._world.settings.origin, self._gateway.has_voice, frames is not None)
         position = replace(feed.position if frames is None else position)
-        return Welcome(told, position, self._world.clock.now() - self._began, lacking or Missed())
+        return Welcome(told, position, lacking or Missed())
 
     def _follow(self, wire: Wire, key: int, snapshot: Snapshot) -> None:
         super()._follow(wire, key, snapshot)
@@ -185,6 +192,16 @@ class ClusterOwner(Owner):
             if each is not None and each[1] in self._digests:
                 self._digests[each[1]] ^= digest_of(session_id)
         super()._place(session_id, place)
+        self._closed.discard(session_id)
+        if place is not None:
+            self._world.activity.enter(place[0])
+
+    def _leave(self, wire: Wire, user_id: int) -> None:
+        """Note that a person has left, unless another worker has a connection."""
+        ids = {each.session_id for each in self._world.user_home(user_id).presences}
+        self._closed |= {each for each in ids if self._sessions.get(each) == (user_id, wire)}
+        if ids <= self._closed:
+            self._world.activity.leave(user_id)
 
     def _compare(self, wire: Wire, present: set[str]) -> list[str]:
         """Return the sessions that a worker must announce again, and forget those that it lacks."""

@@ -69,6 +69,8 @@ class Gateway:
         self.of_session: dict[str, Connection] = {}
         self.left: Callable[[str], None] = lambda key: None
         """Called for each connection that is gone, with the key that it was created with."""
+        self.person_left: Callable[[int], None] = world.activity.leave
+        """Called with a user whose last connection here has closed."""
         self.closing = False
         self.has_voice = True
         """Whether the server has a voice gateway."""
@@ -119,7 +121,7 @@ class Gateway:
             return
         del self.of_session[session.id]
         if not self.connected(session.user_id):
-            self.world.activity.leave(session.user_id)
+            self.person_left(session.user_id)
         if ended:
             self.drop(session)
             return

@@ -4,6 +4,7 @@ If all homes are in this process, nothing is kept: each commit arrives together 
 """
 
 from collections.abc import Mapping, Sequence
+from math import inf
 
 from hearth.core.commits import Commit
 from hearth.core.models.private import Recipient
@@ -11,6 +12,7 @@ from hearth.net.gateway.arrivals import Arrivals
 from hearth.net.gateway.audience import Audience
 from hearth.net.gateway.pump import Pump
 from hearth.net.gateway.session import Session
+from hearth.world.home import Home
 from hearth.world.world import World
 
 
@@ -32,6 +34,8 @@ class PrivateCopies:
         self._arrivals = arrivals
         self.users: dict[int, set[int]] = {}
         """The users with sessions here, by private channel."""
+        self._new: dict[int, list[tuple[Commit, dict[int, list[Session]]]]] = {}
+        """The commits of new channels that are loading, each with the sessions at its time."""
 
     async def follow(self, user_id: int, keys: Sequence[int] | None = None) -> None:
         """Load a user's private channels, and keep the copies up to date.
@@ -70,21 +74,37 @@ class PrivateCopies:
         ]
 
     def begin(self, commit: Commit) -> bool:
-        """Follow a new private channel if one of its members has a session here."""
-        if self._world.alone or self._world.placement.link(commit.home) is None:
+        """Follow a new private channel if one of its members has a session here.
+
+        Return whether the commit waits until the channel is loaded.
+        """
+        key = commit.home
+        if self._world.alone or self._world.placement.link(key) is None:
             return False
         users = {noun.user_id for noun in commit.save if isinstance(noun, Recipient)}
         here = {i for i in users if i in self._of_user or i in self._arrivals}
-        if here:
-            self.users.setdefault(commit.home, set()).update(here)
-            sessions = {user_id: list(self._of_user.get(user_id, ())) for user_id in here}
-            self._world.tasks.start(self._begin(commit, sessions), name="follow")
-        return bool(here)
+        if not here and key not in self._new:
+            return False
+        if key not in self._new:
+            self._world.tasks.start(self._begin(key), name="follow")
+        self.users.setdefault(key, set()).update(here)
+        sessions = {i: list(self._of_user.get(i, ())) for i in self.users[key]}
+        self._new.setdefault(key, []).append((commit, sessions))
+        return True
 
-    async def _begin(self, commit: Commit, sessions: dict[int, list[Session]]) -> None:
-        """Load the channel, then tell `sessions` the events of its first commit."""
-        home = await self._world.home(commit.home)
-        for event in commit.tell:
-            if event.to == "user":
-                self._audience.tell_user(event, home, sessions.get(event.user_id, ()))
-        self._pump.wake()
+    async def _begin(self, key: int) -> None:
+        try:
+            home = await self._world.home(key)
+            self.tell_waiting(home, home.n + 1 if home.snapshot else inf)
+        finally:
+            self._new.pop(key, None)
+
+    def tell_waiting(self, home: Home, before: float) -> None:
+        """Tell the commits before number `before` that waited. The world repeats later ones."""
+        for commit, sessions in self._new.pop(home.key, ()):
+            for event in commit.tell if commit.n < before else ():
+                if event.to == "user":
+                    self._audience.tell_user(event, home, sessions.get(event.user_id, ()))
+                elif home.snapshot is not None:
+                    self._audience.tell_recipients(event, home, home.snapshot)
+            self._pump.wake()

@@ -100,7 +100,7 @@ class Hub:
                 self._enter(session, home)
                 entered.append(home)
         for guild_id in later:
-            self._welcome_later(session, guild_id)
+            self.welcome_later(session, guild_id)
         return entered
 
     def _enter(self, session: Session, home: Home) -> None:
@@ -181,6 +181,8 @@ class Hub:
             if self.copies.begin(commit):
                 self._note_recipients(commit, home)
                 return
+        elif guild is None:
+            self.copies.tell_waiting(home, commit.n)
         if (commit.save or commit.delete) and not commit.is_presence:
             if home is not None and guild is not None:
                 if home.snapshot is not None:
@@ -287,9 +289,10 @@ class Hub:
                     arrival.joined.add(commit.home)
                     arrival.moved = True
                 for session in self.of_user.get(noun.user_id, ()):
-                    self._welcome_later(session, commit.home)
+                    self.welcome_later(session, commit.home)
 
-    def _welcome_later(self, session: Session, guild_id: int) -> None:
+    def welcome_later(self, session: Session, guild_id: int) -> None:
+        """Add a session to a guild of its user, unless it is there already."""
         if session.cohort(guild_id) is None and in_shard(guild_id, session.shard):
             self.world.tasks.start(self._welcome(session, guild_id), name="welcome")
 

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from hearth.core.commits import Commit, apply
 from hearth.core.models.guilds import Snapshot
+from hearth.core.models.private import Recipient
 from hearth.net.gateway.connection import Gateway
 from hearth.net.workers.door import Gap, Line
 from hearth.net.workers.leftovers import Leftovers, tell_here
@@ -23,17 +24,13 @@ _STORED = ("guild", "channels", "roles", "members", "emojis", "stickers", "recip
 BATCH = 100
 """Homes that are compared at once, and sessions that are announced at once."""
 
-QUIET_S = 10.0
-"""Time in which a new owner learns presences without telling anybody. Afterwards, other workers
-may show these people as offline already."""
-
 
 class Copies:
     """The copies of a worker. Voice states of a former owner stay for `voice_s`."""
 
     def __init__(self, world: World, gateway: Gateway, line: Line, voice_s: float = 0.0) -> None:
         self._world, self._gateway, self._line = world, gateway, line
-        self._leftovers = Leftovers(world, voice_s)
+        self._leftovers = Leftovers(world, line, voice_s)
 
     async def compare(self) -> None:
         """Keep each copy in which nothing stored differs. The sessions of others identify again.
@@ -45,6 +42,7 @@ class Copies:
         homes = [home for home in world.homes.values() if home.snapshot is not None]
         if gap.is_new or not gap.complete:
             await self._read_again()
+            await self._find_new_homes()
         numbers: list[int | None] = []
         for start in range(0, len(homes), BATCH):
             batch = homes[start : start + BATCH]
@@ -58,8 +56,7 @@ class Copies:
         if gap.is_new:
             self._leftovers.note(homes)
         self._line.compared()
-        quiet_until = began + QUIET_S - gap.age_s if gap.is_new else 0.0
-        world.tasks.start(announce(gateway, [*gateway.sessions], quiet_until), name="announce")
+        world.tasks.start(announce(gateway, [*gateway.sessions]), name="announce")
         logger.info(
             "new owner homes=%d differing=%d missed=%d sessions=%d seconds=%.2f",
             len(homes), numbers.count(None), len(gap.missed), len(gateway.sessions),
@@ -77,6 +74,19 @@ class Copies:
         for session in sessions:
             if session.token not in valid:
                 gateway.revoke(session)
+
+    async def _find_new_homes(self) -> None:
+        """Find homes without a copy here that users have joined, although no commit said so."""
+        world, hub = self._world, self._gateway.hub
+        for user_id, key in await world.directory.memberships(hub.of_user, private=False):
+            for session in hub.of_user.get(user_id, ()) if key not in world.homes else ():
+                hub.welcome_later(session, key)
+        private = await world.directory.memberships(hub.of_user, private=True)
+        for user_id, key in [each for each in private if each[1] not in hub.copies.users]:
+            saved = (noun for commit in self._line.held_of(key) for noun in commit.save)
+            if not any(isinstance(noun, Recipient) and noun.user_id == user_id for noun in saved):
+                for session in hub.of_user.get(user_id, ()):
+                    self._gateway.invalidate(session)
 
     async def _number(self, home: Home, gap: Gap) -> int | None:
         """Return the number that the owner has for the state of a copy, or None if it differs."""
@@ -112,11 +122,10 @@ def _after(snapshot: Snapshot, commits: Iterable[Commit]) -> Snapshot:
     return after
 
 
-async def announce(gateway: Gateway, session_ids: Sequence[str], quiet_until: float = 0.0) -> None:
+async def announce(gateway: Gateway, session_ids: Sequence[str]) -> None:
     """Tell the owner the presences of sessions, in batches, so that messages need not wait."""
     for start in range(0, len(session_ids), BATCH):
         batch = map(gateway.sessions.get, session_ids[start : start + BATCH])
         present = [each for each in batch if each is not None and each.present]
-        quiet = time.monotonic() < quiet_until
-        if told := [gateway.announce(each, each.presence, quiet=quiet) for each in present]:
+        if told := [gateway.announce(each, each.presence) for each in present]:
             await asyncio.wait(told)

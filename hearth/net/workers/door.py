@@ -56,8 +56,6 @@ class Gap(Struct, frozen=True):
     """Whether the worker gets every commit of the present owner."""
     is_new: bool = True
     """Whether the owner is another one than before."""
-    age_s: float = 0.0
-    """The time since the owner began."""
     missed: Sequence[Commit] = ()
     """Events of messages that former owners stored, but did not send."""
     unsure: Collection[int] = ()
@@ -136,6 +134,10 @@ class Line:
         """End the wire for good, once the owner has got everything."""
         self._closing = True
         await self._wire.end()
+
+    async def caught_up(self) -> None:
+        """Wait until no commit waits for `compare`."""
+        await self._level.wait()
 
     def gap(self) -> Gap:
         """Return what happened while this worker had no owner."""

@@ -16,6 +16,7 @@ from hearth.core.models.presence import Presence
 from hearth.core.models.voice import Call, StageInstance, VoiceState
 from hearth.core.ports.failures import Unavailable
 from hearth.net.gateway.connection import ABSENT_S
+from hearth.net.workers.door import Line
 from hearth.world.home import Home
 from hearth.world.world import World
 
@@ -27,8 +28,8 @@ Left = tuple[Home, Noun]
 class Leftovers:
     """The leftovers in `world`. Presences stay for `ABSENT_S`, and voice states for `voice_s`."""
 
-    def __init__(self, world: World, voice_s: float) -> None:
-        self._world, self._voice_s = world, voice_s
+    def __init__(self, world: World, line: Line, voice_s: float) -> None:
+        self._world, self._line, self._voice_s = world, line, voice_s
         self._waiting: asyncio.Task[None] | None = None
 
     def note(self, homes: Sequence[Home]) -> None:
@@ -36,11 +37,10 @@ class Leftovers:
         if self._waiting is not None:
             self._waiting.cancel()
         voice, presences = [*_held(homes, _VOICE)], [*_held(homes, ("presences",))]
-        if not self._voice_s:
-            self._remove(voice)
         self._waiting = self._world.tasks.start(self._wait(voice, presences), name="leftovers")
 
     async def _wait(self, voice: Sequence[Left], presences: Sequence[Left]) -> None:
+        await self._line.caught_up()
         await asyncio.sleep(self._voice_s)
         self._remove(voice)
         await asyncio.sleep(ABSENT_S - self._voice_s)

@@ -12,7 +12,7 @@ from msgspec import Struct
 
 from hearth.actions.messages.consumers.unread import catch_up
 from hearth.core.commits import Commit, pack
-from hearth.core.errors import Refused
+from hearth.core.errors import UNAUTHORIZED, Refused
 from hearth.core.models.guilds import Snapshot
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal
 from hearth.edge.metrics import merged
@@ -37,6 +37,9 @@ FINISH_S = 5.0
 
 HOLD_S = 20.0
 """Time for running calls of the other workers to finish before another owner follows."""
+
+MOVES_S = 1.0
+"""Time after which sessions that are still moving wait for the next owner."""
 
 JOIN_S = 10.0
 """Time within which workers must find a new owner. Later ones lose their sessions."""
@@ -117,6 +120,8 @@ class Owner:
         """Workers that have finished their requests because the server stops."""
         self._leaving: WeakSet[Wire] = WeakSet()
         """Workers that give their sessions away."""
+        self._moving: set[tuple[Wire, int]] = set()
+        """Open questions whose answer waits for a third worker."""
         self._last = asyncio.Event()
         """Set after the last commit."""
         self._changed = asyncio.Event()
@@ -167,11 +172,17 @@ class Owner:
         if self._stopping.is_set():
             await self._until(lambda: self._ready >= set(self._wires))
             return
+        asyncio.get_running_loop().call_later(MOVES_S, self._give_moves_up)
         with suppress(TimeoutError):
             async with asyncio.timeout(HOLD_S):
                 for each in _ask_all(self._wires, Kind.HOLD, b""):
                     with suppress(Gone, Failed):
                         await each
+
+    def _give_moves_up(self) -> None:
+        """Let workers ask again later. The third worker waits for the next owner already."""
+        for wire, number in self._moving:
+            wire.say(Kind.FAILED, b"", number)
 
     async def close(self) -> None:
         """Let the others end after the last commit, or leave them to the next owner."""
@@ -278,6 +289,8 @@ class Owner:
             self._follows.pop(key, None)
 
     async def _answer(self, wire: Wire, kind: Kind, number: int, data: bytes) -> None:
+        if kind in (Kind.INHERIT, Kind.FIND):
+            self._moving.add((wire, number))
         try:
             said = await self._say(wire, kind, data)
         except (Gone, Refused):  # A third worker has ended, or this one ends.
@@ -287,6 +300,8 @@ class Owner:
             wire.say(Kind.FAILED, b"", number)
         else:
             wire.say(Kind.ANSWER, said, number)
+        finally:
+            self._moving.discard((wire, number))
 
     async def _say(self, wire: Wire, kind: Kind, data: bytes) -> bytes:
         if kind is Kind.CALL:
@@ -334,8 +349,10 @@ class Owner:
         return [each for each in reversed(self._wires) if each not in self._leaving]
 
     def _note(self, wire: Wire, asked: link.Asked) -> None:
-        """Note what the owner must know of a call from another worker. Can raise a 429."""
+        """Note what the owner must know of a call from another worker. Can refuse the call."""
         who = asked.who
+        if who.token in self._world.tokens.revoked:
+            raise Refused(UNAUTHORIZED)
         if who.token:
             self._world.tokens.used.add(who.token)
         operation = OPERATIONS.get(asked.name)
@@ -369,10 +386,15 @@ class Owner:
         await asyncio.sleep(ABSENT_S)
         lost = {i: user_id for i, (user_id, of) in self._sessions.items() if of is wire}
         for session_id in lost:
-            del self._sessions[session_id]
+            self._place(session_id, None)
+
         # Sessions that moved to this process say nothing over a wire, so they were still noted.
-        left = {i: user_id for i, user_id in lost.items() if i not in self._gateway.sessions}
-        for session_id, user_id in left.items():
+        def is_gone(session_id: str) -> bool:
+            return session_id not in self._sessions and session_id not in self._gateway.sessions
+
+        # Each call takes time, in which a later session can return.
+        for session_id in filter(is_gone, lost):
+            user_id = lost[session_id]
             params: dict[str, int | str] = {"user_id": user_id, "session_id": session_id}
             with suppress(Refused):
                 await call(
@@ -383,7 +405,9 @@ class Owner:
                 )
         for home in list(self._world.homes.values()):
             states = home.snapshot.voice_states.values() if home.snapshot is not None else ()
-            for state in [each for each in states if each.session in left]:
+            for state in [
+                each for each in states if each.session in lost and is_gone(each.session)
+            ]:
                 at: dict[str, int | str] = {"home_id": home.key, "user_id": state.user_id}
                 with suppress(Refused):
                     await call(

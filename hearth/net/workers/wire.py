@@ -69,6 +69,8 @@ class Kind(IntEnum):
     """A member tells its workers where the owner is."""
     LOAD = 24
     """A worker tells its member how it is."""
+    LEFT = 25
+    """A person has no connection to this worker any more."""
 
 
 class Gone(ConnectionError):

@@ -3,6 +3,8 @@
 If thousands of people log in at once, each step of a thread costs more than the read itself.
 """
 
+from collections.abc import Iterable
+
 from hearth.core.models.entering import Caller, Entering
 from hearth.core.models.settings import Personal
 from hearth.store.directory.accounts import ACCOUNTS
@@ -91,6 +93,16 @@ class EnteringQueries(Queries):
             )
 
         return await self._database.read(read, one_moment=True)
+
+    async def memberships(self, user_ids: Iterable[int], *, private: bool) -> list[tuple[int, int]]:
+        wanted, (column, table) = list(user_ids), _LISTS[_PRIVATE if private else _GUILDS]
+
+        def read(connection: Connection) -> list[tuple[int, int]]:
+            condition, ids = connection.among("user_id", wanted)
+            rows = connection.bulk(["user_id", column], f"FROM {table} WHERE {condition}", [ids])
+            return [(user_id, key) for user_id, key in rows]
+
+        return await self._database.read(read)
 
     async def audience(self, user_id: int) -> tuple[list[int], list[int]]:
         def read(connection: Connection) -> tuple[list[int], list[int]]:
