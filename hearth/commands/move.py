@@ -54,11 +54,12 @@ def move(config: Path | None, later: Path, data: str | None, without_damaged: bo
             _switch(folder)
             return
         require_settled(folder, before)
-        begin(folder, Move(before, after, *names, given))
+        (folder / PART).mkdir(mode=0o700, exist_ok=True)
         try:
             stack.callback(os.close, lock(folder / PART))
         except AlreadyRunning:
             raise click.ClickException("Another `hearth move` is running.") from None
+        begin(folder, Move(before, after, *names, given))
         told = Progress()
         stack.callback(told.end)
         parts = before.differing(after)

@@ -154,6 +154,11 @@ class Steps:
         from hearth.store.moving_messages import LogCopy, Target
 
         source, path = self._data / "messages", self._new / "messages"
+        if not (source / "data.mdb").exists():
+            raise Unusable(
+                f"{self._data} has no copy of the messages. Run the command on a node with the role"
+                " jobs, or stop the server first."
+            )
         there = path / "data.mdb"
         room = (source / "data.mdb").stat().st_blocks * 512 + self._later.reserve_bytes
         room -= there.stat().st_blocks * 512 if there.exists() else 0
@@ -242,10 +247,11 @@ class Steps:
                     " files in section [storage] of the new settings. If that server is gone,"
                     f" delete the object {MARK} there."
                 )
-            if known_place(self._new) is None:
-                keep_place(self._new, new_owner(self._later.files))
-            mine = known_place(self._new)
-            assert mine is not None
+            # A bucket that is ours keeps its owner, because this move may never be completed.
+            mine = (
+                new_owner(self._later.files) if owner is None else Owned(self._later.files, owner)
+            )
+            keep_place(self._new, mine)
             await owns(bucket, mine.owner, take=True)
         except StorageAway as error:
             fault = bucket.fault or explain(bucket.place, error)

@@ -357,7 +357,9 @@ class LogCopy:
 
 def settle(path: Path) -> None:
     """Remove the table that only the move needed."""
-    with opened(path, 1 << 40, sync=True) as env, env.begin(write=True) as txn:
+    # Some systems allow little address space, and this change needs only a few pages.
+    map_size_bytes = (path / "data.mdb").stat().st_size + (64 << 20)
+    with opened(path, map_size_bytes, sync=True) as env, env.begin(write=True) as txn:
         txn.drop(env.open_db(STATE, txn=txn))
 
 

@@ -9,11 +9,12 @@ Until `ready` exists, the server can start as before.
 """
 
 import os
+import re
 import shutil
 from pathlib import Path
 from shlex import quote
 from typing import Protocol
-from urllib.parse import parse_qsl, urlencode, urlsplit
+from urllib.parse import parse_qsl, urlencode
 
 import msgspec
 from msgspec import Struct
@@ -35,6 +36,9 @@ NAMES = {
     "files": ("blobs", "bucket", "recent"),
 }
 """The files of each part in the data directory."""
+
+_IDS = ELSEWHERE, CLUSTERED, "bucket"
+"""The files that tie a data directory to its storage servers."""
 
 
 class Places(Struct, frozen=True):
@@ -95,12 +99,15 @@ def _public(address: str | None) -> str:
     """Return an address in one form, without the name and the password."""
     if address is None:
         return "disk"
-    parts = urlsplit(address)
-    hosts, _, port = parts.netloc.rpartition("@")[2].partition(":")
-    options = [each for each in parse_qsl(parts.query) if "password" not in each[0]]
+    # `urlsplit` refuses lists of IPv6 hosts, and ends a password at `#` or `?`.
+    scheme, _, rest = address.partition("://")
+    rest, _, query = re.sub(r"^[^/]*@", "", rest).partition("?")
+    place, slash, name = rest.partition("/")
+    hosts, _, port = place.partition(":")
+    options = [each for each in parse_qsl(query) if "password" not in each[0]]
     more = f"?{urlencode(sorted(options))}" if options else ""
-    scheme = parts.scheme.removesuffix("ql")
-    return f"{scheme}://{','.join(sorted(hosts.split(',')))}:{port}{parts.path}{more}"
+    hosts = ",".join(sorted(hosts.split(",")))
+    return f"{scheme.removesuffix('ql')}://{hosts}:{port}{slash}{name}{more}"
 
 
 def require_settled(data: Path, now: Places) -> None:
@@ -119,19 +126,29 @@ def require_settled(data: Path, now: Places) -> None:
             )
 
 
-def begin(data: Path, move: Move) -> Path:
-    """Return the folder for new stores. Raises `Unusable` if another move is unfinished."""
+def begin(data: Path, move: Move) -> None:
+    """Note a move. If an unfinished one has other places, drop what was prepared for these."""
     part = data / PART
     (part / "new").mkdir(mode=0o700, parents=True, exist_ok=True)
     if (part / _PLAN).exists():
-        known = _read(part / _PLAN)
-        if (known.before, known.after) != (move.before, move.after):
-            raise Unusable(
-                f"There is an unfinished move with other settings in {part}. Complete it with"
-                f" `{known.command()}`, or delete this folder."
-            )
+        known, moving = _read(part / _PLAN), move.before.differing(move.after)
+        for kind in {*known.before.differing(move.before), *known.after.differing(move.after)}:
+            # Another address can lead to the same place, which has our ID already.
+            keeps_id = kind in moving and getattr(move.after, kind) != "disk"
+            for name in NAMES[kind]:
+                if not (keeps_id and name in _IDS):
+                    _delete(part / "new" / name)
+            if kind == "files":
+                from hearth.store.moving import forget_copy
+
+                forget_copy(part)
     write(part / _PLAN, msgspec.json.encode(move))
-    return part / "new"
+
+
+def _delete(path: Path) -> None:
+    if path.is_dir():
+        shutil.rmtree(path)
+    path.unlink(missing_ok=True)
 
 
 def is_ready(data: Path) -> bool:

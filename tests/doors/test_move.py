@@ -4,7 +4,6 @@ import asyncio
 import json
 import os
 import random
-import shutil
 import subprocess
 import tempfile
 from pathlib import Path
@@ -126,6 +125,11 @@ async def test_a_server_moves_into_a_cluster_and_back(
     assert (await ann.put(f"/guilds/{guild}/members/{bob.id}/roles/{role}")).status == 204
     gone = (await bob.post(place, {"content": "deleted later"})).body["id"]
 
+    # A mistyped keyspace is corrected after the database and the bucket were claimed.
+    mistyped = tmp_path / "mistyped.toml"
+    mistyped.write_text(later.read_text().replace(cassandra.address(), f"{cassandra.address()}x"))
+    words = "move", "--config", now, "--to", mistyped, "--data", server.data
+    assert "There is no keyspace" in (await asyncio.to_thread(hearth, *words)).stderr
     assert "Now stop the server" in await asyncio.to_thread(moved, server, now, later)
     assert (await bob.delete(f"{place}/{gone}")).status == 204
     assert (await bob.post(place, {"content": "later"})).status == 200
@@ -220,7 +224,6 @@ async def test_wrong_settings_are_refused(tmp_path: Path, s3: S3Server) -> None:
     assert not hearth("admin", "user", "create", "ann", "--link", "--data", data).returncode
 
     def refused(**storage: str | int) -> str:
-        shutil.rmtree(data / "move.part", ignore_errors=True)
         written(later, **storage)
         done = hearth("move", "--config", now, "--to", later, "--data", data)
         assert (done.returncode, done.stdout) == (1, ""), done
@@ -250,3 +253,9 @@ async def test_wrong_settings_are_refused(tmp_path: Path, s3: S3Server) -> None:
     done = hearth("move", "--config", now, "--to", written(later))
     assert "Set the same directory in data in section [server]" in done.stderr
     assert hearth("admin", "--data", data, "check").stdout == "All is well.\n"
+
+
+@pytest.mark.parametrize("password", ["secret#1", "secret?1", "[secret"])
+def test_places_have_no_passwords(tmp_path: Path, password: str) -> None:
+    file = written(tmp_path / "now.toml", metadata=f"postgresql://hearth:{password}@b,a:1/hearth")
+    assert places_of(load(file).storage).metadata == "postgres://a,b:1/hearth"
