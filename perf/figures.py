@@ -147,6 +147,12 @@ NAMES = {
     "load.cold": Name(
         "web client", "9 Mbit/s, 170 ms, processor 4 times slower", "first channel", "ms"
     ),
+    "standby.postgres": Name(
+        "storage", "PostgreSQL fails, standby promoted after 1 s", "pause of writing", "s"
+    ),
+    "standby.redis": Name(
+        "storage", "Redis fails, replica promoted after 1 s", "pause of writing", "s"
+    ),
     "year.backup": Name("backup", "1 million messages, 10,000 files", "pause of all writes", "ms"),
     "year.backup.ack": Name("backup", "200 messages/s during a backup", "confirmation p99", "ms"),
     "year.backup.seconds": Name("backup", "1 million messages, 10,000 files", "duration", "s"),

@@ -27,6 +27,7 @@ import pushes
 import rooms
 import scrolling
 import seed
+import standbys
 import starts
 import used
 import year
@@ -46,6 +47,7 @@ MODULES = (
     pushes,
     rooms,
     scrolling,
+    standbys,
     starts,
     used,
 )

@@ -80,6 +80,21 @@ class Server:
         """Make a standby the primary."""
         self._run("pg_ctl", "-w", "-s", "promote")
 
+    def added_to(self, address: str) -> str:
+        """Return an address with this server as its last host."""
+        hosts, _, database = address.rpartition("/")
+        return f"{hosts},127.0.0.1:{self.port}/{database}"
+
+    def has_all_of(self, primary: "Server") -> bool:
+        """Return whether this standby has all commits of its primary."""
+        import psycopg
+
+        with psycopg.connect(primary.url()) as first, psycopg.connect(self.url()) as second:
+            end = first.execute("SELECT pg_current_wal_flush_lsn()::text").fetchone()
+            return second.execute("SELECT pg_last_wal_replay_lsn() >= %s", end).fetchone() == (
+                True,
+            )
+
     def pid(self) -> int:
         """Return the process ID of the server."""
         return int((self.folder / "data" / "postmaster.pid").read_text().split()[0])

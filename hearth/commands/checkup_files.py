@@ -6,6 +6,8 @@ import time
 from collections.abc import AsyncIterator, Awaitable, Callable
 from typing import NamedTuple
 
+from msgspec.structs import replace
+
 from hearth.commands.checkup import Finding
 from hearth.config import Config
 from hearth.core.ports.failures import StorageAway
@@ -32,7 +34,8 @@ def check_files(config: Config) -> list[Finding]:
         text = f"Files are in {config.server.data / 'blobs'}, not in a bucket."
         return [Finding("place", "ok", text)]
     place = place_of(config.storage, config.storage.files)
-    return asyncio.run(_try(place, config))
+    places = [replace(place, endpoint=each) for each in place.endpoints]
+    return [finding for each in places for finding in asyncio.run(_try(each, config))]
 
 
 async def _try(place: Place, config: Config) -> list[Finding]:

@@ -199,7 +199,8 @@ class Storage(Struct, frozen=True, kw_only=True):
     move` brings them there."""
 
     s3_endpoint: BucketEndpoint | None = None
-    """The URL of the S3 server. If it is not set, Hearth uses Amazon's server of `s3_region`."""
+    """The URL of the S3 server. If it is not set, Hearth uses Amazon's server of `s3_region`.
+    Several URLs must lead to the same bucket: if one does not answer, Hearth uses the next."""
 
     s3_region: BucketRegion = "us-east-1"
     """The region of the bucket. Many servers accept any value."""

@@ -195,8 +195,8 @@ BucketSecret = Annotated[
 BucketEndpoint = Annotated[
     str,
     Meta(
-        pattern=r"^https?://[^/?#\s]+$",
-        description="http:// or https://, a host and optionally a port, without a path",
+        pattern=r"^https?://[^/?#\s,]+(,https?://[^/?#\s,]+)*$",
+        description="https://HOST:PORT or http://HOST:PORT, or several with commas between",
         examples=["https://s3.eu-central-1.example.org"],
     ),
 ]

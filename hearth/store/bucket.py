@@ -8,9 +8,18 @@ import logging
 import re
 import sys
 import time
-from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Generator, Sequence
+from collections.abc import (
+    AsyncIterable,
+    AsyncIterator,
+    Awaitable,
+    Callable,
+    Generator,
+    Iterator,
+    Sequence,
+)
 from contextlib import contextmanager
 from datetime import timedelta
+from itertools import cycle
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
 from msgspec import Struct
@@ -63,6 +72,11 @@ class Place(Struct, frozen=True):
         """The place as it stands in the settings, such as `s3://bucket/prefix`."""
         return f"s3://{self.bucket}/{self.prefix}".rstrip("/")
 
+    @property
+    def endpoints(self) -> list[str]:
+        """The URLs that all lead to this bucket."""
+        return self.endpoint.split(",")
+
 
 class Item(NamedTuple):
     """An object of a bucket, and when it was written, in epoch seconds."""
@@ -87,7 +101,8 @@ class Bucket:
     """The objects below one prefix.
 
     All methods raise `StorageAway` if the server does not answer or refuses a request. After a
-    failure, they do so at once until a pause is over.
+    failure, they do so at once until a pause is over. If the place has several endpoints, the next
+    one replaces one that does not answer.
     """
 
     def __init__(self, place: Place) -> None:
@@ -108,11 +123,13 @@ class Bucket:
         self._obstore = obstore
         self._pause_s = self._until = 0.0
 
-        def store(timeout_s: float) -> "S3Store":
+        alone = len(place.endpoints) == 1
+
+        def store(endpoint: str, timeout_s: float) -> "S3Store":
             return S3Store(
                 place.bucket,
                 prefix=place.prefix or None,
-                endpoint=place.endpoint,
+                endpoint=endpoint,
                 region=place.region,
                 virtual_hosted_style_request=False,
                 disable_bulk_delete=True,
@@ -124,19 +141,24 @@ class Bucket:
                     "expires_at": None,
                 },
                 client_options={
-                    "allow_http": place.endpoint.startswith("http://"),
-                    "connect_timeout": timedelta(seconds=5),
+                    "allow_http": endpoint.startswith("http://"),
+                    "connect_timeout": timedelta(seconds=5 if alone else 2),
                     "timeout": timedelta(seconds=timeout_s),
                 },
                 retry_config={
-                    "max_retries": 3,
+                    "max_retries": 3 if alone else 1,
                     "retry_timeout": timedelta(seconds=timeout_s),
                     "backoff": {"init_backoff": timedelta(milliseconds=200), "base": 2},
                 },
             )
 
-        self._store = store(REQUEST_S)
-        self._uploads = store(REQUEST_S + PART_BYTES / SLOW_BYTES)
+        upload_s = REQUEST_S + PART_BYTES / SLOW_BYTES
+        self._stores: Iterator[tuple[S3Store, S3Store]] = cycle(
+            [(store(at, REQUEST_S), store(at, upload_s)) for at in place.endpoints]
+        )
+        self._store: S3Store
+        self._store, self._uploads = next(self._stores)
+        self._tries = len(place.endpoints)
 
     def require(self) -> None:
         """Raise `StorageAway` during the pause after a failure."""
@@ -156,17 +178,22 @@ class Bucket:
                 broken.append(error)
                 raise
 
+        source, whole = watched(), b""
+
         async def send() -> None:
-            source = watched()
             if size > PART_BYTES:
                 await self._obstore.put_async(
                     self._uploads, key, source, chunk_size=PART_BYTES, max_concurrency=2
                 )
             else:
-                whole = b"".join([chunk async for chunk in source])
                 await self._obstore.put_async(self._uploads, key, whole, use_multipart=False)
 
-        await self._ask(send, REQUEST_S + size / SLOW_BYTES, broken)
+        if size <= PART_BYTES:
+            self.require()
+            whole = b"".join([chunk async for chunk in chunks])
+        elif self._tries > 1:
+            await self.item(key)  # Parts cannot be sent again, so find an endpoint that answers.
+        await self._ask(send, REQUEST_S + size / SLOW_BYTES, broken, once=size > PART_BYTES)
 
     async def read(self, key: str, start: int, end: int) -> bytes:
         """Return the bytes from `start` to before `end`. Raises FileNotFoundError."""
@@ -202,24 +229,38 @@ class Bucket:
         """Yield all objects, or those of a folder such as `ab`, a page at a time."""
         pages = self._listed(folder)
 
+        async def first_page() -> "Sequence[ObjectMeta] | None":
+            nonlocal pages
+            pages = self._listed(folder)
+            return await next_page()
+
         async def next_page() -> "Sequence[ObjectMeta] | None":
             return await anext(pages, None)
 
-        while (page := await self._ask(next_page)) is not None:
+        page = await self._ask(first_page)
+        while page is not None:
             yield [_item(each) for each in page]
+            page = await self._ask(next_page, once=True)
 
     def sizes(self, folder: str | None = None, most: int = sys.maxsize) -> dict[str, int]:
         """Return the sizes of all files, or of a folder, by their hashes in hexadecimal.
 
         Ends after about `most` objects. This is for threads without an event loop.
         """
-        found: dict[str, int] = {}
-        with self._watch():
+
+        def read() -> dict[str, int]:
+            found: dict[str, int] = {}
             for page in self._listed(folder):
                 found |= {name: each["size"] for each in page if (name := name_of(each["path"]))}
                 if len(found) > most:
                     break
-        return found
+            return found
+
+        with self._watch():
+            for _ in range(self._tries - 1):
+                with self._or_next():
+                    return read()
+            return read()
 
     def _listed(self, folder: str | None) -> "ListStream[Sequence[ObjectMeta]]":
         return self._obstore.list(self._store, folder, chunk_size=PAGE)  # pyright: ignore[reportUnknownMemberType]
@@ -229,11 +270,33 @@ class Bucket:
         work: Callable[[], Awaitable[T]],
         timeout_s: float = REQUEST_S,
         broken: Sequence[Exception] = (),
+        *,
+        once: bool = False,
     ) -> T:
-        """Return the result of a request. `broken` gets errors that are not the server's."""
+        """Return the result of a request. `broken` gets errors that are not the server's.
+
+        `once` says that the request cannot be repeated at another endpoint.
+        """
         with self._watch(broken):
+            for _ in range(0 if once else self._tries - 1):
+                with self._or_next():
+                    async with asyncio.timeout(timeout_s):
+                        return await work()
             async with asyncio.timeout(timeout_s):
                 return await work()
+
+    @contextmanager
+    def _or_next(self) -> Generator[None]:
+        """Go on with the next endpoint if the present one does not answer during the block."""
+        used = self._store
+        try:
+            yield
+        except (self._obstore.exceptions.BaseError, OSError) as error:
+            if isinstance(error, FileNotFoundError) or explain(self.place, error).code:
+                raise
+            if self._store is used:  # Requests that failed together count once.
+                self._store, self._uploads = next(self._stores)
+                logger.warning("next endpoint of the file storage reason=%s", _reason(error))
 
     @contextmanager
     def _watch(self, broken: Sequence[Exception] = ()) -> Generator[None]:

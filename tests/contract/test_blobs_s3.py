@@ -3,6 +3,7 @@
 import asyncio
 import os
 import re
+import socket
 import subprocess
 import sys
 from collections.abc import AsyncIterator
@@ -223,3 +224,19 @@ def test_memory_stays_flat_for_100_mb(s3: S3Server, place: Place, tmp_path: Path
     sent, got = map(int, done.stdout.split())
     assert sent < 60, done.stdout
     assert got < 20, done.stdout
+
+
+async def test_the_next_endpoint_replaces_one_that_is_away(place: Place) -> None:
+    """Each request is the first one of its bucket, so it meets the endpoint that is away."""
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        away = f"http://127.0.0.1:{closed.getsockname()[1]}"
+        both = msgspec.structs.replace(place, endpoint=f"{away},{place.endpoint}")
+        key = requests.key_of("ab" * 32)
+        for data in (bytes(PART_BYTES + 1), b"small"):
+            await Bucket(both).put(key, pieces(data), len(data))
+            assert Bucket(both).sizes() == {"ab" * 32: len(data)}
+        assert await Bucket(both).read(key, 1, 5) == b"mall"
+        assert [item.key async for page in Bucket(both).pages() for item in page] == [key]
+        with pytest.raises(StorageAway):
+            await Bucket(msgspec.structs.replace(place, endpoint=f"{away},{away}")).item(key)

@@ -1,8 +1,11 @@
 """Slots in PostgreSQL: a node that lost its slot writes nothing more."""
 
 import asyncio
+import socket
 import threading
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import suppress
+from typing import Any
 
 import psycopg
 import pytest
@@ -18,7 +21,7 @@ from hearth.store.sql.postgres import Postgres
 from hearth.store.sql.postgres_claim import Owned
 from hearth.store.sql.postgres_places import PostgresPlaces
 from tests.harness import until
-from tests.postgres import server
+from tests.postgres import Server, server
 
 ANN, BOB = User(id=1, username="ann"), User(id=2, username="bob")
 ONE, TWO = Address("127.0.0.1", 7000), Address("127.0.0.2", 7000)
@@ -105,3 +108,31 @@ async def test_a_commit_during_the_change_of_owners_is_refused(
         await change
     assert await old.users([1]) == []
     await old.close()
+
+
+async def test_the_owner_and_the_slots_follow_a_standby() -> None:
+    first = Server()
+    second = Server(follows=first)
+    address = second.added_to(first.create())
+    places = await PostgresPlaces.open(address, 1, ONE)
+    await places.take(Place(0, 0, 0), 5, ONE, 1)
+    old = await own(address, 1)
+    await until(lambda: second.has_all_of(first))
+    first.delete()
+    with socket.create_server(("127.0.0.1", first.port)):
+        second.promote()
+        await insist(lambda: old.commit([ANN], []))
+        assert (await insist(places.read))[1] == [Place(0, 5, 1, ONE)]
+        assert await insist(lambda: places.take(Place(0, 5, 1), 6, TWO, 1))
+    with pytest.raises(Unavailable):
+        await old.commit([BOB], [])
+    await old.close()
+    await places.close()
+    second.delete()
+
+
+async def insist(call: Callable[[], Awaitable[Any]]) -> Any:
+    """Repeat a call until the database answers."""
+    while True:
+        with suppress(Unavailable):
+            return await call()

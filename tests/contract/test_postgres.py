@@ -138,3 +138,12 @@ def is_reader(pid: int, of: Server) -> bool:
 def test_marks_get_numbers() -> None:
     assert numbered("SELECT ? WHERE a = '?' AND b = ?") == b"SELECT $1 WHERE a = '?' AND b = $2"
     assert numbered("SET a = ?1 WHERE a > ?1") == b"SET a = $1 WHERE a > $1"
+
+
+@pytest.mark.parametrize(
+    ("hosts", "order"),
+    [("a,b,c", "b,c,a ,,"), ("a:5432,a:2", "a,a 2,5432"), ("b:2,a,c", "b,c,a 2,,")],
+)
+def test_a_lost_host_is_tried_last(hosts: str, order: str) -> None:
+    found = postgres_line.with_last(postgres_line.parsed(f"postgres://{hosts}/d", ""), "a", 5432)
+    assert f"{found['host']} {found['port']}" == order

@@ -44,7 +44,7 @@ def faults(wire: Wire, parameters: dict[str, Any]) -> list[tuple[str, str]]:
     found: list[tuple[str, str]] = []
     if number < OLDEST * 10_000:
         text = f"The server of {place} is version {version}, and Hearth needs {OLDEST} or later."
-        found.append((text, f"Upgrade PostgreSQL to version {OLDEST} or later."))
+        found.append((text, "Upgrade PostgreSQL, or change metadata in section [storage]."))
     if encoding != "UTF8":
         text = f"Texts in {place} have the encoding {encoding}, and Hearth needs UTF8."
         todo = f"""CREATE DATABASE "{name}" ENCODING 'UTF8' LOCALE 'C' TEMPLATE template0;"""

@@ -5,6 +5,7 @@ import select
 import threading
 import time
 from collections.abc import Callable
+from itertools import cycle
 from typing import Any
 
 import psycopg
@@ -130,6 +131,16 @@ def connect(parameters: dict[str, Any]) -> Wire:
     return wire
 
 
+def with_last(parameters: dict[str, Any], host: str, port: int) -> dict[str, Any]:
+    """Return parameters that try this host after all others."""
+    hosts, ports = (str(parameters.get(name, "")).split(",") for name in ("host", "port"))
+    if len(hosts) == 1 or "hostaddr" in parameters:
+        return parameters
+    last = (host, str(port)), (host, "")
+    hosts, ports = zip(*sorted(zip(hosts, cycle(ports)), key=last.__contains__), strict=True)
+    return {**parameters, "host": ",".join(hosts), "port": ",".join(ports)}
+
+
 def is_lost(error: BaseException) -> bool:
     """Return whether an error says that the server is away, or is no primary any more."""
     return isinstance(error, _AWAY) and not isinstance(error, errors.DiskFull)
@@ -163,7 +174,7 @@ class Line:
 
         Raises the errors of psycopg and of `prepare`.
         """
-        self._parameters = parameters
+        self._parameters = self._next = parameters
         self._prepare = prepare
         self._lock = threading.Lock()
         self._back = threading.Event()
@@ -213,8 +224,10 @@ class Line:
             wire.close()
 
     def _open(self) -> Wire:
-        wire = connect(self._parameters)
+        wire = connect(self._next)
         try:
+            # If this host is lost, each connection would otherwise wait for its timeout first.
+            self._next = with_last(self._parameters, wire.info.host, wire.info.port)
             self._prepare(wire)
         except BaseException:
             wire.close()
