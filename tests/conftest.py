@@ -53,6 +53,7 @@ LONGEST = (
     "tests/doors/test_cluster_chaos.py",
     "tests/doors/test_cluster_proxies.py",
     "tests/doors/test_upgrade.py",
+    "tests/sim/test_owners.py",
     "tests/doors/test_postgres.py",
     "tests/doors/test_cli_nouns.py",
     "tests/doors/test_bucket.py",

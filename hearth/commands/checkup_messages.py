@@ -40,7 +40,7 @@ def check_messages(address: str | None, known: str) -> list[Finding]:
 
 
 def _look(line: "Line", known: str) -> list[Finding]:
-    from hearth.store.cassandra.opening import faults, server
+    from hearth.store.cassandra.opening import faults, owner_of
 
     text = "SELECT release_version FROM system.local"
     line.all(text)  # The first one takes longer.
@@ -53,11 +53,7 @@ def _look(line: "Line", known: str) -> list[Finding]:
     if wrong := faults(line):
         return [*found, *(Finding("keyspace", "trouble", *each) for each in wrong)]
     found.append(_copies(line))
-    there = line.all(
-        "SELECT table_name FROM system_schema.tables WHERE keyspace_name = ?",
-        (line.place.keyspace,),
-    )
-    id = server(line).get("id", "") if there else ""
+    id = owner_of(line)
     if id == known:
         text = "The keyspace belongs to this server." if id else "The keyspace is empty."
         return [*found, Finding("owner", "ok", text)]

@@ -48,6 +48,8 @@ class File(Struct, gc=False, kw_only=True):
 
     path: str
     name: str
+    export_id: int = 0
+    """If the server has a bucket, the file is there under this ID instead."""
 
 
 class Operation(Struct, frozen=True, kw_only=True):

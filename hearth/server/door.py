@@ -166,6 +166,7 @@ async def open_world(stack: AsyncExitStack, config: Config, line: Line, log: Mes
         tasks=line.tasks,
         settings=settings_of(config, await asyncio.to_thread(secret_key, data)),
     )
+    world.exports = None if isinstance(blobs, DiskBlobs) else blobs.exports(world.settings.key)
     world.read_marks = _Marks(world, line)
     return world
 

@@ -36,10 +36,11 @@ from hearth.net.cluster.services import Services
 from hearth.net.gateway.connection import Gateway
 from hearth.net.workers.relay import VOICE_SERVICE, VOICE_SOCKET, Bridge, listen, remove
 from hearth.server.crew import LEAVE_S
+from hearth.server.engines import check_engines
 from hearth.server.health import Watch
 from hearth.server.jobs import every
 from hearth.server.patience import patiently
-from hearth.server.shelf import check_shelf
+from hearth.server.standby import stand_by
 from hearth.server.status import WORK, Telling, ahead_of, status_of
 from hearth.store.identity import Identity, adopt, identity_of
 from hearth.store.lock import lock
@@ -93,6 +94,7 @@ class Member:
         self.owned: Owned | None = None
         """The slot, once this node owns it."""
         self._follower: Follower | None = None
+        self._standby = Tasks()
         self.watch = Watch(
             self._data, config.storage.reserve_bytes, willing="jobs" in cluster.roles
         )
@@ -116,12 +118,14 @@ class Member:
         self._lease_by = 0.0
         """When a node that has just joined should have its first lease."""
 
-    async def join(self) -> None:
-        """Become a member. Raises `Unusable`, which names the setting to change, and OSError."""
+    async def join(self, *, again: bool) -> None:
+        """Become a member. Raises `Unusable`, which names the setting to change, and OSError.
+
+        `again` says that the workers of this node run already.
+        """
         self._lock = lock(self._data)
-        await check_shelf(self._config)
         Thread(target=self._loop.run_forever, name="cluster", daemon=True).start()
-        await self._there(self._join())
+        await self._there(self._join(again))
         try:
             await self.services.open(self._address)
         except OSError as error:
@@ -135,6 +139,7 @@ class Member:
         # With a current copy, this node can take over within a second.
         self._follower = follow_messages(self._data, storage.messages, storage.map_size_bytes)
         self.watch.follower = self._follower
+        self._standby.start(stand_by(self._config, self._follower.confirmed), name="standby")
 
     async def own(self) -> None:
         """Wait until this node owns the server, and prepare the data directory."""
@@ -204,6 +209,7 @@ class Member:
         return not self.watch.reason or not self._node.gossip.has_spare
 
     async def _stop_following(self) -> None:
+        await self._standby.close()
         follower, self._follower = self._follower, None
         self.watch.follower = None
         if follower is not None:
@@ -224,12 +230,14 @@ class Member:
 
     # The thread of the cluster
 
-    async def _join(self) -> None:
+    async def _join(self, again: bool) -> None:
         storage = self._config.storage
         assert storage.metadata is not None
         places = self._places = await self._open_places(storage.metadata)
         try:
             check_clock(await ahead_of(places))
+            if not again:
+                await check_engines(self._config, await self._identity(places))
             # A takeover would be too late to refuse a foreign directory.
             if not await self._prepare() and not has_data(self._data):
                 await self._check_new(places)

@@ -24,7 +24,8 @@ async def serve_node(config: Config, claim: Callable[[str], None], worker: Worke
     async def own() -> None:
         if worker.others:
             worker.close_sockets()
-        await answer_during(member.join(), config, worker, inf if worker.others else CLOSED_S)
+        joining = member.join(again=bool(worker.others))
+        await answer_during(joining, config, worker, inf if worker.others else CLOSED_S)
         worker.close_sockets()
         worker.up()
         await member.own()

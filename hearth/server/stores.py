@@ -119,6 +119,7 @@ async def opened(
             search=index,
             backups=backups,
         )
+        world.exports = None if isinstance(blobs, DiskBlobs) else blobs.exports(key)
         stack.push_async_callback(world.read_marks.flush)
         stack.push_async_callback(write_uses, world)
         yield world

@@ -18,6 +18,7 @@ from hearth.core.ports.failures import StorageAway
 from hearth.store.blobs_disk import AT_ONCE, DiskBlobs
 from hearth.store.bucket import REASON, Bucket, Item, Listing, key_of, name_of
 from hearth.store.comparing import FOLDERS, Comparison
+from hearth.store.exports_s3 import BucketExports
 
 logger = logging.getLogger(__name__)
 
@@ -77,6 +78,10 @@ class S3Blobs:
         """Files that are being deleted. A put of the same file waits."""
         self._dropping: set[asyncio.Task[bool]] = set()
         self.comparison = Comparison(state, wall)
+
+    def exports(self, key: bytes) -> BucketExports:
+        """Return the data exports in the same bucket. `key` is the secret key of the server."""
+        return BucketExports(self._bucket, key, self._may_delete)
 
     async def put(
         self, chunks: AsyncIterable[bytes], most: int, *, under: bytes | None = None

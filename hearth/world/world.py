@@ -25,6 +25,7 @@ from hearth.core.ports.backups import Backups
 from hearth.core.ports.blobs import Blobs
 from hearth.core.ports.clock import Clock
 from hearth.core.ports.directory import Directory
+from hearth.core.ports.exports import Exports
 from hearth.core.ports.failures import StorageFull, Unavailable
 from hearth.core.ports.message_log import (
     Committed,
@@ -114,6 +115,8 @@ class World:
         self.counting = Counting()
         self.backups = backups
 
+        self.exports: Exports | None = None
+        """Finished data exports, if they are in a bucket."""
         self.exporting = asyncio.Lock()
         """Held while a data export is written or deleted."""
         self.collecting = asyncio.Lock()

@@ -198,3 +198,26 @@ async def test_late_rows_of_a_former_owner_are_ignored(nodes: Nodes) -> None:
     await asyncio.to_thread(follower.close)
     await owner.close()
     assert contents(nodes.first / FOLDER) == contents(nodes.second / FOLDER)
+
+
+async def test_the_search_index_of_a_follower_never_sees_the_last_row(nodes: Nodes) -> None:
+    """The owner can still replace this row, and no later row would correct the index."""
+    log = await nodes.own(nodes.first, 1)
+    follower = nodes.follow(nodes.second)
+    await until(lambda: follower.fault is None)
+    changes = (
+        (1, Kind.CREATE),
+        (2, Kind.CREATE),
+        (1, Kind.DELETE),
+        (2, Kind.DELETE),
+        (3, Kind.CREATE),
+    )
+    for id, kind in changes:
+        page, rows = await log.page(1, 10, after=0), await log.journal(0, 10)
+        record = log.get(1, id)
+        assert await put(log, id, kind) is None
+        await until(lambda: follower.row == last_row()[0])
+        seen = follower.confirmed
+        assert (await seen.page(1, 10, after=0), await seen.journal(0, 10)) == (page, rows)
+        assert await seen.page(1, 1, after=0) == page[-1:]
+        assert (seen.get(1, id), await seen.channels()) == (record, [1])

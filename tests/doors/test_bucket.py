@@ -11,9 +11,11 @@ from typing import Any
 import aiohttp
 import pytest
 
+from hearth.core.models.exports import FAILED
 from hearth.store.bucket import Place
 from tests.command import hearth
-from tests.harness import PASSWORD, Answer, Client, Server, until_yes
+from tests.doors.personal_data import downloaded, export_with
+from tests.harness import PASSWORD, Answer, Client, Server, until, until_yes
 from tests.pictures import data_uri, opened, photograph, still
 from tests.s3_server import S3Server, settings
 
@@ -279,3 +281,26 @@ async def test_files_move_to_a_bucket_and_back(
     finally:
         s3.start()
         await ann.close()
+
+
+async def test_data_exports_live_in_the_bucket(
+    s3: S3Server, place: Place, server: Server, ann: Client
+) -> None:
+    await ann.post("/users/@me/harvest")
+    export = await export_with(ann)
+    assert not [*(server.data / "exports").iterdir()]
+    assert b"ann" in await downloaded(ann, server, export)
+
+    # A lost export can be repeated at once, and a file without an export is deleted.
+    await ann.close()
+    server.stop()
+    s3.path(place, f"exports/{export['harvest_id']}").rename(stray := s3.path(place, "exports/1"))
+    server.start()
+    await export_with(ann, FAILED)
+    assert not stray.exists()
+    again = (await ann.post("/users/@me/harvest")).body
+    await export_with(ann)
+    file = s3.path(place, f"exports/{again['harvest_id']}")
+    assert file.exists()
+    server.operate("delete_user", {"user": "ann", "purge": False})
+    await until(lambda: not file.exists())

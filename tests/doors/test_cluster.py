@@ -7,13 +7,15 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from itertools import count
+from pathlib import Path
 from typing import Any, Self
 
 import pytest
 
 from tests import apart
 from tests.command import hearth
-from tests.harness import Client, Gateway
+from tests.doors.personal_data import downloaded, export_with, has_indexed
+from tests.harness import Client, Gateway, until
 from tests.nodes import KEY, Node, cluster, insist, linked, owner, put_apart, tried
 from tests.s3_server import S3Server
 
@@ -126,13 +128,25 @@ async def test_a_node_that_is_cut_off_acknowledges_nothing(nodes: list[Node]) ->
 
 
 async def test_a_node_that_hangs_is_replaced(nodes: list[Node]) -> None:
-    first = await owner(nodes)
+    """The other nodes have its data exports, and a search index of their own."""
     talk = await Talk.begin(nodes)
-    await talk.say("one")
-    first.hang()
-    await talk.say("two")
+    said = ["heron", "heron two"]
+    for each in said:
+        await talk.say(each)
+    while (await talk.ann.post("/users/@me/harvest")).status == 503:
+        await linked(nodes)
+    export = await export_with(talk.ann)
+    await until(lambda: all(has_indexed(each, "heron") for each in nodes))
+    (await owner(nodes)).hang()
+    await talk.say("three")
     await linked(nodes)
-    assert await talk.end() == ["one", "two"]
+    for node in nodes:
+        assert b"heron two" in await downloaded(talk.ann, node, export)
+    found: dict[str, Any] = {}
+    while "messages" not in found:
+        found = await insist(talk.ann, nodes, "GET", f"{talk.place}/search?content=heron")
+    assert [each["content"] for [each] in found["messages"]] == said[::-1]
+    assert await talk.end() == [*said, "three"]
 
 
 async def test_a_node_for_the_gateway_joins_and_leaves(fourth: Node, nodes: list[Node]) -> None:
@@ -205,6 +219,25 @@ async def test_machines_without_the_key_or_a_name_cannot_join(
     assert "key in section [cluster] differs" in said
     own = {"HEARTH_CLUSTER_KEY": KEY, "HEARTH_CLUSTER_NAME": name}
     assert f"has the name {name} already" in await asyncio.to_thread(reason, **own)
+
+
+@pytest.mark.parametrize(
+    ("setting", "advice"),
+    [
+        ("MESSAGES", "change messages in section [storage]"),
+        ("FILES", "Set files in section [storage] as on the other nodes"),
+        ("S3_SECRET", "Change s3_secret in section [storage]"),
+    ],
+)
+async def test_a_node_with_a_wrong_storage_server_cannot_join(
+    started: list[Node], nodes: list[Node], tmp_path: Path, setting: str, advice: str
+) -> None:
+    env = started[3].env | {"HEARTH_CLUSTER_KEY": KEY, "HEARTH_CLUSTER_NAME": "node4"}
+    env[f"HEARTH_STORAGE_{setting}"] += "x"
+    words = "serve", "--data", tmp_path / "data", "--listen", "127.0.0.1:0"
+    done = await asyncio.to_thread(hearth, *words, **env)
+    assert done.returncode == 1
+    assert advice in done.stderr
 
 
 async def test_operators_see_the_nodes(nodes: list[Node]) -> None:

@@ -3,19 +3,18 @@
 `export_contents` says what is in it.
 """
 
-import asyncio
 import errno
 import logging
-from pathlib import Path
+from contextlib import suppress
 
 from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.operator.admin import UserNamed, find_user
 from hearth.actions.operator.export_contents import write_export
+from hearth.actions.operator.export_files import folder_of, path_of, remove, store, sweep
 from hearth.actions.operator.operator_log import write_down
 from hearth.core.errors import (
-    FEATURE_DISABLED,
     ROUTE_NOT_FOUND,
     STORAGE_FULL,
     Refused,
@@ -32,8 +31,7 @@ from hearth.core.models.exports import (
     harvest_object,
 )
 from hearth.core.operations import File, operation
-from hearth.core.ports.failures import Conflict, StorageFull
-from hearth.edge.archive import UNFINISHED
+from hearth.core.ports.failures import Conflict, StorageAway, StorageFull
 from hearth.world.scopes import AsOperator, AsPerson
 from hearth.world.world import World
 
@@ -56,7 +54,7 @@ class ExportMade(Struct):
 async def create_harvest(here: AsPerson) -> HarvestObject:
     """Start an export of the caller's data, once a day; a failed one may be repeated at once."""
     world, me = here.world, here.who.user_id
-    folder = _folder(world)
+    folder_of(world)  # Refuses on a server without a disk.
     now = world.wall_ms()
     last = await world.directory.harvest(me)
     if last is not None and last.status != FAILED:
@@ -66,7 +64,7 @@ async def create_harvest(here: AsPerson) -> HarvestObject:
     harvest = Harvest(user_id=me, id=world.make_id(), created_at_ms=now)
     await world.commit(here.home, [], [], [], [harvest])
     if last is not None:
-        await _remove(_file(folder, last.id))
+        await remove(world, last.id)
     world.tasks.start(_make(world, harvest), name="export")
     return harvest_object(harvest)
 
@@ -84,7 +82,8 @@ async def download_harvest(here: AsPerson, harvest_id: int) -> File:
     harvest = await here.world.directory.harvest(here.who.user_id)
     if harvest is None or harvest.id != harvest_id or harvest.status != COMPLETED:
         raise Refused(ROUTE_NOT_FOUND)
-    return File(path=str(_file(_folder(here.world), harvest_id)), name=f"data-{harvest_id}.zip")
+    path = str(path_of(here.world, harvest_id))
+    return File(path=path, name=f"data-{harvest_id}.zip", export_id=harvest_id)
 
 
 # Operations of the operator
@@ -94,9 +93,9 @@ async def download_harvest(here: AsPerson, harvest_id: int) -> File:
 async def export_user(here: AsOperator, body: UserNamed) -> ExportMade:
     """Write all data of a person or bot to a file. The operator log records it first."""
     world = here.world
-    folder = _folder(world)
+    folder = folder_of(world)
     user = await find_user(world, body.user)
-    path = _file(folder, await write_down(here, "export_user", user.id))
+    path = path_of(world, await write_down(here, "export_user", user.id))
     async with world.exporting:
         try:
             await write_export(world, user.id, path)
@@ -114,26 +113,11 @@ async def export_user(here: AsOperator, body: UserNamed) -> ExportMade:
 # Files of exports
 
 
-def _folder(world: World) -> Path:
-    """Return the folder of all exports. Refuse with 40006 if the server has no disk."""
-    if world.settings.data is None:
-        raise Refused(FEATURE_DISABLED)
-    return world.settings.data / "exports"
-
-
-def _file(folder: Path, id: int) -> Path:
-    return folder / f"{id}.zip"
-
-
-async def _remove(path: Path) -> None:
-    await asyncio.to_thread(path.unlink, missing_ok=True)
-
-
 async def forget_export(world: World, user_id: int) -> None:
     """Remove the file of a deleted person; SQL deletes its row with the account."""
     harvest = await world.directory.harvest(user_id)
     if harvest is not None and world.settings.data is not None:
-        await _remove(_file(_folder(world), harvest.id))
+        await remove(world, harvest.id)
 
 
 async def finish_exports(world: World) -> None:
@@ -160,34 +144,39 @@ async def _tidy(world: World, grace_ms: int) -> None:
     if old:
         await world.write([], old)
     kept = {each.id for each in known if each not in old and each.status == COMPLETED}
+    with suppress(StorageAway):  # The bucket itself logs that it is away.
+        await sweep(world, lambda id: id not in kept and created_ms(id) <= now - grace_ms)
+        for harvest in known:
+            if harvest.id in kept and not await store(world, harvest.id):
+                await _give_up(world, harvest)
 
-    def sweep() -> None:
-        for path in _folder(world).glob("*"):
-            name = path.name.removesuffix(UNFINISHED).removesuffix(".zip")
-            id = int(name) if name.isdecimal() else 0
-            if id not in kept and created_ms(id) <= now - grace_ms:
-                path.unlink(missing_ok=True)
 
-    await asyncio.to_thread(sweep)
+async def _give_up(world: World, harvest: Harvest) -> None:
+    """Let a person repeat an export whose file is lost, as after a restore or a move."""
+    if await world.directory.harvest(harvest.user_id) == harvest:
+        with suppress(Conflict):  # The person was deleted meanwhile.
+            await world.write([replace(harvest, status=FAILED)])
 
 
 async def _make(world: World, harvest: Harvest) -> None:
     """Write the file of an export and record the outcome. One export runs at a time."""
     user_id = harvest.user_id
-    path = _file(_folder(world), harvest.id)
+    path = path_of(world, harvest.id)
     async with world.exporting:
         if await world.directory.harvest(user_id) != harvest:
             return
         try:
             await write_export(world, user_id, path)
+            await store(world, harvest.id)
             status = COMPLETED
         except (OSError, StorageFull) as error:
             reason = error.strerror if isinstance(error, OSError) else error
             logger.warning("export failed user=%d reason=%s", user_id, reason)
+            await remove(world, harvest.id)
             status = FAILED
         done = replace(harvest, status=status, completed_at_ms=world.wall_ms())
         try:
             await world.write([done])
         except (Conflict, Refused):
             # The person was deleted meanwhile, or the disk is full; the next start tries again.
-            await _remove(path)
+            await remove(world, harvest.id)

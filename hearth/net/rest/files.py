@@ -1,7 +1,8 @@
 """Serves pictures and attachments, in full or in ranges. No file can run as a web page."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import AsyncIterator, Callable, Mapping
+from functools import partial
 from urllib.parse import quote
 
 from aiohttp import web
@@ -13,6 +14,7 @@ from hearth.core.ids import MAX_ID
 from hearth.core.images import MIME, ImageType
 from hearth.core.models.assets import Asset
 from hearth.core.models.attachments import is_signed
+from hearth.core.operations import File
 from hearth.core.ports.blobs import Blobs, NoBlob
 from hearth.core.ports.failures import StorageFull
 from hearth.core.ports.pictures import BadPicture
@@ -78,6 +80,26 @@ class Files:
             return web.Response(body=default_avatar(int(default[1])), headers=headers)
         raise Refused(ROUTE_NOT_FOUND)
 
+    async def download(
+        self, request: web.BaseRequest, file: File, more: Mapping[str, str]
+    ) -> web.StreamResponse:
+        """Return a private file of the caller as a download, with `more` headers."""
+        headers = {
+            "Content-Type": "application/octet-stream",
+            "Content-Disposition": f'attachment; filename="{file.name}"',
+            "Cache-Control": "no-store",
+            "X-Content-Type-Options": "nosniff",
+            **more,
+        }
+        exports, id = self._world.exports, file.export_id
+        if exports is None or not id:
+            return web.FileResponse(file.path, headers=headers)
+        try:
+            size = await exports.size(id)
+            return await self._send(request, size, f'"{id}"', partial(exports.read, id), headers)
+        except StorageFull as error:
+            raise error.refused() from error
+
     async def _attachment(
         self, request: web.BaseRequest, channel_id: int, id: int
     ) -> web.StreamResponse:
@@ -138,11 +160,20 @@ class Files:
     async def _blob(
         self, request: web.BaseRequest, blobs: Blobs, blob: bytes, headers: Mapping[str, str]
     ) -> web.StreamResponse:
-        """Return a blob or the requested range of it, or 304 if the client has it already."""
-        size = await blobs.size(blob)
+        size, tag = await blobs.size(blob), f'"{blob.hex()[:32]}"'
+        return await self._send(request, size, tag, partial(blobs.read, blob), headers)
+
+    async def _send(
+        self,
+        request: web.BaseRequest,
+        size: int | None,
+        tag: str,
+        read: Callable[[int, int], AsyncIterator[bytes]],
+        headers: Mapping[str, str],
+    ) -> web.StreamResponse:
+        """Return a file or the requested range of it, or 304 if the client has it already."""
         if size is None:
             raise Refused(ROUTE_NOT_FOUND)
-        tag = f'"{blob.hex()[:32]}"'
         headers = {**GUARDED, **headers, "ETag": tag}
         if _is_cached(request, tag):
             return web.Response(status=304, headers=headers)
@@ -159,7 +190,7 @@ class Files:
         if request.method == "HEAD":
             await response.prepare(request)
             return response
-        pieces = blobs.read(blob, start, end)
+        pieces = read(start, end)
         try:
             # Read before sending the headers: a blob that was just deleted gives 404.
             first = await anext(pieces, b"")

@@ -272,7 +272,9 @@ class Rest:
         if operation.status == 204 or reply.value is None:
             return self._respond(204, None, limit=reply.limit)
         if isinstance(reply.value, File):
-            return self._file(reply.value, reply.limit)
+            return await self._files.download(
+                request, reply.value, self._limit_headers(reply.limit)
+            )
         return self._respond(operation.status, encode(reply.value), limit=reply.limit)
 
     async def _upload(self, request: web.BaseRequest, name: str) -> web.Response:
@@ -399,16 +401,6 @@ class Rest:
         return web.Response(body=text, headers={"Content-Type": CONTENT_TYPE})
 
     # Responses
-
-    def _file(self, file: File, limit: Limit | None) -> web.FileResponse:
-        """Return a private file of the caller as a download."""
-        headers = {
-            "Content-Type": "application/octet-stream",
-            "Content-Disposition": f'attachment; filename="{file.name}"',
-            "Cache-Control": "no-store",
-            "X-Content-Type-Options": "nosniff",
-        }
-        return web.FileResponse(file.path, headers={**headers, **self._limit_headers(limit)})
 
     def _refuse(self, refused: Refused) -> web.Response:
         headers = dict(refused.headers)

@@ -11,6 +11,7 @@ import lmdb
 
 from hearth.core.ports.failures import StorageAway, Unusable
 from hearth.store.cassandra.address import Place
+from hearth.store.cassandra.confirmed import ConfirmedLog
 from hearth.store.cassandra.forms import PART_BITS
 from hearth.store.cassandra.line import Line
 from hearth.store.cassandra.local_copy import LocalCopy, Outdated
@@ -48,6 +49,8 @@ class Follower:
         self._place = place
         self._adopt = adopt
         self._map_size_bytes = map_size_bytes
+        self.confirmed = ConfirmedLog()
+        """Reads the copy in other threads."""
         self.row = 0
         """The last row of the changes that the copy has."""
         self.is_loading = False
@@ -113,9 +116,10 @@ class Follower:
         finally:
             self.is_loading = False
         # This completes the table of newest messages, which readers need.
-        env = Tables(self._path, self._map_size_bytes).env
+        tables = Tables(self._path, self._map_size_bytes)
         try:
-            copy = LocalCopy(line, env)
+            copy = LocalCopy(line, tables.env)
+            self.confirmed.use(tables)
             trimmed_at = time.monotonic()
             while not self._stop.is_set():
                 began = time.monotonic()
@@ -133,4 +137,5 @@ class Follower:
                         raise Outdated
                 self._stop.wait(_LOOK_S)
         finally:
-            env.close()
+            self.confirmed.use(None)
+            tables.env.close()

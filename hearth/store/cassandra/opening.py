@@ -129,7 +129,7 @@ def faults(line: Line) -> list[tuple[str, str]]:
     [(version, datacenter)] = line.all("SELECT release_version, data_center FROM system.local")
     if int(version.partition(".")[0]) < OLDEST and not _is_scylla(line):
         text = f"Cassandra on {place.hosts[0]} is version {version}, and Hearth needs {OLDEST}.0."
-        found.append((text, f"Upgrade Cassandra to version {OLDEST}.0 or later."))
+        found.append((text, "Upgrade Cassandra, or change messages in section [storage]."))
     if not line.all(
         "SELECT keyspace_name FROM system_schema.keyspaces WHERE keyspace_name = ?",
         (place.keyspace,),
@@ -168,6 +168,14 @@ def create_tables(line: Line) -> None:
 def server(line: Line) -> dict[str, str]:
     """Return the table `server`."""
     return dict(line.all("SELECT name, value FROM {}.server"))
+
+
+def owner_of(line: Line) -> str:
+    """Return the ID of the server that the keyspace belongs to, or an empty text."""
+    text = "SELECT table_name FROM system_schema.tables WHERE keyspace_name = ?"
+    return (
+        server(line).get("id", "") if ("server",) in line.all(text, (line.place.keyspace,)) else ""
+    )
 
 
 def update(

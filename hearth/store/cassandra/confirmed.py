@@ -1,0 +1,126 @@
+"""Reads the copy of a follower without its last row, which the owner can still replace."""
+
+import threading
+from collections.abc import Generator, Iterable
+from contextlib import contextmanager
+from heapq import merge
+from itertools import groupby, islice, takewhile
+from typing import Any
+
+import msgspec
+
+from hearth.core.ports.failures import StorageAway
+from hearth.core.ports.message_log import Committed, JournalRow
+from hearth.store.cassandra.forms import MESSAGES, NAMES, PINS, POSITION, Position
+from hearth.store.cassandra.local_copy import UNDO, Before, Undo
+from hearth.store.messages.tables import Tables, message_key
+
+
+class ConfirmedLog:
+    """The part of `MessageLog` that the search index needs; the port explains the methods.
+
+    They raise `StorageAway` while the follower has not opened the copy.
+    """
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._tables: Tables | None = None
+        self._position = b""
+        self._before: Before = {}
+        """The values that the row at `_position` has replaced."""
+        self._end = 0
+
+    def use(self, tables: Tables | None) -> None:
+        """Read these tables from now on. Afterwards, the earlier ones can be closed."""
+        with self._lock:
+            self._tables, self._position = tables, b""
+
+    def end(self) -> int:
+        """Return the number of the last confirmed row of the journal."""
+        with self._reading():
+            return self._end
+
+    def subscribe(self, committed: Committed) -> None:
+        """Do nothing: this process writes no batches."""
+
+    def get(self, channel_id: int, id: int) -> bytes | None:
+        return next(iter(self.get_many([(channel_id, id)])), None)
+
+    def get_many(self, places: Iterable[tuple[int, int]]) -> list[bytes]:
+        with self._reading() as read:
+            return [*read.records(message_key.pack(*each) for each in places)]
+
+    async def page(self, channel_id: int, limit: int, *, after: int) -> list[bytes]:
+        with self._reading() as read:
+            return [*islice(read.records(read.keys(MESSAGES, channel_id, after)), limit)][::-1]
+
+    def pinned(self, channel_id: int, id: int) -> bool:
+        with self._reading() as read:
+            return read.value(PINS, message_key.pack(channel_id, id)) is not None
+
+    async def pins(self, channel_id: int) -> list[tuple[int, int]]:
+        with self._reading() as read:
+            found = [
+                (int.from_bytes(at), message_key.unpack(key)[1])
+                for key in read.keys(PINS, channel_id, 0)
+                if (at := read.value(PINS, key))
+            ]
+        return sorted(found, reverse=True)
+
+    async def channels(self) -> list[int]:
+        with self._reading() as read:
+            changed = (
+                message_key.unpack(key)[0] for table, key in read.before if table == MESSAGES
+            )
+            return sorted({*read.tables.newest.all(read.txn), *changed})
+
+    async def journal(self, after: int, limit: int, entries: int | None = None) -> list[JournalRow]:
+        with self._reading() as read:
+            # Confirmed rows never change, so another transaction can read them.
+            return [row for row in read.tables.rows(after, limit) if row.n <= self._end]
+
+    @contextmanager
+    def _reading(self) -> Generator["_Read"]:
+        with self._lock:
+            tables = self._tables
+            if tables is None:
+                raise StorageAway("The copy of the messages is not open.", "messages away", 1.0)
+            with tables.env.begin() as txn:
+                position = txn.get(POSITION, b"", db=tables.meta)
+                if position != self._position:
+                    self._learn(position, txn.get(UNDO, db=tables.meta))
+                yield _Read(tables, txn, self._before)
+
+    def _learn(self, position: bytes, stored: bytes | None) -> None:
+        last = msgspec.msgpack.decode(position, type=Position)
+        undo = None if stored is None else msgspec.msgpack.decode(stored, type=Undo)
+        self._position, self._before, self._end = position, {}, last.journal
+        if undo is not None and undo.position == last:
+            self._before = {(table, key): value for table, key, value in undo.values}
+            self._end = undo.before.journal
+
+
+class _Read:
+    """A transaction in which the values `before` replace those of the tables."""
+
+    def __init__(self, tables: Tables, txn: Any, before: Before) -> None:
+        self.tables, self.txn, self.before = tables, txn, before
+        self._named = tables.named()
+
+    def value(self, table: int, key: bytes) -> bytes | None:
+        if (table, key) in self.before:
+            return self.before[table, key]
+        return self.txn.get(key, db=self._named[NAMES[table]])
+
+    def records(self, keys: Iterable[bytes]) -> Iterable[bytes]:
+        for key in keys:
+            if (stored := self.value(MESSAGES, key)) and (record := self.tables.sound(key, stored)):
+                yield record
+
+    def keys(self, table: int, channel_id: int, after: int) -> Iterable[bytes]:
+        """Return the keys of a channel above an ID, in order. Some can have no value."""
+        low, end = message_key.pack(channel_id, after + 1), message_key.pack(channel_id + 1, 0)
+        cursor = self.txn.cursor(self._named[NAMES[table]])
+        there: Iterable[bytes] = cursor.iternext(values=False) if cursor.set_range(low) else ()
+        changed = sorted(key for each, key in self.before if each == table and key >= low)
+        return takewhile(end.__gt__, (key for key, _ in groupby(merge(there, changed))))
