@@ -12,9 +12,10 @@ from typing import Literal
 
 import pytest
 
+from hearth.core.cluster.leases import RENEW_S, SILENT_S
 from tests.doors.conftest import Den
 from tests.harness import Client
-from tests.nodes import Node, cluster, insist, put_apart
+from tests.nodes import Node, cluster, insist, linked, owner, put_apart
 from tests.s3_server import S3Server
 from tests.traffic import Traffic
 
@@ -113,6 +114,20 @@ class Crowd:
         self.nodes = nodes
         self.people: list[Client] = []
         self.guild = 0
+        self._calm_at = 0.0
+
+    @asynccontextmanager
+    async def failure(
+        self, outage: Outage, place: int, after_s: float = 0.0
+    ) -> AsyncGenerator[Node]:
+        """Keep one node away during the block. Its place counts from the owner."""
+        # Until the node of the last failure votes again, this would be a failure of two nodes.
+        await asyncio.sleep(max(0.0, self._calm_at - time.monotonic()) + after_s)
+        node = self.nodes[self.nodes.index(await owner(self.nodes)) - place]
+        async with away(node, outage):
+            yield node
+        await linked(self.nodes)
+        self._calm_at = time.monotonic() + SILENT_S + 2 * RENEW_S
 
     async def traffic(self) -> Traffic:
         """Return the traffic for a new channel."""

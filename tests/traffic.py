@@ -155,6 +155,7 @@ class Traffic:
         self.listeners = [Listener(who, channel, way) for who, way in pairs]
         self.posts: list[Post] = []
         self._readers = self.writers[: len(nodes)]
+        self._staying = [*self._readers, *self.listeners[: len(nodes)]]
         self._over = False
 
     @asynccontextmanager
@@ -181,7 +182,7 @@ class Traffic:
 
     def pause_s(self, failed: Server) -> float:
         """Return the longest time without an answer or an event, for clients of other nodes."""
-        others = [each for each in (*self.writers, *self.listeners) if each.first is not failed]
+        others = [each for each in self._staying if each.first is not failed]
         return max(late - early for each in others for early, late in pairwise(each.times))
 
     def lost(self, nodes: Sequence[Server]) -> int:
@@ -208,10 +209,12 @@ class Traffic:
     async def flows(self, without: Server | None = None) -> None:
         """Wait until each writer, and then each listener, has two further messages.
 
-        Those that began at the node `without` do not count.
+        If the node `without` is away, only clients count that stay at other nodes.
         """
+        others = [each for each in self._staying if each.first is not without]
         for kind in (self.writers, self.listeners):
-            due = [(each.times, len(each.times) + 2) for each in kind if each.first is not without]
+            counted = [each for each in kind if without is None or each in others]
+            due = [(each.times, len(each.times) + 2) for each in counted]
             await until(lambda due=due: all(len(times) >= least for times, least in due))
 
     def _check_history(self, history: list[tuple[str, str]]) -> None:

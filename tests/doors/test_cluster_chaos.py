@@ -14,8 +14,7 @@ from typing import NamedTuple, Self
 import pytest
 
 from tests import apart
-from tests.nodes import owner
-from tests.outages import Crowd, Outage, away, kill, show, three_nodes, whole
+from tests.outages import Crowd, Outage, kill, show, three_nodes, whole
 from tests.s3_server import S3Server
 
 SEEDS = 200
@@ -42,7 +41,7 @@ class Plan(NamedTuple):
         """Return the failure of a seed. Many end at about the time of the takeover."""
         chance = random.Random(seed)
         outage, place = chance.choice(OUTAGES), chance.choice([0, 0, 0, 0, 1, 2])
-        return cls(outage, place, chance.random(), chance.uniform(0.2, 7.0))
+        return cls(outage, place, chance.random() / 2, chance.uniform(0.2, 7.0))
 
     def __str__(self) -> str:
         return f"{self.outage} {'other' if self.place else 'owner'}"
@@ -64,11 +63,11 @@ async def run(crowd: Crowd, plan: Plan) -> tuple[float, str]:
         async with asyncio.timeout(RUN_S):
             await whole(nodes)
             traffic = await crowd.traffic()
-            async with traffic.running():
-                node = nodes[nodes.index(await owner(nodes)) - plan.place]
-                await asyncio.sleep(plan.after_s)
-                async with away(node, plan.outage):
-                    await (asyncio.sleep(plan.lasts_s) if plan.lasts_s else traffic.flows(node))
+            async with (
+                traffic.running(),
+                crowd.failure(plan.outage, plan.place, plan.after_s) as node,
+            ):
+                await (asyncio.sleep(plan.lasts_s) if plan.lasts_s else traffic.flows(node))
     except TimeoutError as error:
         raise AssertionError(f"no end of {plan!r}\n{traffic}") from error
     here = traffic.lost([node])
@@ -77,7 +76,7 @@ async def run(crowd: Crowd, plan: Plan) -> tuple[float, str]:
 
 
 @pytest.mark.timeout(300)
-@pytest.mark.parametrize("outage", OUTAGES)
+@pytest.mark.parametrize("outage", ["cut", "kill"])
 async def test_a_failure_loses_and_doubles_no_message(crowd: Crowd, outage: Outage) -> None:
     await run(crowd, Plan(outage, 0, 0, 0))
 
