@@ -68,6 +68,13 @@ const commands = {
       client, guild(c), await text(c), c.values, voice, tell,
     ),
   login: async () => (await client.login(process.env.HEARTH_TOKEN)).length,
+  watch: async () => {
+    client.on(Events.Raw, (payload) => tell("noticed", { payload }));
+    client.on(Events.ShardError, (error) => tell("noticed", { fault: String(error) }));
+    client.rest.on("response", ({ method, path, retries }, { status }) => {
+      if (status >= 400 || retries) tell("noticed", { fault: `${method} ${path} got ${status}, retries ${retries}` });
+    });
+  },
   echo: async () => (echoes = true),
   caches: async (c) => {
     const it = guild(c);
