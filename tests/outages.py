@@ -95,16 +95,15 @@ async def undisturbed(nodes: Sequence[Node], attempt: Callable[[], Awaitable[obj
     def upsets() -> int:
         return sum(len(_UPSET.findall(each.log.read_text())) for each in nodes)
 
-    for _ in range(ATTEMPTS):
+    for left in reversed(range(ATTEMPTS)):
         await whole(nodes)
         before = upsets()
         try:
             await attempt()
             return
         except Exception:
-            if upsets() == before:
+            if upsets() == before or not left:
                 raise
-    pytest.skip("this machine is so busy that nodes lose their leases")
 
 
 class Crowd:

@@ -39,7 +39,7 @@ STEP_S = 0.5
 BETWEEN_S = 20.0
 """Time between two restarts of the long run, in seconds."""
 
-LATE_S = 90.0
+LATE_S = 60.0
 """Timeout for the last events of a round, in seconds."""
 
 _words = count()

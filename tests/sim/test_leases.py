@@ -266,6 +266,16 @@ def test_a_voter_that_has_started_says_no() -> None:
         assert not voter.answer(2.9, Question(1, voters(3), wish, 5)).yes
 
 
+def test_the_first_vote_after_a_start_ends_no_lease_of_a_running_node() -> None:
+    """Otherwise, the owner would lose its lease when the next node restarts."""
+    voter = Voter(voters(3).addresses[0], 0)
+    renew, end = (Question(1, voters(3), wish, 5) for wish in (Wish.RENEW, Wish.END))
+    assert not voter.answer(0.1, renew).yes
+    assert not voter.answer(2.9, renew).yes
+    assert not voter.answer(3.2, end).yes
+    assert voter.answer(3.4, renew).yes
+
+
 def test_late_votes_end_no_lease() -> None:
     """Voters forget after three seconds what they confirmed."""
     lease = Lease(voters(3), 0, iter((8, 9)).__next__)

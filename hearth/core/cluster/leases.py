@@ -92,6 +92,9 @@ class Voter:
             if self._address not in self._voters.addresses:
                 self._votes_since = now
             self._voters, self._changed = question.voters, now
+        if question.wish is Wish.RENEW:
+            # The holder still runs, so its end is not confirmed, even if this vote is a no.
+            self._renewed[question.holder] = now
         fits = question.voters.n == self._voters.n and now - self._began >= SILENT_S
         return Vote(question.number, fits and self._agrees(now, question), self._voters)
 
@@ -103,8 +106,6 @@ class Voter:
         if question.wish is Wish.SETTLE:
             return now - self._changed >= SILENT_S
         if question.wish is Wish.RENEW:
-            # The holder still runs, so its end is not confirmed again.
-            self._renewed[holder] = now
             return holder not in self._over
         if holder in self._renewed or now - self._votes_since < SILENT_S:
             return False
