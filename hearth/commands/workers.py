@@ -29,6 +29,7 @@ def serve_with_workers(
     from hearth.server.door import serve_door
     from hearth.server.run import run, serve
     from hearth.server.succession import Changed, is_trial, legacy
+    from hearth.store.metadata import postgres
 
     try:
         left = legacy(config.http.listen, count)
@@ -41,6 +42,7 @@ def serve_with_workers(
 
     is_node = config.cluster.address is not None
     if is_node:
+        postgres()  # Says how to install the driver, which the next import needs.
         import_module("hearth.server.node_door")  # All processes then share its memory.
 
     def work(worker: Worker) -> int:

@@ -15,6 +15,8 @@ from hearth.core.cluster.nodes import Address
 from hearth.core.cluster.places import Place
 from hearth.core.models.users import User
 from hearth.core.ports.failures import Unavailable, Unusable
+from hearth.server.member import check_clock
+from hearth.server.status import ahead_of
 from hearth.store.directory import SqlDirectory
 from hearth.store.sql.database import Connection
 from hearth.store.sql.postgres import Postgres
@@ -136,3 +138,11 @@ async def insist(call: Callable[[], Awaitable[Any]]) -> Any:
     while True:
         with suppress(Unavailable):
             return await call()
+
+
+async def test_a_node_with_a_wrong_clock_is_refused(places: PostgresPlaces) -> None:
+    ahead_s = await ahead_of(places)
+    check_clock(ahead_s)
+    for wrong_s, side in ((60, "ahead of"), (-60, "behind")):
+        with pytest.raises(Unusable, match=f"{side} the clock of the database. Set both clocks"):
+            check_clock(ahead_s + wrong_s)

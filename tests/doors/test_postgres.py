@@ -2,6 +2,8 @@
 
 import asyncio
 import json
+import subprocess
+import sys
 from collections.abc import AsyncIterator, Iterator
 from pathlib import Path
 from typing import Any
@@ -10,7 +12,7 @@ import pytest
 
 from tests import postgres
 from tests.command import hearth
-from tests.harness import Client, Server, until, until_yes
+from tests.harness import Client, Server, own_port, until, until_yes
 
 AWAY = 503
 WITHIN_S = 30.0
@@ -212,3 +214,21 @@ def test_the_doctor_explains_the_database(server: Server, database: postgres.Ser
     assert look(database.url("none")) == (1, {"connection": "trouble"})
     latin = database.create("ENCODING 'LATIN1' LOCALE 'C' TEMPLATE template0")
     assert look(latin)[1]["database"] == "trouble"
+
+
+def test_a_node_without_the_driver_says_how_to_install_it(tmp_path: Path) -> None:
+    here, file = f"127.0.0.1:{own_port()}", tmp_path / "config.toml"
+    file.write_text(f"""
+        cluster = {{address = "{here}", key = "the-secret-of-this-cluster"}}
+        [storage]
+        metadata = "postgresql://{here}/hearth"
+        messages = "cassandra://{here}/hearth"
+        files = "s3://hearth"
+        s3_endpoint = "http://{here}"
+        s3_key_id = "hearth"
+        s3_secret = "a-long-password"
+    """)
+    code = "import sys; sys.modules['psycopg'] = None; import hearth.cli; hearth.cli.main()"
+    words = "serve", "--config", file, "--data", tmp_path / "data", "--listen", "127.0.0.1:0"
+    done = subprocess.run([sys.executable, "-c", code, *words], capture_output=True, text=True)
+    assert done.stderr.startswith("Error: metadata in section [storage] needs the package psycopg")
