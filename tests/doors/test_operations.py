@@ -19,8 +19,11 @@ from msgspec import Struct
 from hearth.actions.all import MODULES
 from hearth.core.operations import OPERATIONS
 from hearth.core.permissions import P
+from hearth.net.cluster.admin import ON_DISK
 from tests.conformance.facts import reply_faults
 from tests.harness import PASSWORD, Answer, Client, Gateway, Refusal, Server
+from tests.nodes import Node
+from tests.outages import three_nodes
 from tests.pictures import data_uri, still
 
 assert MODULES
@@ -665,12 +668,24 @@ of the API.
 """
 
 
-@pytest.fixture(scope="module", params=[1, 2], ids=["one worker", "two workers"])
+@pytest.fixture(
+    scope="module",
+    params=[1, 2, pytest.param(0, marks=pytest.mark.soak)],
+    ids=["one worker", "two workers", "cluster"],
+)
 def server(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[Server]:
-    """Start a server. With two workers, half of the connections reach one that owns nothing."""
+    """Start a server. With two workers, half of the connections reach one that owns nothing.
+
+    In the cluster, all connections reach a node that cannot become the owner.
+    """
     data = tmp_path_factory.mktemp("server") / "data"
+    if not request.param:
+        roles = "jobs", "voice", "gateway,rest,voice"
+        with three_nodes(data.parent, request.getfixturevalue("s3"), roles=roles) as nodes:
+            yield nodes[2]
+        return
     running = Server(data, HEARTH_SERVER_WORKERS=str(request.param)).start()
     yield running
     assert running.stop() == 0
@@ -747,7 +762,12 @@ async def test_operations_of_the_operator(house: House, tmp_path: Path) -> None:
             key: each.format(**facts) if isinstance(each, str) else each
             for key, each in body.items()
         }
-        value = house.server.operate(name, filled, **params)
+        server = house.server
+        if isinstance(server, Node) and name in ON_DISK:
+            with pytest.raises(Refusal, match="Run it on node1"):
+                server.operate(name, filled)
+            server = Server(server.data.with_name("node1"))
+        value = server.operate(name, filled, **params)
         if name == "create_guild":
             house.server.join(int(value["id"]), "member")
         elif name == "create_invite":
