@@ -180,6 +180,11 @@ class Cables:
 
         listener = machine.socket("tcp")
         listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        # Servers cannot probe through a cable. They would keep the connections of a process that
+        # ended while it was cut off.
+        listener.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+        for option in (socket.TCP_KEEPIDLE, socket.TCP_KEEPINTVL):
+            listener.setsockopt(socket.IPPROTO_TCP, option, 5)
         listener.bind(place)
         self._servers.append(await asyncio.start_server(carry, sock=listener))
 
