@@ -139,6 +139,20 @@ NAMES = {
         "voice", "voice process is killed", "longest time until all hear each other", "s"
     ),
     "burst": Name("voice", "10 % loss for 3 s", "longest time without a new picture", "s"),
+    "outage.kill": Name("cluster", "the owner is killed", "pause of text", "s"),
+    "outage.freeze": Name("cluster", "the owner freezes", "pause of text", "s"),
+    "outage.cut": Name("cluster", "the owner is cut off", "pause of text", "s"),
+    "outage.stop": Name("cluster", "the owner stops in order", "pause of text", "s"),
+    "outage.other": Name("cluster", "another node freezes", "pause of text", "s"),
+    "cluster.post.owner": Name("cluster", "a message", "CPU of the owner", "µs"),
+    "cluster.post.door": Name("cluster", "a message", "CPU of a worker", "µs"),
+    "cluster.page.owner": Name("cluster", "a page of 50 messages", "CPU of the owner", "µs"),
+    "cluster.page.door": Name("cluster", "a page of 50 messages", "CPU of a worker", "µs"),
+    "cluster.login.owner": Name("cluster", "a log-in and log-out", "CPU of the owner", "µs"),
+    "cluster.login.door": Name("cluster", "a log-in and log-out", "CPU of a worker", "µs"),
+    "cluster.further": Name(
+        "cluster", "one message at a time", "CPU of the owner per further worker", "µs"
+    ),
     "scroll": Name(
         "web client", "fast scroll through 12,000 messages", "frames in time / blank page", "×"
     ),

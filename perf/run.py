@@ -16,6 +16,7 @@ import sys
 import apart
 import breaks
 import calls
+import clusters
 import cold
 import crowd
 import harness
@@ -38,6 +39,7 @@ MODULES = (
     apart,
     breaks,
     calls,
+    clusters,
     cold,
     crowd,
     loading,

@@ -87,13 +87,17 @@ class Node(Server):
 
     def hang(self) -> None:
         """Stop the event loop of the node's member for an hour."""
+        os.kill(self.member(), signal.SIGUSR1)
+
+    def member(self) -> int:
+        """Return the ID of the process that can become the owner."""
         assert self.process is not None
         with socket.socket(socket.AF_UNIX) as status:
             status.connect(str(self.data / STATUS_SOCKET))
             peer = status.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12)
         pid = int.from_bytes(peer[:4], sys.byteorder)
         assert pid in _descendants(self.process.pid)
-        os.kill(pid, signal.SIGUSR1)
+        return pid
 
     def signal(self, number: signal.Signals) -> None:
         """Send a signal to all processes of the node."""
