@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 import msgspec
 
-from hearth.core.events.base import CONTENT, Event
+from hearth.core.events.base import CONTENT, EVERYTHING, Event
 from hearth.core.events.presence import TypingStart
 from hearth.core.events.social import FriendPresence
 from hearth.core.models.guilds import Snapshot
@@ -102,8 +102,9 @@ class Audience:
         both = intent | CONTENT
         for cohort in cohorts:
             for session in cohort.sessions:
-                has = session.intents & both
-                if has == both:
+                # People have all intents, and comparing is faster than masking.
+                has = session.intents
+                if has == EVERYTHING or has & both == both:
                     if full is None:
                         full = Payload(event.name, _encode(event.data(home)))
                     session.events.append(full)
@@ -124,11 +125,8 @@ class Audience:
         self, event: Event, home: Home, guild: GuildSessions, snapshot: Snapshot
     ) -> None:
         """Tell the sessions with a permission; or in a large guild, bots and the event's user."""
-        payload: Payload | None = None
-        wall_ms = self._world.wall_ms()
         large = len(snapshot.members) > LARGE
         typing = self._subscriptions.typing(home.key) if isinstance(event, TypingStart) else ()
-        channel = None if event.to == "guild" else snapshot.channels.get(event.channel_id)
         cohorts = guild.hearing(event)
         if event.needs or not large:
             sessions = [session for cohort in cohorts for session in cohort.sessions]
@@ -136,9 +134,14 @@ class Audience:
             # A look at each session of 100,000 people would take longer than everything else.
             sessions = [session for cohort in cohorts for session in cohort.bots]
             own = () if event.to_others else self._of_user.get(event.user_id, ())
-            for session in {**dict.fromkeys(own), **dict.fromkeys(typing)}:
+            for session in dict.fromkeys((*own, *typing)) if typing else own:
                 if session.wants_all and session.cohort(home.key) in cohorts:
                     sessions.append(session)
+        if not sessions:
+            return
+        payload: Payload | None = None
+        wall_ms = self._world.wall_ms()
+        channel = None if event.to == "guild" else snapshot.channels.get(event.channel_id)
         for session in sessions:
             if not session.intents & event.intent and not (
                 event.own and session.user_id == event.user_id

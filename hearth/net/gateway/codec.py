@@ -249,12 +249,14 @@ class Stencil:
     further session only fills the gaps.
     """
 
-    __slots__ = ("_encoding", "_form", "_payloads")
+    __slots__ = ("_encoding", "_form", "_payloads", "cut")
 
     def __init__(self) -> None:
         self._payloads: Sequence[Encodable] = []
         self._encoding: Encoding = PLAIN
         self._form: bytes | None = None
+        self.cut: tuple[Sequence[Encodable], Encoding | None, bytes] = [], None, b""
+        """The newest format string, after the payloads and the encoding that it is for."""
 
     def frames(
         self, payloads: Sequence[Encodable], first_s: int, coding: Coding, limit_bytes: int
@@ -277,6 +279,7 @@ class Stencil:
                 head, tail = _ends(payload, encoding)
                 pieces += (head.replace(b"%", b"%%"), b"%10d", tail.replace(b"%", b"%%"))
             self._form = b"".join(pieces)
+            self.cut = payloads, encoding, self._form
         return self._form % tuple(range(first_s, first_s + count)), count
 
 

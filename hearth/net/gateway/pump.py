@@ -4,17 +4,18 @@ import asyncio
 import logging
 from collections import deque
 from collections.abc import Callable
+from operator import call, length_hint
 
-from hearth.net.gateway.codec import PLAIN, Payload, Stencil
+from hearth.net.gateway.codec import Payload, Stencil
 from hearth.net.gateway.session import Deferred, Session
 
 logger = logging.getLogger(__name__)
 
-SESSIONS_PER_STEP = 16
+SESSIONS_PER_STEP = 64
 """Sessions that are written to before the event loop gets its turn.
 
-A step without work costs a hundredth of a step with work. Events that are committed between two
-steps join the writes of the sessions that still wait. Under load, this makes the writes larger.
+A step takes less than a millisecond. Events that are committed between two steps join the writes
+of the sessions that still wait. Under load, this makes the writes larger.
 """
 
 MANY_EVENTS = 64
@@ -47,32 +48,60 @@ class Pump:
             asyncio.get_running_loop().call_soon(self._step)
 
     def _step(self) -> None:
+        """Create the frames of some sessions, then write them all.
+
+        Python and the kernel push each other out of the processor's caches if they alternate.
+        """
         self._pumping = False
-        dirty = self.dirty
-        stencil = self._stencil
-        for _ in range(min(SESSIONS_PER_STEP, len(dirty))):
-            session = dirty.popleft()
+        stencil, take = self._stencil, self.dirty.popleft
+        shared, coding, form = stencil.cut
+        sessions: list[Session] = []
+        writes: list[Callable[[bytes], None]] = []
+        frames: list[bytes] = []
+        for _ in range(min(SESSIONS_PER_STEP, len(self.dirty))):
+            session = take()
             session.dirty = False
-            try:
-                events = session.events
-                s = session.sent + 1
-                write = session.write
-                if (
-                    session.base + len(events) == s
-                    and write is not None
-                    and session.coding is PLAIN
-                ):
-                    # The most frequent case, without a function call: one event, one connection.
-                    head, tail = events[-1].plain
-                    session.sent = s
-                    write(b"%b%10d%b" % (head, s, tail))
-                else:
-                    many = write is not None and session.unsent > MANY_EVENTS
-                    session.pump(stencil)
-                    if many:
-                        break
-            except Exception:
-                # An event that cannot be encoded fails at every try, and must not stop the others.
-                logger.exception("session failed session=%s", session.id)
-                self._invalidate(session)
+            write, sent = session.write, session.sent
+            if write is None:
+                continue
+            if session.coding is coding and session.events[sent - session.base :] == shared:
+                # The most frequent case: the same events as for the session before.
+                session.sent = last = sent + len(shared)
+                first = sent + 1
+                frames.append(form % (last if first == last else (*range(first, last + 1),)))
+                writes.append(write)
+                sessions.append(session)
+                continue
+            self._write(sessions, writes, frames)
+            if not self._write_alone(session):
+                break
+            shared, coding, form = stencil.cut
+        self._write(sessions, writes, frames)
         self.wake()
+
+    def _write(
+        self, sessions: list[Session], writes: list[Callable[[bytes], None]], frames: list[bytes]
+    ) -> None:
+        """Give each session's frames to its function for writing, and empty the three lists."""
+        left = iter(writes)
+        calls = map(call, left, frames)
+        while length_hint(left):
+            try:
+                list(calls)
+            except Exception:  # noqa: BLE001 - it is logged
+                self._fail(sessions[-1 - length_hint(left)])
+        del sessions[:], writes[:], frames[:]
+
+    def _write_alone(self, session: Session) -> bool:
+        """Write the events of one session; return whether this step has time for further ones."""
+        few = session.unsent <= MANY_EVENTS
+        try:
+            session.pump(self._stencil)
+        except Exception:  # noqa: BLE001 - it is logged
+            self._fail(session)
+        return few
+
+    def _fail(self, session: Session) -> None:
+        # An event that cannot be encoded fails at every try, and must not stop the others.
+        logger.exception("session failed session=%s", session.id)
+        self._invalidate(session)
