@@ -60,6 +60,10 @@ class Tokens:
         self.used.add(digest)
         return who
 
+    def knows(self, who: Principal) -> bool:
+        """Return whether a caller's token is still in the cache, and therefore valid."""
+        return who.token in self._principals
+
     def learn(self, commit: Commit) -> None:
         """Forget the tokens that a commit deletes, and everything if it changes an application."""
         for noun in commit.save:

@@ -82,6 +82,15 @@ async def test_json_has_exactly_one_content_type(den: Den) -> None:
     assert {answer.headers["Content-Type"] for answer in answers} == {"application/json"}
 
 
+async def test_the_last_reply_of_a_connection_is_like_the_others(server: Server) -> None:
+    # Hearth writes the first one itself, and aiohttp the second one.
+    kept = await ask(server, "GET", "/api/v10/gateway")
+    last = await ask(server, "GET", "/api/v10/gateway", headers={"Connection": "close"})
+    assert {*last.headers} ^ {*kept.headers} == {"Connection"}
+    for name in ("Content-Type", "Content-Length", "Server", "X-RateLimit-Bucket"):
+        assert kept.headers[name] == last.headers[name]
+
+
 async def test_empty_replies_have_no_content_type(den: Den) -> None:
     answer = await den.ann.post(f"/channels/{den.channel}/typing")
     assert answer.status == 204

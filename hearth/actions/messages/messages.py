@@ -65,6 +65,7 @@ from hearth.core.models.messages import (
     MessageReference,
     MessagesQuery,
     MessageType,
+    message_object,
 )
 from hearth.core.models.messages import MessageCreate as MessageCreateBody
 from hearth.core.operations import operation
@@ -82,6 +83,8 @@ BULK_MS = 14 * 24 * 3_600_000
 SETTABLE_FLAGS = (
     MessageFlag.SUPPRESS_EMBEDS | MessageFlag.SUPPRESS_NOTIFICATIONS | MessageFlag.IS_VOICE_MESSAGE
 )
+
+_NOBODY = Mentions(False, (), ())
 
 
 @operation(
@@ -140,8 +143,9 @@ async def _create(
     content, nonce = trimmed(body.content), body.nonce or None
     reference, referenced = _reply(here, body)
     mentions = await _mentions(here, content, body.allowed_mentions, referenced)
-    await load_named(here.world, [referenced])
-    stickers = await stickers_of(here, body.sticker_ids or ())
+    if referenced is not None:
+        await load_named(here.world, [referenced])
+    stickers = await stickers_of(here, body.sticker_ids) if body.sticker_ids else ()
     attachments = await attach(here, body, files)
     if voice is not None:
         attachments = with_waveform(voice, attachments)
@@ -151,7 +155,7 @@ async def _create(
         author_id=author,
         type=MessageType.DEFAULT if reference is None else MessageType.REPLY,
         content=content,
-        flags=(body.flags or 0) & SETTABLE_FLAGS,
+        flags=body.flags & SETTABLE_FLAGS if body.flags else 0,
         tts=bool(body.tts),
         mention_everyone=mentions.everyone,
         mentions=mentions.users,
@@ -167,6 +171,9 @@ async def _create(
     entry = Entry(Kind.CREATE, message.channel_id, message.id, encode(message), nonce=key)
     await here.world.post(here.home, entry, MessageCreate(message, referenced, nonce))
     here.world.preview_links(here.home, message)
+    user = here.world.known_user(author)
+    if user is not None and reference is None and not mentions.users and not attachments:
+        return message_object(message, user, nonce=nonce)  # The message refers to nothing else.
     return await _answer(here, message, nonce, new=True)
 
 
@@ -416,6 +423,8 @@ async def _mentions(
     referenced: Message | None,
 ) -> Mentions:
     """Return who is mentioned, without unknown users. The others are in memory afterwards."""
+    if referenced is None and "@" not in content:
+        return _NOBODY
     mentions = find(
         content,
         allowed(asked or None),

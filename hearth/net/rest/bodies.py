@@ -5,6 +5,7 @@ from typing import Any, get_origin
 from urllib.parse import parse_qsl
 
 from aiohttp import BodyPartReader, web
+from aiohttp.hdrs import CONTENT_TYPE
 from aiohttp.http_exceptions import HttpProcessingError
 from msgspec import Struct
 from multidict import MultiDict
@@ -15,6 +16,7 @@ from hearth.core.models.attachments import MOST_FILES, Upload
 from hearth.core.operations import Operation, Principal
 from hearth.core.ports.blobs import PIECE_BYTES
 from hearth.core.wire import decode, decode_query
+from hearth.net.rest.replies import JSON
 from hearth.world.gate import Check
 from hearth.world.world import World
 
@@ -40,15 +42,16 @@ async def read_body(
     the first one and refuses callers who may not send files. Raises 50035 and 50109 as `decode`
     does, and 50035 for other content types.
     """
-    form, most, kind = operation.body, operation.body_bytes, request.content_type
-    if get_origin(form) is list:
+    form, most = operation.body, operation.body_bytes
+    kind = JSON if request.headers.get(CONTENT_TYPE) == JSON else request.content_type
+    if not isinstance(form, type) and get_origin(form) is list:
         return decode(form, await _whole(request, most) or b"[]"), ()
     if kind == "multipart/form-data":
         return await _read_multipart(world, who, request, operation, check)
     raw = await _whole(request, most)
     if not raw:
         return decode(form, b"{}"), ()
-    if kind == "application/json":
+    if kind == JSON:
         return decode(form, raw), ()
     if kind == "application/x-www-form-urlencoded":
         try:
@@ -61,8 +64,11 @@ async def read_body(
 
 async def _whole(request: web.BaseRequest, most: int) -> bytes:
     """Return a body of at most `most` bytes."""
+    content = request.content
+    if content.is_eof() and content.total_bytes <= most:
+        return content.read_nowait()  # Most bodies arrive together with their head.
     body = bytearray()
-    async for chunk in request.content.iter_any():
+    async for chunk in content.iter_any():
         body += chunk
         if len(body) > most:
             raise web.HTTPRequestEntityTooLarge(most)

@@ -1,11 +1,15 @@
 """Finds the operation for a method and path. There is no input or output here."""
 
 from collections.abc import Iterable, Mapping
+from functools import lru_cache
 from typing import Any
 
 from hearth.core.errors import METHOD_NOT_ALLOWED, ROUTE_NOT_FOUND, Refused
 from hearth.core.operations import Operation
 from hearth.core.wire import path_id
+
+KEPT, KEPT_LENGTH = 512, 100
+"""Number and maximum length of the latest paths whose operation is remembered."""
 
 
 class _Node:
@@ -26,6 +30,7 @@ class Routes:
 
     def __init__(self, operations: Iterable[Operation]) -> None:
         self._root = _Node()
+        self._recall = lru_cache(KEPT)(self._search)
         for operation in operations:
             if not operation.path:
                 continue
@@ -39,8 +44,11 @@ class Routes:
                     node = node.literal.setdefault(segment, _Node())
             node.methods[operation.method] = operation
 
-    def find(self, method: str, path: str) -> tuple[Operation, dict[str, str]]:
+    def find(self, method: str, path: str) -> tuple[Operation, Mapping[str, str]]:
         """Return the operation and the path's parameters as text; raise 404 or 405."""
+        return (self._recall if len(path) <= KEPT_LENGTH else self._search)(method, path)
+
+    def _search(self, method: str, path: str) -> tuple[Operation, Mapping[str, str]]:
         segments = path.strip("/").split("/")
         found = self._walk(self._root, segments, 0, [])
         if found is None:

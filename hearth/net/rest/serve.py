@@ -42,6 +42,7 @@ from hearth.net.rest import unsubscribe
 from hearth.net.rest.bodies import read_body
 from hearth.net.rest.files import Files
 from hearth.net.rest.reference import DOCUMENTS, unchanging
+from hearth.net.rest.replies import JSON, JsonReply, is_ordinary, limit_lines
 from hearth.net.rest.routes import Routes, parameters
 from hearth.net.rest.sockets import Counts
 from hearth.net.rest.static import SHARE, Static
@@ -71,9 +72,6 @@ http_logger = logging.getLogger(f"{__name__}.http")
 """The logger of `web.Server`."""
 
 http_logger.addFilter(_OneLine())
-
-JSON = "application/json"
-"""Never add a charset: discord.py would then read the body as text."""
 
 VIA = "1.1 hearth"
 """A header of each 429. Without it, discord.py raises an error instead of waiting."""
@@ -157,7 +155,7 @@ class Rest:
             protocol,
             writer,
             task,
-            asyncio.get_running_loop(),
+            task.get_loop(),
             client_max_size=BODY_LIMIT_BYTES,
         )
 
@@ -230,7 +228,7 @@ class Rest:
 
     def _find(
         self, method: str, version: str | None, path: str
-    ) -> tuple[Operation, dict[str, str]]:
+    ) -> tuple[Operation, Mapping[str, str]]:
         """Return the operation of a request, and the parameters in its path."""
         if version is not None and version not in ("9", "10"):
             raise Refused(INVALID_API_VERSION)
@@ -239,7 +237,7 @@ class Rest:
         return self._routes.find(method, path)
 
     async def _api(
-        self, request: web.BaseRequest, operation: Operation, values: dict[str, str]
+        self, request: web.BaseRequest, operation: Operation, values: Mapping[str, str]
     ) -> web.StreamResponse:
         who = await self._who(request, operation)
         params: dict[str, Any] = parameters(operation, values)
@@ -263,9 +261,11 @@ class Rest:
                     self.world, who, request, operation, check
                 )
                 # The token may have been revoked during a long upload.
-                token = request.headers.get("Authorization", "")
-                if who.token and await self.world.tokens.authenticate(token) is None:
-                    raise Refused(UNAUTHORIZED)
+                tokens = self.world.tokens
+                if who.token and not tokens.knows(who):
+                    token = request.headers.get("Authorization", "")
+                    if await tokens.authenticate(token) is None:
+                        raise Refused(UNAUTHORIZED)
             return sent
 
         reply = await call(self.world, operation, who, params, read=read)
@@ -275,7 +275,11 @@ class Rest:
             return await self._files.download(
                 request, reply.value, self._limit_headers(reply.limit)
             )
-        return self._respond(operation.status, encode(reply.value), limit=reply.limit)
+        body = encode(reply.value)
+        if is_ordinary(request):
+            lines = limit_lines(reply.limit, self.world.clock.wall())
+            return JsonReply(operation.status, body, lines)
+        return self._respond(operation.status, body, limit=reply.limit)
 
     async def _upload(self, request: web.BaseRequest, name: str) -> web.Response:
         """Store the bytes of an announced file."""
@@ -429,15 +433,8 @@ class Rest:
         return web.Response(status=status, body=body, headers=headers)
 
     def _limit_headers(self, limit: Limit | None) -> dict[str, str]:
-        if limit is None:
-            return {}
-        return {
-            "X-RateLimit-Limit": str(limit.limit),
-            "X-RateLimit-Remaining": str(limit.remaining),
-            "X-RateLimit-Reset": f"{self.world.clock.wall() + limit.reset_after:.3f}",
-            "X-RateLimit-Reset-After": f"{limit.reset_after:.3f}",
-            "X-RateLimit-Bucket": limit.bucket,
-        }
+        lines = limit_lines(limit, self.world.clock.wall()).splitlines()
+        return dict(line.split(": ", 1) for line in lines)
 
 
 _GATEWAY = "/gateway", "/gateway/"
