@@ -1,6 +1,7 @@
 """Commits: the one form of every change, and how a commit changes a snapshot."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from functools import cache
 from typing import Any, get_args
 
 import msgspec
@@ -165,6 +166,12 @@ _CHANGED_IN_PLACE = {"members", "users", "presences", "recipients"}
 
 def apply(before: Snapshot, commit: Commit) -> Snapshot:
     """Return the snapshot after `commit`. Small tables are copied, large ones change in place."""
+    if commit.is_presence and commit.save and isinstance(shown := commit.save[0], Presence):
+        if (member := before.members.get(shown.user_id)) is not None:
+            # Equal IDs share one object, which saves 32 bytes for each person online.
+            force_setattr(shown, "user_id", member.user_id)
+        before.presences[shown.user_id] = shown
+        return msgspec.structs.replace(before, n=commit.n)
     after: dict[str, Any] = {"n": commit.n}
 
     def table(name: str) -> dict[int, Any]:
@@ -174,9 +181,6 @@ def apply(before: Snapshot, commit: Commit) -> Snapshot:
         return after[name]
 
     for noun in commit.save:
-        if type(noun) is Presence and (member := before.members.get(noun.user_id)) is not None:
-            # Equal IDs share one object, which saves 32 bytes for each person online.
-            force_setattr(noun, "user_id", member.user_id)
         if isinstance(noun, Guild):
             after["guild"] = noun
         elif (place := IN_SNAPSHOT.get(type(noun))) is not None:
@@ -224,6 +228,11 @@ def pack(commit: Commit) -> bytes:
     )
 
 
+@cache
+def _decoder(name: str) -> Callable[[bytes], Any]:
+    return msgspec.msgpack.Decoder(_TYPES[name]).decode
+
+
 def unpack(data: bytes) -> Commit:
     """Return the commit that `pack` turned into `data`."""
     home, epoch, n, saved, deleted, parts = msgspec.msgpack.decode(data)
@@ -238,6 +247,6 @@ def _decoded(parts: list[tuple[str, bytes]]) -> list[Any]:
     found: list[Any] = []
     for name, raw in parts:
         if name in _TYPES:
-            each: Any = msgspec.msgpack.decode(raw, type=_TYPES[name])
+            each = _decoder(name)(raw)
             found.append(frugal(each) if type(each) is Presence else each)
     return found

@@ -436,7 +436,7 @@ class World:
         if waiting is not None:
             waiting.append(commit)
         is_presence = commit.is_presence
-        if not is_presence:
+        if (commit.save or commit.delete) and not is_presence:
             self.users.learn(commit)
             self.tokens.learn(commit)
             self.ties.learn(commit)
@@ -465,11 +465,13 @@ class World:
                 elif follows and home.shows(commit.save):
                     commit.tell = ()  # A new owner has learned what the sessions here know.
                 before = home.views
-                if any(isinstance(noun, Guild) for noun in commit.delete):
+                if commit.delete and any(isinstance(noun, Guild) for noun in commit.delete):
                     # Calls that wait for the lock find no guild any more.
                     home.snapshot = home.views = None
                     del self.homes[home.key]
                 elif home.snapshot is not None and (commit.save or commit.delete):
-                    home.see(apply(home.snapshot, commit), rebuild=commit.moves_sight)
+                    home.see(
+                        apply(home.snapshot, commit), rebuild=not is_presence and commit.moves_sight
+                    )
         for receiver in self.receivers:
             receiver(home, before, commit)

@@ -160,7 +160,7 @@ class Instant(Protocol):
 Look = tuple[Callable[[Connection], Any], "asyncio.Future[Any]"]
 """A function that reads, and the future for its result."""
 
-TOGETHER = 4
+TOGETHER = 16
 """Reads that a thread does before it answers."""
 
 _ASK_S = 0.25
