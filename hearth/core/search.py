@@ -30,8 +30,8 @@ PREFIX = 3
 """Minimum letters for the last word of a query to match the beginning of longer words."""
 
 _LINK = re.compile(r"https?://([^\s/?#<>\"')\]]+)", re.IGNORECASE)
-_MARKS = re.compile(r"[*_~|`]")
-_MARKUP = re.compile(r"(?<=\w)[*_~|`]+(?=\w)")
+# With a mark at its start, the expression skips other text quickly.
+_MARKUP = re.compile(r"[*_~|`](?<=\w.)[*_~|`]*(?=\w)")
 """Markdown inside a word: readers see `**B**erlin` as one word."""
 
 _QUERY = re.compile(r'"([^"]*)"|([^\s"]+)')
@@ -145,7 +145,9 @@ def document(
 ) -> Document:
     """Return what the index keeps of a message. `replied_to` is the author of the original."""
     embeds = [] if message.embeds is None else _decode(message.embeds)
-    texts = [message.content, *(file.title or file.filename for file in own_files(message))]
+    texts = [message.content]
+    if message.attachments:
+        texts += [file.title or file.filename for file in own_files(message)]
     for embed in embeds:
         texts += _embed_texts(embed)
     found = dict.fromkeys(_tags(message, home, author_type, embeds))
@@ -153,17 +155,20 @@ def document(
         found["p"] = None
     if replied_to is not None:
         found[f"r{replied_to}"] = None
-    kept = [word for text in texts for word in words(text)]
-    kept += [word for text in texts if _MARKS.search(text) for word in _joined(text)]
+    text = " ".join(texts)
+    kept = words(text)
+    kept += _joined(text)
     return Document(message.id, message.channel_id, " ".join(found), " ".join(kept))
 
 
 def _joined(text: str) -> Iterator[str]:
     """Yield the words that have Markdown inside, as readers see them."""
-    for part in text.split():
-        # The plain search comes first: `_MARKUP` looks back at each character, which is slow.
-        if _MARKS.search(part) and _MARKUP.search(part):
-            yield from words(_MARKUP.sub("", part))
+    end = 0
+    while found := _MARKUP.search(text, end):
+        before = text[end : found.start()].rsplit(None, 1)[-1]
+        after = text[found.start() :].split(None, 1)[0]
+        end = found.start() + len(after)
+        yield from words(_MARKUP.sub("", before + after))
 
 
 class _Named(Struct):
@@ -194,8 +199,10 @@ def _tags(message: Message, home: int, author_type: str, embeds: list[_Embed]) -
     yield f"c{message.channel_id}"
     yield f"a{message.author_id}"
     yield f"t{author_type}"
-    yield from (f"m{user_id}" for user_id in message.mentions)
-    yield from (f"o{role_id}" for role_id in message.mention_roles)
+    for user_id in message.mentions:
+        yield f"m{user_id}"
+    for role_id in message.mention_roles:
+        yield f"o{role_id}"
     if message.mention_everyone:
         yield "e"
     if message.reference is not None and message.shows_referenced:
@@ -203,7 +210,7 @@ def _tags(message: Message, home: int, author_type: str, embeds: list[_Embed]) -
     yield from _link_tags(message.content)
     for embed in embeds:
         yield from _embed_tags(embed)
-    for file in own_files(message):
+    for file in own_files(message) if message.attachments else ():
         yield from _file_tags(file)
     if message.stickers:
         yield "hsticker"

@@ -82,6 +82,9 @@ class MemoryLog:
         queued = self._pending.get((channel_id, id))
         return self._values.get((channel_id, id)) if queued is None else queued.value
 
+    def get_many(self, places: Sequence[tuple[int, int]]) -> list[bytes]:
+        return [record for place in places if (record := self.get(*place)) is not None]
+
     def last_id(self, channel_id: int) -> int | None:
         ids = self._ids.get(channel_id)
         return ids[-1] if ids else None
@@ -153,7 +156,7 @@ class MemoryLog:
         id, expires_ms = self._nonces.get(key, (0, 0))
         return id if wall_ms < expires_ms else None
 
-    async def journal(self, after: int, limit: int) -> list[JournalRow]:
+    async def journal(self, after: int, limit: int, entries: int | None = None) -> list[JournalRow]:
         first = max(after - self._trimmed, 0)
         return self._rows[first : first + max(limit, 0)]
 

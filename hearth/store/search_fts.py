@@ -8,6 +8,7 @@ it again to remove a message.
 import asyncio
 import logging
 from collections.abc import Iterable, Sequence
+from itertools import chain
 from pathlib import Path
 
 import msgspec
@@ -107,10 +108,11 @@ class FtsSearch:
         self, documents: Sequence[Document], gone: Iterable[int], progress: Progress
     ) -> None:
         """See the port."""
-        rows = [(each.id, each.channel_id, each.tags, each.words) for each in documents]
+        rows = sorted([(each.id, each.channel_id, each.tags, each.words) for each in documents])
         ids = {each.id for each in documents}.union(gone)
         # All rows go into a few statements, because each statement waits for the interpreter.
-        put, away = (msgspec.json.encode(each).decode() for each in (rows, sorted(ids)))
+        away = msgspec.json.encode(sorted(ids)).decode()
+        channels = msgspec.json.encode({each.channel_id for each in documents}).decode()
 
         def write(connection: Connection) -> None:
             left = 0
@@ -127,19 +129,14 @@ class FtsSearch:
                 row = connection.one("SELECT changes()")
                 left = 0 if row is None else row[0]
             if rows:
-                connection.execute(
-                    "INSERT INTO documents SELECT value ->> 0, value ->> 1, value ->> 2,"
-                    " value ->> 3 FROM json_each(?)",
-                    (put,),
-                )
+                _insert(connection, rows)
                 connection.execute(
                     "INSERT INTO found (rowid, tags, words) SELECT id, tags, words FROM documents"
                     " WHERE id IN (SELECT value FROM json_each(?)) ORDER BY id",
                     (away,),
                 )
                 connection.execute(
-                    "INSERT OR IGNORE INTO channels SELECT DISTINCT value ->> 1 FROM json_each(?)",
-                    (put,),
+                    "INSERT OR IGNORE INTO channels SELECT value FROM json_each(?)", (channels,)
                 )
             connection.execute(
                 "UPDATE state SET documents = documents + ?, cursor = ?, built = ?,"
@@ -237,6 +234,16 @@ class FtsSearch:
     async def close(self) -> None:
         """See the port."""
         await self._database.close()
+
+
+def _insert(connection: Connection, rows: Sequence[tuple[int, int, str, str]]) -> None:
+    """Add rows to `documents`. Few sizes of statements exist, because SQLite keeps each one."""
+    start = 0
+    for size in (128, 16, 1):
+        sql = "INSERT INTO documents VALUES " + ",".join(["(?,?,?,?)"] * size)  # noqa: S608
+        while start + size <= len(rows):
+            connection.execute(sql, list(chain.from_iterable(rows[start : start + size])))
+            start += size
 
 
 def _state(progress: Progress) -> int:

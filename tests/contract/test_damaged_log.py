@@ -174,3 +174,13 @@ async def test_logs_of_earlier_versions_can_be_read(tmp_path: Path) -> None:
         assert await log.check(decode) == []
     finally:
         await disk.log.close()
+
+
+async def test_a_read_of_several_records_skips_a_damaged_one(disk: Disk) -> None:
+    log = await disk.change(flip(2, -1))
+    assert log.get_many([(CHANNEL, id) for id in (1, 2, 3)]) == [record(1), record(3)]
+    assert log.damaged() == [(CHANNEL, 2)]
+
+
+async def test_a_read_of_the_journal_stops_after_enough_entries(disk: Disk) -> None:
+    assert [row.n for row in await disk.log.journal(1, 100, entries=2)] == [2, 3, 4]

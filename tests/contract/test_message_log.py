@@ -557,3 +557,13 @@ def test_random_changes_give_the_same_result_as_a_dict(store: str, ops: list[Op]
                 await rig.log.close()
 
     asyncio.run(run())
+
+
+async def test_several_records_are_read_at_once(rig: Rig) -> None:
+    await asyncio.gather(rig.create(1, 1, b"a"), rig.create(2, 2, b"b"), rig.create(1, 3, b"c"))
+    places = [(2, 2), (1, 2), (1, 3), (9, 9), (1, 1)]
+    assert rig.log.get_many(places) == [b"b", b"c", b"a"]
+    assert rig.log.get_many([]) == []
+    queued = rig.update(2, 2), rig.delete(1, 3)
+    assert rig.log.get_many(places) == [b"edited", b"a"]
+    await asyncio.gather(*queued)

@@ -118,6 +118,10 @@ class MessageLog(Protocol):
         """Return the newest record, queued or committed; None if it is missing or damaged."""
         ...
 
+    def get_many(self, places: Sequence[tuple[int, int]]) -> list[bytes]:
+        """Return the records that `get` finds for pairs of channel ID and ID, in their order."""
+        ...
+
     def last_id(self, channel_id: int) -> int | None:
         """Return the greatest committed ID of a channel."""
         ...
@@ -184,8 +188,11 @@ class MessageLog(Protocol):
         """Return the ID that was created with the nonce `key` in the last ten minutes."""
         ...
 
-    async def journal(self, after: int, limit: int) -> list[JournalRow]:
-        """Return up to `limit` journal rows with numbers above `after`, ascending."""
+    async def journal(self, after: int, limit: int, entries: int | None = None) -> list[JournalRow]:
+        """Return up to `limit` journal rows with numbers above `after`, ascending.
+
+        The log may stop once these rows have more than `entries` entries together.
+        """
         ...
 
     async def trim(self, before: int) -> int:

@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
+from itertools import starmap
 from pathlib import Path
 from typing import TYPE_CHECKING, Concatenate, ParamSpec, TypeVar
 
@@ -43,6 +44,12 @@ class LogReads:
         key = _pack(channel_id, id)
         queued = self._pending.get(key)
         return self._tables.get(key) if queued is None else queued.value
+
+    def get_many(self, places: Sequence[tuple[int, int]]) -> list[bytes]:
+        keys = list(starmap(_pack, places))
+        if self._pending.keys().isdisjoint(keys):
+            return self._tables.get_many(keys)
+        return [record for place in places if (record := self.get(*place)) is not None]
 
     def last_id(self, channel_id: int) -> int | None:
         with self._tables.env.begin() as txn:
@@ -117,8 +124,10 @@ class LogReads:
     def nonce(self, key: bytes, wall_ms: int) -> int | None:
         return self._tables.nonce(key, wall_ms)
 
-    async def journal(self, after: int, limit: int) -> list[JournalRow]:
-        return await self._loop.run_in_executor(self._readers, self._tables.rows, after, limit)
+    async def journal(self, after: int, limit: int, entries: int | None = None) -> list[JournalRow]:
+        return await self._loop.run_in_executor(
+            self._readers, self._tables.rows, after, limit, entries
+        )
 
     def damaged(self) -> list[tuple[int, int]]:
         keys = sorted(key for key in self._tables.damaged.copy() if len(key) == message_key.size)

@@ -5,7 +5,7 @@ import logging
 import os
 import struct
 from collections.abc import Callable
-from itertools import islice, takewhile
+from itertools import islice, starmap, takewhile
 from pathlib import Path
 from typing import Any
 
@@ -138,6 +138,15 @@ class Tables:
             stored = txn.get(key, db=self.messages)
         return None if stored is None else self.sound(key, stored)
 
+    def get_many(self, keys: list[bytes]) -> list[bytes]:
+        """Return the records under `keys`, without missing and damaged ones."""
+        with self.env.begin() as txn, txn.cursor(self.messages) as cursor:
+            found = cursor.getmulti(keys)
+        try:
+            return list(starmap(verify, found))
+        except BadRecord:
+            return [record for each in found if (record := self.sound(*each)) is not None]
+
     def page_down(self, channel_id: int, limit: int, top: int) -> list[bytes]:
         """Return the newest records with IDs up to `top`, newest first."""
         low = _pack(channel_id, 0)
@@ -215,10 +224,17 @@ class Tables:
         id, expires_ms = message_key.unpack(found)
         return id if wall_ms < expires_ms else None
 
-    def rows(self, after: int, limit: int) -> list[JournalRow]:
-        """Return up to `limit` rows of the journal after row `after`."""
+    def rows(self, after: int, limit: int, entries: int | None = None) -> list[JournalRow]:
+        """Return up to `limit` journal rows after row `after`, until they exceed `entries`."""
+        rows: list[JournalRow] = []
+        seen = 0
         with self.env.begin() as txn:
-            return list(islice(journal.rows(txn, self.journal, after), max(limit, 0)))
+            for row in islice(journal.rows(txn, self.journal, after), max(limit, 0)):
+                rows.append(row)
+                seen += len(row.entries)
+                if entries is not None and seen > entries:
+                    break
+        return rows
 
     def greatest_id(self) -> int:
         """Return the greatest ID, by the end of the journal or by the newest messages."""

@@ -3,27 +3,38 @@
 import asyncio
 import logging
 import time
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Container, Iterable
 
+from hearth.actions.messages.reading import all_readable
 from hearth.core.commits import Noun
+from hearth.core.models.messages import Message
 from hearth.core.ports.failures import StorageFull
 from hearth.core.ports.message_log import JournalRow
 from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
 
-ROWS = 200
+ROWS = 1_000
 ENTRIES = 1_000
 """Maximum entries in one step. A single row may have more, up to 1,024."""
 
-STEP = 50
+STEP = 25
 """Entries that are processed before the event loop gets its turn."""
+
+WORK_S, LONGEST_WORK_S = 0.0002, 0.005
+"""Time after which a consumer stops for other work: on a quiet event loop, and on a busy one."""
+
+YIELD_S = 0.001
+"""Length of that stop while a call runs. The log's writer needs the interpreter meanwhile."""
 
 PAUSE_S = 1.0
 """Pause between two rounds, so that new entries are processed together."""
 
 LONGEST_PAUSE_S = 4.0
 """Pause after several failures because of storage."""
+
+Place = tuple[int, int]
+"""The IDs of a channel and of a message."""
 
 Derive = Callable[[World, list[JournalRow]], Awaitable[tuple[list[Noun], list[Noun]]]]
 """Returns the nouns to save and to delete for some rows. A repetition must change nothing."""
@@ -71,13 +82,13 @@ async def _take(world: World, name: str, derive: Derive) -> tuple[int, bool]:
 
 async def next_rows(world: World, after: int) -> tuple[list[JournalRow], bool]:
     """Return the rows after row `after` for one step, and whether there are more."""
-    rows = await world.log.journal(after, ROWS)
+    rows = await world.log.journal(after, ROWS, ENTRIES)
     entries = 0
     for i, row in enumerate(rows):
         entries += len(row.entries)
         if i and entries > ENTRIES:
             return rows[:i], True
-    return rows, len(rows) == ROWS
+    return rows, len(rows) == ROWS or entries > ENTRIES
 
 
 async def entries_of(rows: list[JournalRow]) -> AsyncIterator[tuple[int, int, int]]:
@@ -89,6 +100,25 @@ async def entries_of(rows: list[JournalRow]) -> AsyncIterator[tuple[int, int, in
             if not seen % STEP:
                 await asyncio.sleep(0)
             yield entry
+
+
+def places_of(rows: list[JournalRow], kinds: Container[int]) -> dict[Place, None]:
+    """Return the messages that have an entry of one of these kinds, each once and in order."""
+    return {entry[1:]: None for row in rows for entry in row.entries if entry[0] in kinds}
+
+
+async def messages_at(world: World, places: Iterable[Place]) -> AsyncIterator[list[Message]]:
+    """Yield the messages that still exist, a few at a time. Calls of clients pass in between."""
+    wanted = list(places)
+    until = time.monotonic() + WORK_S
+    for start in range(0, len(wanted), STEP):
+        now = time.monotonic()
+        if now > until:
+            await asyncio.sleep(YIELD_S if world.calls.running else 0)
+            # A busy event loop returns late. Work longer then, or the backlog would only grow.
+            back = time.monotonic()
+            until = back + min(max((back - now) / 4, WORK_S), LONGEST_WORK_S)
+        yield all_readable(world.log.get_many(wanted[start : start + STEP]))
 
 
 async def rest(begun: float) -> None:

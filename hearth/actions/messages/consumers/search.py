@@ -8,11 +8,11 @@ index is rebuilt.
 import asyncio
 import logging
 import time
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 
 from msgspec.structs import replace
 
-from hearth.actions.messages.consumers.follow import STEP, entries_of, next_rows, rest
+from hearth.actions.messages.consumers.follow import STEP, messages_at, next_rows, places_of, rest
 from hearth.actions.messages.reading import all_readable, readable
 from hearth.core.models.messages import WRITTEN, Message
 from hearth.core.ports.failures import StorageFull
@@ -126,31 +126,25 @@ async def _has_gap(world: World, progress: Progress) -> bool:
 
 async def _take(world: World, search: Search, rows: list[JournalRow], progress: Progress) -> None:
     """Index the messages that these rows changed."""
-    touched: dict[int, int] = {}
-    messages: list[Message] = []
-    async for kind, channel_id, message_id in entries_of(rows):
-        if message_id in touched or kind not in _CHANGES:
-            continue
-        touched[message_id] = channel_id
-        message = readable(world.log.get(channel_id, message_id))
-        if message is not None:
-            messages.append(message)
-    documents = await _documents(world, messages)
-    gone = touched.keys() - {each.id for each in documents}
+    touched = places_of(rows, _CHANGES)
+    # A new message has no pin without an entry for that pin.
+    unpinned = places_of(rows, {Kind.CREATE}).keys() - places_of(rows, {Kind.PIN})
+    may_be_pinned = {id for _, id in touched.keys() - unpinned}
+    documents: list[Document] = []
+    async for messages in messages_at(world, touched):
+        documents += await _documents(world, messages, may_be_pinned)
+    gone = {id for _, id in touched} - {each.id for each in documents}
     await search.put(documents, gone, progress)
 
 
 async def _documents(
-    world: World, messages: Sequence[Message], pins: frozenset[int] | None = None
+    world: World, messages: Sequence[Message], may_be_pinned: Container[int]
 ) -> list[Document]:
-    """Return the documents of these messages by ID. System messages have none.
-
-    `pins` are the pinned messages of their channel, if they are known.
-    """
+    """Return the documents of these messages. System messages have none."""
     found: list[Document] = []
     await world.load_users({each.author_id for each in messages})
-    for i, message in enumerate(messages, 1):
-        if not i % STEP:
+    for i, message in enumerate(messages):
+        if i and not i % STEP:
             await asyncio.sleep(0)
         if message.type not in WRITTEN:
             continue
@@ -158,9 +152,7 @@ async def _documents(
         home = world.known_home_of(channel_id) or await world.home_of(channel_id)
         if home is None:
             continue
-        pinned = (
-            message.id in pins if pins is not None else world.log.pinned(channel_id, message.id)
-        )
+        pinned = message.id in may_be_pinned and world.log.pinned(channel_id, message.id)
         found.append(
             document(
                 message,
@@ -170,7 +162,7 @@ async def _documents(
                 replied_to=_replied_to(world, message),
             )
         )
-    return sorted(found, key=lambda each: each.id)
+    return found
 
 
 def _author_type(world: World, message: Message) -> str:

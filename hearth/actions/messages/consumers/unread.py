@@ -3,12 +3,11 @@
 Rows are keyed by message, so processing a message again after a crash changes nothing.
 """
 
-from hearth.actions.messages.consumers.follow import entries_of, follow
+from hearth.actions.messages.consumers.follow import follow, messages_at, places_of
 from hearth.actions.messages.consumers.follow import step as follow_step
-from hearth.actions.messages.reading import readable
 from hearth.core.commits import Noun
 from hearth.core.models.mentions import Mention
-from hearth.core.models.messages import WRITTEN
+from hearth.core.models.messages import WRITTEN, Message
 from hearth.core.models.users import ReadState
 from hearth.core.ports.message_log import JournalRow, Kind
 from hearth.world.world import World
@@ -47,31 +46,18 @@ async def step(world: World) -> int:
 async def derive(world: World, rows: list[JournalRow]) -> tuple[list[Noun], list[Noun]]:
     """Return new mentions and read states, and the mentions of deleted messages."""
     save: list[Noun] = []
-    delete: list[Noun] = []
+    delete: list[Noun] = [
+        Mention(channel_id=channel_id, message_id=message_id, target_id=0)
+        for channel_id, message_id in places_of(rows, {Kind.DELETE})
+    ]
     read: dict[tuple[int, int], int] = {}
-    async for kind, channel_id, message_id in entries_of(rows):
-        if kind == Kind.DELETE:
-            delete.append(Mention(channel_id=channel_id, message_id=message_id, target_id=0))
-        if kind != Kind.CREATE:
-            continue
-        message = readable(world.log.get(channel_id, message_id))
-        home = world.known_home_of(channel_id) or await world.home_of(channel_id)
-        if message is None or home is None:
-            continue
-        read[message.author_id, channel_id] = message_id
-        targets = {*message.mentions, *message.mention_roles}
-        # Each message in a private channel counts as a mention of everybody in it.
-        if message.mention_everyone or (home == channel_id and message.type in WRITTEN):
-            targets.add(home)
-        save += [
-            Mention(
-                channel_id=channel_id,
-                message_id=message_id,
-                target_id=target,
-                author_id=message.author_id,
-            )
-            for target in sorted(targets)
-        ]
+    async for messages in messages_at(world, places_of(rows, {Kind.CREATE})):
+        for message in messages:
+            channel_id = message.channel_id
+            home = world.known_home_of(channel_id) or await world.home_of(channel_id)
+            if home is not None:
+                read[message.author_id, channel_id] = message.id
+                save += _mentions(message, home)
     await world.load_users({user_id for user_id, _ in read})
     for (user_id, channel_id), message_id in read.items():
         user = world.known_user(user_id)
@@ -80,3 +66,22 @@ async def derive(world: World, rows: list[JournalRow]) -> tuple[list[Noun], list
                 ReadState(user_id=user_id, channel_id=channel_id, last_message_id=message_id)
             )
     return save, delete
+
+
+def _mentions(message: Message, home: int) -> list[Mention]:
+    """Return a mention for each user and role that a message names. `home` stands for everybody."""
+    targets = message.mentions + message.mention_roles
+    # Each message in a private channel counts as a mention of everybody in it.
+    if message.mention_everyone or (home == message.channel_id and message.type in WRITTEN):
+        targets += (home,)
+    if not targets:
+        return []
+    return [
+        Mention(
+            channel_id=message.channel_id,
+            message_id=message.id,
+            target_id=target,
+            author_id=message.author_id,
+        )
+        for target in sorted(set(targets))
+    ]
