@@ -4,6 +4,7 @@ import asyncio
 import logging
 from collections import deque
 from collections.abc import Callable
+from itertools import starmap
 from operator import call, length_hint
 
 from hearth.net.gateway.codec import Payload, Stencil
@@ -84,7 +85,7 @@ class Pump:
     ) -> None:
         """Give each session's frames to its function for writing, and empty the three lists."""
         left = iter(writes)
-        calls = map(call, left, frames)
+        calls = starmap(call, zip(left, frames, strict=True))
         while length_hint(left):
             try:
                 list(calls)

@@ -44,7 +44,7 @@ async def read_body(
     """
     form, most = operation.body, operation.body_bytes
     kind = JSON if request.headers.get(CONTENT_TYPE) == JSON else request.content_type
-    if not isinstance(form, type) and get_origin(form) is list:
+    if get_origin(form) is list:
         return decode(form, await _whole(request, most) or b"[]"), ()
     if kind == "multipart/form-data":
         return await _read_multipart(world, who, request, operation, check)
