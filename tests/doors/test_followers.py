@@ -164,6 +164,25 @@ async def test_a_private_channel_begins_while_a_worker_is_away(
     assert (INVALID_SESSION not in bob.ops()) == same_owner
 
 
+async def test_a_call_in_a_channel_that_is_loading_belongs_to_one_session(
+    group: Followers, worker: Follower, bob: Client
+) -> None:
+    second = Client(worker.gateway)
+    second.say((2, {"token": f"token{BOB}", "properties": {}}))
+    await told(second, "SESSIONS_REPLACE")
+    await worker.cut()
+    dm = id_of(await group.inside.call("create_dm", BOB, {"recipient_id": str(ANN)}))
+    at = {"channel_id": dm, "session_id": bob.session.id, "endpoint": "localhost"}
+    wish = {"guild_id": None, "channel_id": str(dm)}
+    await group.inside.call("request_call_state", BOB, wish, **at)
+    await worker.mend()
+    await told(bob, "VOICE_SERVER_UPDATE")
+    await worker.mend()
+    assert "VOICE_SERVER_UPDATE" not in second.names()
+    worker.gateway.invalidate(bob.session)
+    await until(lambda: not group.world.homes[dm].snapshot.voice_states)
+
+
 async def test_a_guild_that_was_joined_under_a_former_owner_arrives(
     group: Followers, worker: Follower, bob: Client
 ) -> None:

@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from math import inf
 
 from hearth.core.commits import Commit
+from hearth.core.events.voice import VoiceServerUpdate
 from hearth.core.models.private import Recipient
 from hearth.net.gateway.arrivals import Arrivals
 from hearth.net.gateway.audience import Audience
@@ -104,7 +105,10 @@ class PrivateCopies:
         for commit, sessions in self._new.pop(home.key, ()):
             for event in commit.tell if commit.n < before else ():
                 if event.to == "user":
-                    self._audience.tell_user(event, home, sessions.get(event.user_id, ()))
+                    to = sessions.get(event.user_id, ())
+                    if isinstance(event, VoiceServerUpdate):
+                        to = [each for each in to if each.id == event.session]
+                    self._audience.tell_user(event, home, to)
                 elif home.snapshot is not None:
                     self._audience.tell_recipients(event, home, home.snapshot)
             self._pump.wake()

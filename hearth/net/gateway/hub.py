@@ -180,6 +180,7 @@ class Hub:
                 return
             if self.copies.begin(commit):
                 self._note_recipients(commit, home)
+                self.voices.note(commit)
                 return
         elif guild is None:
             self.copies.tell_waiting(home, commit.n)
