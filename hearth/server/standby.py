@@ -81,7 +81,7 @@ async def _follow(config: Config, log: "ConfirmedLog") -> None:
 async def _catch_up(world: World, log: "ConfirmedLog") -> None:
     assert world.search is not None
     # The index of a former owner has the last row too. This must not look like a gap.
-    if (await world.search.progress()).cursor <= log.end():
+    if not log.is_unconfirmed((await world.search.progress()).cursor):
         await search.catch_up(world)
 
 

@@ -221,3 +221,5 @@ async def test_the_search_index_of_a_follower_never_sees_the_last_row(nodes: Nod
         assert (await seen.page(1, 10, after=0), await seen.journal(0, 10)) == (page, rows)
         assert await seen.page(1, 1, after=0) == page[-1:]
         assert (seen.get(1, id), await seen.channels()) == (record, [1])
+        # An index that is further ahead is of other messages, and must be built again.
+        assert [n for n in range(10) if seen.is_unconfirmed(n)] == [seen.end() + 1]

@@ -28,7 +28,7 @@ class ConfirmedLog:
         self._position = b""
         self._before: Before = {}
         """The values that the row at `_position` has replaced."""
-        self._end = 0
+        self._end = self._last = 0
 
     def use(self, tables: Tables | None) -> None:
         """Read these tables from now on. Afterwards, the earlier ones can be closed."""
@@ -39,6 +39,11 @@ class ConfirmedLog:
         """Return the number of the last confirmed row of the journal."""
         with self._reading():
             return self._end
+
+    def is_unconfirmed(self, n: int) -> bool:
+        """Return whether the copy has row `n` of the journal, but does not show it yet."""
+        with self._reading():
+            return self._end < n <= self._last
 
     def subscribe(self, committed: Committed) -> None:
         """Do nothing: this process writes no batches."""
@@ -94,7 +99,8 @@ class ConfirmedLog:
     def _learn(self, position: bytes, stored: bytes | None) -> None:
         last = msgspec.msgpack.decode(position, type=Position)
         undo = None if stored is None else msgspec.msgpack.decode(stored, type=Undo)
-        self._position, self._before, self._end = position, {}, last.journal
+        self._position, self._before = position, {}
+        self._end = self._last = last.journal
         if undo is not None and undo.position == last:
             self._before = {(table, key): value for table, key, value in undo.values}
             self._end = undo.before.journal
