@@ -102,6 +102,7 @@ class Member:
         self._lock = -1
         self.services = Services(self.name, self._key)
         """The services for other nodes."""
+        self.services.expect(SERVICE)
         self.services.answer(WORK, self._work)
         self.services.offer(VOICE_SERVICE, lambda node: Bridge(self._data / VOICE_SOCKET))
         self.admin = Admin(self.services, lambda: self._other_owner)

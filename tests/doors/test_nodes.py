@@ -167,7 +167,13 @@ async def test_each_link_is_for_one_service() -> None:
     unknown = await reach(place, KEY, "three", "node3", Calls().make)
     with pytest.raises(Gone):
         await unknown.ask(Frame.CALL, b"no")
-    await wire.end()
+    services.expect("late")
+    early = await reach(place, KEY, "late", "node3", Calls().make)
+    answer = early.ask(Frame.CALL, b"at last")
+    await until(lambda: services._early["late"])
+    services.offer("late", lambda node: Calls().make())
+    assert await answer == b"at last"
+    await asyncio.gather(wire.end(), early.end())
     services.close()
 
 

@@ -23,11 +23,19 @@ class Services:
         self._name, self._key = name, key
         self._tasks = Tasks()
         self._makers: dict[str, Callable[[str], asyncio.Protocol]] = {}
+        self._early: dict[str, set[_Arriving]] = {}
+        """The links that wait for each expected service."""
         self._server: asyncio.Server | None = None
 
     def offer(self, service: str, make: Callable[[str], asyncio.Protocol]) -> None:
         """Accept links for `service`. `make` gets the name of the other node."""
         self._makers[service] = make
+        for link in self._early.pop(service, ()):
+            link.data_received(b"")
+
+    def expect(self, service: str) -> None:
+        """Let links wait until `service` is offered. Repeated handshakes would delay its start."""
+        self._early[service] = set()
 
     def answer(self, service: str, answer: Callable[[bytes], Awaitable[bytes]]) -> None:
         """Offer a service that answers the single questions of `ask`."""
@@ -54,7 +62,9 @@ class Services:
 
     async def open(self, address: Address) -> None:
         """Accept links of nodes with the same key. Raises OSError if the address is in use."""
-        self._server = await accept_links(address, self._key, lambda: _Arriving(self._makers))
+        self._server = await accept_links(
+            address, self._key, lambda: _Arriving(self._makers, self._early)
+        )
 
     def close(self) -> None:
         """Accept no more links. Open ones stay."""
@@ -65,12 +75,20 @@ class Services:
 class _Arriving(asyncio.Protocol):
     """A link until its service is known."""
 
-    def __init__(self, makers: dict[str, Callable[[str], asyncio.Protocol]]) -> None:
-        self._makers = makers
+    def __init__(
+        self,
+        makers: dict[str, Callable[[str], asyncio.Protocol]],
+        early: "dict[str, set[_Arriving]]",
+    ) -> None:
+        self._makers, self._early = makers, early
         self._data = b""
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast(asyncio.Transport, transport)
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        for waiting in self._early.values():
+            waiting.discard(self)
 
     def data_received(self, data: bytes) -> None:
         self._data += data
@@ -78,6 +96,9 @@ class _Arriving(asyncio.Protocol):
         if not end and len(head) < HEAD_BYTES:
             return
         service, _, node = head.decode(errors="replace").partition(" ")
+        if end and service in self._early:
+            self._early[service].add(self)
+            return
         make = self._makers.get(service)
         if not end or make is None:
             self._transport.abort()
