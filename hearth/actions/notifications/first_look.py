@@ -95,6 +95,8 @@ class FirstLook:
         self._explained = explained
         self.read = 0
         """The last journal row that was looked at."""
+        self.is_behind = False
+        """Whether the journal had more rows than the last look could take."""
         self.active: list[tuple[Post, int]] = []
         """People who get no notification because they are active. `Notifier` takes them out."""
         self.done: dict[int, set[int]] = {}
@@ -116,7 +118,7 @@ class FirstLook:
 
     async def take(self) -> int:
         """Look at the next rows of the journal; return their number."""
-        rows, _ = await next_rows(self._world, self.read)
+        rows, self.is_behind = await next_rows(self._world, self.read)
         if not rows:
             return 0
         await self._find_people()

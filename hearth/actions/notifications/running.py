@@ -45,7 +45,8 @@ async def run(world: World) -> None:
 
     async def look() -> None:
         woken.clear()
-        while await notifier.take():
+        # In a busy chat there is always one more row. It waits for the pause, with the next ones.
+        while await notifier.take() and notifier.first.is_behind:
             pass
         await woken.wait()
         await asyncio.sleep(GATHER_S if notifier.first.has_people else ALONE_S)

@@ -82,7 +82,7 @@ class ConfirmedLog:
     async def journal(self, after: int, limit: int, entries: int | None = None) -> list[JournalRow]:
         with self._reading() as read:
             # Confirmed rows never change, so another transaction can read them.
-            return [row for row in read.tables.rows(after, limit) if row.n <= self._end]
+            return [row for row in read.tables.rows(after, limit, entries) if row.n <= self._end]
 
     @contextmanager
     def _reading(self) -> Generator["_Read"]:
