@@ -138,6 +138,18 @@ NAMES = {
     "back.process": Name(
         "voice", "voice process is killed", "longest time until all hear each other", "s"
     ),
+    **{
+        f"gap.{whose}.{outage}": Name(
+            "voice", f"{node} {how}; clients on another node", "gap for bots / a browser", "s"
+        )
+        for whose, node in (("room", "node of a call"), ("owner", "owner"))
+        for outage, how in (
+            ("kill", "is killed"),
+            ("freeze", "hangs"),
+            ("cut", "is cut off"),
+            ("stop", "stops in order"),
+        )
+    },
     "burst": Name("voice", "10 % loss for 3 s", "longest time without a new picture", "s"),
     "outage.kill": Name("cluster", "the owner is killed", "pause of text", "s"),
     "outage.freeze": Name("cluster", "the owner freezes", "pause of text", "s"),

@@ -19,6 +19,7 @@ import calls
 import clusters
 import cold
 import crowd
+import gaps
 import harness
 import loading
 import media
@@ -42,6 +43,7 @@ MODULES = (
     clusters,
     cold,
     crowd,
+    gaps,
     loading,
     media,
     notified,

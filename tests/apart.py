@@ -55,6 +55,7 @@ class Machine:
     """A network namespace. Its processes reach nothing but what `Cables` connect."""
 
     def __init__(self) -> None:
+        self._asking = threading.Lock()
         self._line, far = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         with far:
             command = [sys.executable, "-c", _AGENT, str(far.fileno())]
@@ -65,8 +66,9 @@ class Machine:
 
     def socket(self, kind: str) -> socket.socket:
         """Return a new socket of this machine. `kind` is `udp` or `tcp`."""
-        self._line.send(kind.encode())
-        _, [descriptor], *_ = socket.recv_fds(self._line, 8, 1)
+        with self._asking:
+            self._line.send(kind.encode())
+            _, [descriptor], *_ = socket.recv_fds(self._line, 8, 1)
         made = socket.socket(fileno=descriptor)
         made.setblocking(False)
         return made
@@ -93,8 +95,9 @@ class Machine:
         self._agent.wait()
 
     def _turn(self, on: bytes) -> None:
-        self._line.send(on)
-        assert self._line.recv(8) == b"done"
+        with self._asking:
+            self._line.send(on)
+            assert self._line.recv(8) == b"done"
 
 
 def is_possible() -> bool:
@@ -131,6 +134,10 @@ class Cables:
         place = "127.0.0.1", port
         self._run(self._listen(machine, place, lambda: _connected(socket.socket(), place)))
 
+    def expose(self, machine: Machine, place: Place) -> None:
+        """Let clients of the test reach a UDP port of a machine."""
+        self._run(self._expose(machine, place))
+
     def refuse(self, port: int, refused: bool = True) -> None:
         """End all connections of machines to a server, and refuse new ones until further notice."""
         self._run(self._refuse(("127.0.0.1", port), refused))
@@ -157,6 +164,24 @@ class Cables:
         self._loop.add_reader(as_first, _forward, as_first, as_second, at)
         await self._listen(first, there, lambda: _connected(second.socket("tcp"), there, at[0]))
         await self._listen(second, at, lambda: _connected(first.socket("tcp"), at, there[0]))
+
+    async def _expose(self, machine: Machine, place: Place) -> None:
+        outside = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        outside.setblocking(False)
+        outside.bind(place)
+        self._datagrams.append(outside)
+        inside: dict[Place, socket.socket] = {}
+
+        def enter() -> None:
+            with suppress(OSError):
+                data, client = outside.recvfrom(65536)
+                if client not in inside:
+                    made = inside[client] = machine.socket("udp")
+                    self._datagrams.append(made)
+                    self._loop.add_reader(made, _forward, made, outside, client)
+                inside[client].sendto(data, place)
+
+        self._loop.add_reader(outside, enter)
 
     async def _listen(
         self, machine: Machine, place: Place, connect: Callable[[], Awaitable[socket.socket]]

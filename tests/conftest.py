@@ -52,6 +52,7 @@ LONGEST = (
     "tests/e2e/test_cluster_upgrade.py",
     "tests/doors/test_cluster_chaos.py",
     "tests/doors/test_cluster_proxies.py",
+    "tests/doors/test_cluster_voice.py",
     "tests/doors/test_upgrade.py",
     "tests/sim/test_owners.py",
     "tests/doors/test_postgres.py",

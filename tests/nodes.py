@@ -140,6 +140,7 @@ def put_apart(nodes: Sequence[Node]) -> Cables:
     for node in nodes:
         node.machine = cables.machine()
         node.prefix = *node.machine.prefix(node.host, node.port), *node.prefix
+        cables.expose(node.machine, (node.host, node.port))
         for name in ("METADATA", "MESSAGES", "S3_ENDPOINT"):
             port = urlsplit(node.env[f"HEARTH_STORAGE_{name}"]).port
             assert port is not None

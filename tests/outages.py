@@ -36,7 +36,13 @@ _UPSET = re.compile(r"this node starts again|clients are sent to other nodes")
 
 @contextmanager
 def three_nodes(
-    folder: Path, s3: S3Server, *, apart: bool = False, roles: Sequence[str] = (), **env: str
+    folder: Path,
+    s3: S3Server,
+    *,
+    apart: bool = False,
+    roles: Sequence[str] = (),
+    regions: Sequence[str] = (),
+    **env: str,
 ) -> Generator[list[Node]]:
     """Run a cluster during the block. With `apart`, its nodes can be cut off."""
     with ExitStack() as stack, ThreadPoolExecutor() as threads:
@@ -45,6 +51,8 @@ def three_nodes(
             stack.callback(put_apart(nodes).close)
         for node, its in zip(nodes, roles, strict=False):
             node.env["HEARTH_CLUSTER_ROLES"] = its
+        for node, its in zip(nodes, regions, strict=False):
+            node.env["HEARTH_CLUSTER_REGION"] = its
         for node in nodes:
             node.env |= env
             stack.callback(kill, node)

@@ -1,0 +1,132 @@
+"""Measures the gap in the sound of a call on three nodes, for each kind of failure."""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+import tempfile
+from contextlib import ExitStack
+from pathlib import Path
+
+from breaks import den
+from harness import ROOT, Failed, say
+from rows import Figure, Scale, row
+
+sys.path.insert(0, str(ROOT))
+
+from playwright.async_api import Browser, async_playwright
+
+from tests.callers import Caller, calling, hear
+from tests.e2e.people import ARGS, CHROMIUM
+from tests.e2e.test_voice import Speaker
+from tests.harness import Client, until_yes
+from tests.nodes import Node, linked, owner
+from tests.outages import Outage, away, three_nodes
+from tests.s3_server import S3Server
+
+OUTAGES: tuple[Outage, ...] = "kill", "freeze", "cut", "stop"
+
+FAILURES: dict[str, tuple[str, Outage]] = {
+    f"gap.{whose}.{outage}": (whose, outage) for whose in ("room", "owner") for outage in OUTAGES
+}
+"""The node that fails, and how."""
+
+GOAL_S = 2
+
+CALM_S = 3.0
+"""Time before a failure. A node that has just started does not vote for so long."""
+
+AFTER_S = 2.5
+"""Time after a takeover in which the new owner could still move the room."""
+
+WATCH = """() => {
+  let before = 0;
+  window.heardAt = performance.now();
+  window.gap = 0;
+  setInterval(() => {
+    const sources = connections.at(-1).getReceivers().flatMap((r) => r.getSynchronizationSources());
+    const played = sources.reduce((sum, one) => sum + one.rtpTimestamp, 0);
+    if (played && played !== before) {
+      gap = Math.max(gap, performance.now() - heardAt);
+      heardAt = performance.now();
+    }
+    before = played;
+  }, 50);
+}"""
+"""JavaScript: notes the longest time without new sound in `gap`, in ms."""
+
+
+class Call:
+    """Two bots and a browser, who are connected to a node that does not fail."""
+
+    def __init__(
+        self, nodes: list[Node], guild: int, channel: int, people: dict[str, Client]
+    ) -> None:
+        self.nodes, self.guild, self.channel = nodes, guild, channel
+        self.ann, self.bob = people["ann"], people["bob"]
+
+    async def gaps_s(self, browser: Browser, whose: str, outage: Outage) -> tuple[float, float]:
+        """Return the longest gap for the bots, and for the browser."""
+        await linked(self.nodes)
+        owning = await owner(self.nodes)
+        room, near = (each for each in self.nodes if each is not owning)
+        self.ann.server = self.bob.server = near
+
+        async def chosen() -> bool:
+            body = {"rtc_region": room.env["HEARTH_CLUSTER_REGION"]}
+            return (await self.ann.patch(f"/channels/{self.channel}", body)).status == 200
+
+        await until_yes(chosen)
+        cat, _ = await asyncio.gather(
+            Speaker.come(browser, near, "cat", 440), asyncio.sleep(CALM_S)
+        )
+        async with calling(self.guild, self.channel, self.ann, self.bob) as bots:
+            await hear(bots, room.host)
+            await cat.join("Kitchen")
+            found = await self._fail(bots, cat, room if whose == "room" else owning, outage)
+            await cat.leave()
+            await cat.page.context.close()
+        return found
+
+    async def _fail(
+        self, bots: list[Caller], cat: Speaker, node: Node, outage: Outage
+    ) -> tuple[float, float]:
+        others = [each for each in self.nodes if each is not node]
+        has_room = bots[0].host == node.host
+        await cat.page.evaluate(WATCH)
+        for each in bots:
+            each.gap_s = 0.0
+        async with away(node, outage):
+            await owner(others)
+            await asyncio.sleep(0 if has_room else AFTER_S)
+            await hear(bots, *(each.host for each in others))
+            await cat.until(f"heardAt > {await cat.page.evaluate('performance.now() + 200')}")
+            return max(each.gap_s for each in bots), await cat.page.evaluate("gap / 1000")
+
+
+async def _measured(nodes: list[Node]) -> list[Figure]:
+    call = Call(nodes, *await den(nodes[0], "ann", "bob", "cat"))
+    figures: list[Figure] = []
+    async with async_playwright() as playwright:
+        browser = await playwright.chromium.launch(executable_path=CHROMIUM, args=ARGS)
+        for key, failure in FAILURES.items():
+            try:
+                found = await asyncio.wait_for(call.gaps_s(browser, *failure), 90)
+            except (AssertionError, ExceptionGroup, TimeoutError) as error:
+                raise Failed(f"{key}: {error!r}") from error
+            shown = " / ".join(f"{each:.1f}" for each in found)
+            say(f"  {key} {shown} s")
+            figures.append(Figure(key, shown, f"≤ {GOAL_S}", max(found) <= GOAL_S))
+        await browser.close()
+    return figures
+
+
+@row(*FAILURES)
+def gap(scale: Scale) -> list[Figure]:
+    """Take away the node of a call, and then the owner, once in each way."""
+    with ExitStack() as stack:
+        folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        s3 = S3Server(folder)
+        stack.callback(s3.kill)
+        nodes = three_nodes(folder, s3, apart=True, regions=("east", "north", "west"))
+        return asyncio.run(_measured(stack.enter_context(nodes)))

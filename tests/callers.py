@@ -1,0 +1,95 @@
+"""People in a voice channel of a cluster, who talk all the time and follow their room."""
+
+import asyncio
+import math
+import time
+from collections.abc import AsyncGenerator, Sequence
+from contextlib import AsyncExitStack, asynccontextmanager, suppress
+
+import aiohttp
+
+from tests.harness import Client, until
+from tests.voicebot import VoiceBot
+
+PACKET_S = 0.02
+
+QUIET_S = 0.5
+"""Time without a packet after which a room counts as silent."""
+
+
+class Caller:
+    """A client that connects again with each new token, as libraries do."""
+
+    def __init__(self, client: Client, guild: int) -> None:
+        self.client = client
+        self.bot = VoiceBot(client, guild)
+        self.heard_at = 0.0
+        self.gap_s = 0.0
+        """The longest time between two packets."""
+        self.host = ""
+        """The address that the last packet came from."""
+
+    async def run(self, channel: int) -> None:
+        """Stay in a channel until this task is cancelled, or the gateway session ends."""
+        await self.client.connect()
+        await self.bot.join(channel)
+        while True:
+            talking = asyncio.create_task(self._talk(self.bot))
+            try:
+                told = await self.client.event("VOICE_SERVER_UPDATE", math.inf)
+            except TimeoutError:  # The gateway has closed.
+                return
+            finally:
+                await _end(talking)
+                await self.bot.close()
+            state, self.bot = self.bot.state, VoiceBot(self.client, self.bot.guild)
+            self.bot.state, self.bot.server = state, told
+
+    async def _talk(self, bot: VoiceBot) -> None:
+        # If the room moves meanwhile, another token follows.
+        with suppress(AssertionError, aiohttp.ClientError, OSError):
+            await bot.connect()
+            while True:
+                bot.send(bytes(60))
+                if bot.sequence % 250 == 0:
+                    await bot.say(3, {"t": 1})
+                    assert self.client.gateway is not None
+                    await self.client.gateway.send(1, None)
+                await asyncio.sleep(PACKET_S)
+                if not bot.datagrams.came.empty():
+                    bot.drain()
+                    now = time.monotonic()
+                    self.gap_s = max(self.gap_s, now - (self.heard_at or now))
+                    self.heard_at, self.host = now, bot.ready["ip"]
+
+    async def close(self) -> None:
+        """Close all connections."""
+        await self.bot.close()
+        await self.client.close()
+
+    def is_silent(self) -> bool:
+        """Return whether nothing has arrived for a while."""
+        return time.monotonic() - self.heard_at > QUIET_S
+
+
+async def hear(callers: Sequence[Caller], *hosts: str) -> None:
+    """Wait until everybody gets new sound from one of these addresses."""
+    began = time.monotonic() + 2 * PACKET_S
+    await until(lambda: all(each.heard_at > began and each.host in hosts for each in callers))
+
+
+@asynccontextmanager
+async def calling(guild: int, channel: int, *clients: Client) -> AsyncGenerator[list[Caller]]:
+    """Let people talk during the block."""
+    callers = [Caller(each, guild) for each in clients]
+    async with asyncio.TaskGroup() as group, AsyncExitStack() as stack:
+        for each in callers:
+            stack.push_async_callback(each.close)
+            stack.push_async_callback(_end, group.create_task(each.run(channel)))
+        yield callers
+
+
+async def _end(task: asyncio.Task[None]) -> None:
+    # `asyncio.wait_for` of Python 3.11 can swallow a cancellation.
+    while task.cancel():
+        await asyncio.wait((task,), timeout=QUIET_S)

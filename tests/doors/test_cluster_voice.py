@@ -1,0 +1,194 @@
+"""Voice on three nodes in three regions: rooms move, and calls survive the loss of any node."""
+
+import asyncio
+import signal
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import suppress
+from typing import Any
+
+import pytest
+
+from hearth.net.voice.heartbeat import TRUST_S
+from tests.callers import Caller, calling, hear
+from tests.doors.conftest import Den
+from tests.doors.test_voice_gateway import browse, talk_over
+from tests.harness import until, until_yes
+from tests.nodes import Node, linked, owner
+from tests.outages import kill, three_nodes, undisturbed
+from tests.s3_server import S3Server
+from tests.sfu.peer import TestPeer
+from tests.voicebot import VoiceBot
+
+REGIONS = ["east", "north", "west"]
+
+ATTEMPT_S = 90.0
+"""Time for one attempt of a test, which takes a few seconds on a quiet machine."""
+
+pytestmark = pytest.mark.timeout(400)
+
+
+@pytest.fixture(scope="module")
+def nodes(tmp_path_factory: pytest.TempPathFactory, s3: S3Server) -> Iterator[list[Node]]:
+    with three_nodes(tmp_path_factory.mktemp("cluster"), s3, regions=REGIONS) as made:
+        yield made
+
+
+class Call:
+    """A voice channel. Its people connect to the node `near`, and `far` is not the owner either."""
+
+    def __init__(self, nodes: list[Node], owning: Node) -> None:
+        self.owner = owning
+        self.near, self.far = (each for each in nodes if each is not owning)
+        self.den = Den(self.near)
+        self.channel = 0
+        self.callers: list[Caller] = []
+
+    async def choose(self, node: Node) -> None:
+        """Choose the region of a node, and wait until sound comes from there."""
+        body = {"rtc_region": node.env["HEARTH_CLUSTER_REGION"]}
+        changed = await self.den.ann.patch(f"/channels/{self.channel}", body)
+        assert body.items() <= changed.body.items()
+        await hear(self.callers, node.host)
+
+    async def regions(self, path: str = "/voice/regions") -> list[str]:
+        """Return the IDs of all regions."""
+        return [each["id"] for each in (await self.den.ann.get(path)).body]
+
+    async def mute_works(self) -> None:
+        """Mute bob, and wait until ann hears nothing while bob still hears her."""
+        ann, bob = self.callers
+        member = f"/guilds/{self.den.guild}/members/{bob.client.id}"
+        assert (await ann.client.patch(member, {"mute": True})).status == 200
+        await until(lambda: ann.is_silent() and not bob.is_silent())
+        assert (await ann.client.patch(member, {"mute": False})).status == 200
+        await until(lambda: not ann.is_silent())
+
+
+async def in_call(nodes: list[Node], test: Callable[[Call], Awaitable[None]]) -> None:
+    """Run a test while two people talk in a room on the node `far`."""
+
+    async def attempt() -> None:
+        await linked(nodes)
+        call = await asyncio.to_thread(Call, nodes, await owner(nodes))
+        den = call.den
+
+        async def all_listed() -> bool:
+            return await call.regions() == REGIONS
+
+        try:
+            async with asyncio.timeout(ATTEMPT_S):
+                await until_yes(all_listed)
+                region = call.far.env["HEARTH_CLUSTER_REGION"]
+                body = {"name": "talk", "type": 2, "rtc_region": region}
+                made = await den.ann.post(f"/guilds/{den.guild}/channels", body)
+                call.channel = int(made.body["id"])
+                async with calling(den.guild, call.channel, den.ann, den.bob) as call.callers:
+                    await hear(call.callers, call.far.host)
+                    await test(call)
+        finally:
+            for each in den.clients:
+                await each.close()
+
+    await undisturbed(nodes, attempt)
+
+
+async def test_a_browser_reaches_the_node_of_its_room_by_tcp(nodes: list[Node]) -> None:
+    async def hears(call: Call) -> bool:
+        async def reach(browser: TestPeer) -> None:
+            await browser.by_tcp(call.far.host, call.far.port)
+
+        async with talk_over(call.den) as talk:
+            talk.channel = call.channel
+            # A busy machine can move the room meanwhile.
+            with suppress(AssertionError, TimeoutError):
+                async with asyncio.timeout(10):
+                    _, browser = await browse(talk, reach=reach)
+                    await until(lambda: browser.received)
+                    return True
+        return False
+
+    await in_call(nodes, lambda call: until_yes(lambda: hears(call)))
+
+
+async def test_forwarded_sockets_need_a_valid_token(nodes: list[Node]) -> None:
+    async def code(real: VoiceBot, op: int, **changed: Any) -> int | None:
+        bot = VoiceBot(real.client, real.guild)
+        bot.server = real.server
+        try:
+            await bot.dial()
+            await bot.say(3, {"t": 7})
+            assert await bot.next(6) == {"t": 7}
+            await bot.say(op, real.identity() | changed)
+            return await bot.closed()
+        finally:
+            await bot.close()
+
+    async def test(call: Call) -> None:
+        real = call.callers[0].bot
+        assert await code(real, 0, session_id="unknown") == 4004
+        # 4014 means that a busy machine has moved the room meanwhile.
+        assert await code(real, 0, token="wrong") in (4004, 4014)
+        assert await code(real, 7, token="wrong") in (4006, 4014)
+        assert await code(real, 5, speaking=1) == 4003
+
+    await in_call(nodes, test)
+
+
+async def test_the_region_of_a_channel_moves_its_room(nodes: list[Node]) -> None:
+    async def test(call: Call) -> None:
+        ann, guild = call.den.ann, f"/guilds/{call.den.guild}"
+        assert await call.regions(f"{guild}/regions") == REGIONS
+        body = {"name": "talk", "type": 2, "rtc_region": "moon"}
+        for method, path in (("POST", f"{guild}/channels"), ("PATCH", f"/channels/{call.channel}")):
+            assert "rtc_region" in (await ann.call(method, path, json=body)).body["errors"]
+        await call.mute_works()
+        await call.choose(call.owner)
+        await ann.patch(f"/channels/{call.channel}", {"rtc_region": None})
+        await hear(call.callers, call.near.host, call.far.host)
+
+        async def can_test() -> bool:
+            return bool((await ann.post("/voice/check")).body.get("routes"))
+
+        await until_yes(can_test)
+
+    await in_call(nodes, test)
+
+
+async def test_a_room_leaves_a_node_that_hangs_or_stops(nodes: list[Node]) -> None:
+    async def test(call: Call) -> None:
+        call.far.signal(signal.SIGSTOP)
+        try:
+            await hear(call.callers, call.near.host, call.owner.host)
+        finally:
+            call.far.signal(signal.SIGCONT)
+        await hear(call.callers, call.far.host)
+        assert await asyncio.to_thread(call.far.stop) == 0
+        await hear(call.callers, call.near.host, call.owner.host)
+
+    await in_call(nodes, test)
+
+
+async def test_a_call_survives_the_owner_but_not_on_a_node_that_is_alone(nodes: list[Node]) -> None:
+    async def test(call: Call) -> None:
+        kill(call.owner)
+        await owner([call.near, call.far])
+        bob = call.callers[1]
+
+        async def adopted() -> bool:
+            state = await bob.client.get(f"/guilds/{call.den.guild}/voice-states/@me")
+            return state.body.get("session_id") == bob.bot.state["session_id"]
+
+        await until_yes(adopted)
+        await hear(call.callers, call.far.host)
+        await call.mute_works()
+        # Both still send to the room, whose node can no longer know their rights.
+        call.near.signal(signal.SIGSTOP)
+        try:
+            async with asyncio.timeout(3 * TRUST_S):
+                await until(lambda: all(each.is_silent() for each in call.callers))
+        except TimeoutError:
+            pytest.fail("a node without an owner forwards sound")  # No other attempt follows.
+        finally:
+            call.near.signal(signal.SIGCONT)
+
+    await in_call(nodes, test)
