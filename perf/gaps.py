@@ -43,17 +43,18 @@ WATCH = """() => {
   let before = 0;
   window.heardAt = performance.now();
   window.gap = 0;
-  setInterval(() => {
-    const sources = connections.at(-1).getReceivers().flatMap((r) => r.getSynchronizationSources());
-    const played = sources.reduce((sum, one) => sum + one.rtpTimestamp, 0);
-    if (played && played !== before) {
+  setInterval(async () => {
+    let packets = 0;
+    for (const one of (await connections.at(-1).getStats()).values())
+      if (one.type === 'inbound-rtp') packets += one.packetsReceived;
+    if (packets && packets !== before) {
       gap = Math.max(gap, performance.now() - heardAt);
       heardAt = performance.now();
     }
-    before = played;
-  }, 50);
+    before = packets;
+  }, 100);
 }"""
-"""JavaScript: notes the longest time without new sound in `gap`, in ms."""
+"""JavaScript: notes the longest time without a new packet in `gap`, in ms."""
 
 
 class Call:

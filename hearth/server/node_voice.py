@@ -75,7 +75,7 @@ class NodeVoice:
     def carry(self, places: Sequence[Place]) -> None:
         """Carry the rooms of this node. `places` are the TCP addresses that it listens on."""
         door, config = self._door, self._config
-        rooms = voice_door(config, door.gateway, door.http, places, self._id, self._line.level)
+        rooms = voice_door(config, door.gateway, door.http, places, self._id, self._line.caught_up)
         if rooms is not None:
             self._rooms = rooms
             count_voice(door.metrics, rooms)
@@ -97,7 +97,7 @@ class NodeVoice:
             region=me.region or REGION,
             cores=self._config.voice.processes or 1,
         )
-        heartbeat = self._heartbeat = Heartbeat(rooms, node, self._line.level)
+        heartbeat = self._heartbeat = Heartbeat(rooms, node, self._line.caught_up)
         self._run(accept_streams(data / MEDIA_SOCKET, self._door.http))
         self._run(every(1.0, rooms.sweep))
         self._run(every(BEAT_S, heartbeat.check))

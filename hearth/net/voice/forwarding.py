@@ -27,6 +27,9 @@ Reach = Callable[[VoiceNode, asyncio.Protocol], Awaitable[object]]
 MOVE_S = 10.0
 """Time for which a socket waits for its room to move, after the link to its node has ended."""
 
+DISMISS_S = 0.5
+"""Delay of close code 4014. discord.py can miss a new token that arrives together with it."""
+
 RETRY_S = 0.25
 """Pause before the owner is asked again for the node of a room."""
 
@@ -53,7 +56,7 @@ class Forwarding:
             if isinstance(noun, VoiceState):
                 for each in self.of_session.get(noun.session_id, ()):
                     if each.node not in ("", noun.node):
-                        each.close(conversation.DISCONNECTED)
+                        each.dismiss()
 
     async def close(self) -> None:
         """Send all clients to other nodes."""
@@ -74,7 +77,8 @@ class Forwarded(VoiceSocket):
         self._world = forwarding.world
         self._left = left
         self._wish: Identify | Resume | None = None
-        self._link = _Link(transport, head_of(caller))
+        self._link = _Link(transport, head_of(caller), self.dismiss)
+        self._dismissed = False
         self._task: asyncio.Task[None] | None = None
         self.node = ""
         """The ID of the node with the room, once it is known."""
@@ -123,15 +127,20 @@ class Forwarded(VoiceSocket):
     async def send_away(self) -> None:
         """Let the client connect again. Bots get a new token, because discord.py cannot resume."""
         wish = self._wish
-        if self.transport.is_closing():
+        if self.transport.is_closing() or self._dismissed:
             return
         if isinstance(wish, Identify) and not wish.video and self._link.admitted:
             self._task = None  # It must outlive the socket.
-            self.close(conversation.DISCONNECTED)
+            self.dismiss()
             at = {"home_id": wish.server_id, "user_id": wish.user_id}
             await ask(self._world, "readmit_voice", **at, session_id=wish.session_id)
         else:
             self.close(conversation.GOING_AWAY)
+
+    def dismiss(self) -> None:
+        """Close with code 4014 soon. Clients with a new token close the socket themselves."""
+        self._dismissed = True
+        asyncio.get_running_loop().call_later(DISMISS_S, self.close, conversation.DISCONNECTED)
 
     def goodbye(self, code: int) -> None:
         """Pass the client's close code on, and answer at once."""
@@ -156,7 +165,8 @@ class Forwarded(VoiceSocket):
 class _Link(asyncio.Protocol):
     """The connection to the room's node. `client` gets whole frames only, and no second HELLO."""
 
-    def __init__(self, client: asyncio.Transport, head: bytes) -> None:
+    def __init__(self, client: asyncio.Transport, head: bytes, dismiss: Callable[[], None]) -> None:
+        self._dismiss = dismiss
         self._client = client
         self._transport: asyncio.Transport | None = None
         self._unsent = head
@@ -198,11 +208,15 @@ class _Link(asyncio.Protocol):
         self._unread += data
         while (end := _frame_bytes(self._unread)) <= len(self._unread):
             frame, self._unread = self._unread[:end], self._unread[end:]
+            is_close = frame[0] & 0x0F == CLOSE
+            if is_close and int.from_bytes(frame[2:4]) == conversation.DISCONNECTED:
+                self._dismiss()
+                return
             if self._greeted:
                 self._write(self._client, frame)
             self._greeted = True
             self.admitted = self.admitted or b'{"op":%d,' % conversation.READY in frame
-            if frame[0] & 0x0F == CLOSE:
+            if is_close:
                 self._client.close()
 
     def connection_lost(self, exc: Exception | None) -> None:

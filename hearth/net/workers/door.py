@@ -126,10 +126,6 @@ class Line:
         if not self._wire.is_open:  # The first owner has ended meanwhile.
             self._search(compare)
 
-    async def level(self) -> None:
-        """Wait until all commits that have arrived are applied."""
-        await self._level.wait()
-
     async def close(self) -> None:
         """End the wire for good, once the owner has got everything."""
         self._closing = True

@@ -24,6 +24,8 @@ const MOST_RENEWALS = 4;
 const loadTalk = () => import("../voice/talk.ts");
 let asking: ReturnType<typeof setTimeout> | undefined;
 let renewals = 0;
+/** The voice session of the last connection. */
+let sessionId = "";
 
 /** Ask the server for a token. The connection starts when it arrives. */
 function begin(): void {
@@ -57,7 +59,9 @@ function fail(failure: Failure): void {
 /** Wait for the channel that a moderator moved the person to. Without one, they were disconnected. */
 function awaitMove(failure: Failure): void {
   clearTimeout(asking);
-  asking = setTimeout(() => (session.connection === "ready" ? fail(failure) : awaitMove(failure)), MOVE_MS);
+  // If the voice state is unchanged, the room has moved, and the main gateway is on the machine that has failed.
+  const told = () => session.connection === "ready" && store.myVoice()?.session_id !== sessionId;
+  asking = setTimeout(() => (told() ? fail(failure) : awaitMove(failure)), MOVE_MS);
 }
 
 /** Join a channel's voice, and leave the current one. */
@@ -188,6 +192,7 @@ async function connect(server: store.Server): Promise<void> {
   if (store.server() !== server || store.own.phase !== "connecting" || currentTalk()) return;
   const mine = store.myVoice();
   if (mine && differs(mine)) ask(voice.channel_id, guildId);
+  sessionId = voice.session_id;
   const identity = { server_id: server.home, channel_id: voice.channel_id, user_id: myId(), session_id: voice.session_id, token: server.token };
   replaceTalk(new Talk(`${location.origin.replace(/^http/, "ws")}/voice?v=8`, identity, wishes(), store.own, listener()));
 }

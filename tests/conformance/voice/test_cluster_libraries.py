@@ -1,0 +1,81 @@
+"""discord.py and @discordjs/voice talk through HAProxy, while nodes fail and restart."""
+
+import asyncio
+import time
+from collections.abc import AsyncIterator, Iterator
+from itertools import count
+from pathlib import Path
+
+import pytest
+
+from tests.conformance.discord_py.conftest import point
+from tests.conformance.voice.conftest import VOICE, Room
+from tests.conformance.voice.test_voice import open_ways, together
+from tests.harness import Server, own_port
+from tests.nodes import Node
+from tests.outages import Outage, away, show, three_nodes
+from tests.proxies import Proxy, haproxy
+from tests.s3_server import S3Server
+
+pytestmark = [
+    pytest.mark.soak,
+    pytest.mark.skipif(not VOICE, reason="@discordjs/voice is not installed"),
+]
+
+
+@pytest.fixture
+def port() -> int:
+    return own_port()
+
+
+@pytest.fixture
+def nodes(tmp_path: Path, s3: S3Server, port: int) -> Iterator[list[Node]]:
+    """Start three nodes. The last one has voice only, and a region of its own."""
+    with three_nodes(
+        tmp_path,
+        s3,
+        roles=("gateway,rest,voice,jobs", "gateway,rest,voice,jobs", "voice"),
+        regions=("near", "near", "far"),
+        HEARTH_HTTP_PUBLIC_URL=f"https://localhost:{port}",
+        HEARTH_HTTP_TRUSTED_PROXIES="127.0.0.1",
+    ) as made:
+        yield made
+
+
+@pytest.fixture
+async def room(
+    nodes: list[Node], port: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> AsyncIterator[Room]:
+    proxy = Proxy(haproxy, tmp_path, *nodes[:2], port=port)
+    point(monkeypatch, proxy.url)
+    made = Room(nodes[0], Path(proxy.authority))
+    made.server = Server(nodes[0].data, port=port)
+    made.server.scheme, made.server.host = "https", "localhost"
+    try:
+        yield made
+        await made.close()
+    finally:
+        proxy.stop()
+
+
+async def test_libraries_follow_their_room(
+    nodes: list[Node], room: Room, capsys: pytest.CaptureFixture[str]
+) -> None:
+    bot, client, ear, script = await together(room)
+    far, marks = nodes[2], count()
+
+    async def talk(*at: Node) -> None:
+        async with asyncio.timeout(60):
+            while client._connection.endpoint_ip not in [each.host for each in at]:  # noqa: ASYNC110
+                await asyncio.sleep(0.02)
+            await open_ways(room, script, bot, client, ear, f"mark{next(marks)}")
+
+    await room.voice_channel(bot).edit(rtc_region="far")
+    outages: list[tuple[Node, Outage]] = [(far, "kill"), (far, "freeze")]
+    outages.extend((each, "stop") for each in nodes)
+    for node, outage in outages:
+        await talk(far)
+        began = time.monotonic()
+        async with away(node, outage):
+            await talk(*(each for each in nodes if each is not node))
+            show(capsys, f"{outage} {node.data.name}: done after {time.monotonic() - began:.1f} s")
