@@ -200,7 +200,7 @@ class Cluster:
         self.real.run(self.places.real.close())
 
 
-@pytest.fixture(params=seeds(2, 21)[1:])
+@pytest.fixture(params=seeds(1, 20))
 def cluster(
     request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> Iterator[Cluster]:
