@@ -237,7 +237,7 @@ class FtsSearch:
 
 
 def _insert(connection: Connection, rows: Sequence[tuple[int, int, str, str]]) -> None:
-    """Add rows to `documents`. Few sizes of statements exist, because SQLite keeps each one."""
+    """Add rows to `documents`. Statements have only three sizes, because each one is cached."""
     start = 0
     for size in (128, 16, 1):
         sql = "INSERT INTO documents VALUES " + ",".join(["(?,?,?,?)"] * size)  # noqa: S608

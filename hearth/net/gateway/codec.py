@@ -256,7 +256,7 @@ class Stencil:
         self._encoding: Encoding = PLAIN
         self._form: bytes | None = None
         self.cut: tuple[Sequence[Encodable], Encoding | None, bytes] = [], None, b""
-        """The newest format string, after the payloads and the encoding that it is for."""
+        """The payloads and the encoding of the newest format string, and that string."""
 
     def frames(
         self, payloads: Sequence[Encodable], first_s: int, coding: Coding, limit_bytes: int

@@ -83,7 +83,7 @@ class Pump:
     def _write(
         self, sessions: list[Session], writes: list[Callable[[bytes], None]], frames: list[bytes]
     ) -> None:
-        """Give each session's frames to its function for writing, and empty the three lists."""
+        """Write each session's frames, and empty the three lists."""
         left = iter(writes)
         calls = starmap(call, zip(left, frames, strict=True))
         while length_hint(left):

@@ -127,7 +127,7 @@ async def _has_gap(world: World, progress: Progress) -> bool:
 async def _take(world: World, search: Search, rows: list[JournalRow], progress: Progress) -> None:
     """Index the messages that these rows changed."""
     touched = places_of(rows, _CHANGES)
-    # A new message has no pin without an entry for that pin.
+    # A pin has its own entry, so new messages without one need no lookup.
     unpinned = places_of(rows, {Kind.CREATE}).keys() - places_of(rows, {Kind.PIN})
     may_be_pinned = {id for _, id in touched.keys() - unpinned}
     documents: list[Document] = []
