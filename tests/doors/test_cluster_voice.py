@@ -138,12 +138,10 @@ async def test_the_region_of_a_channel_moves_its_room(nodes: list[Node]) -> None
     async def test(call: Call) -> None:
         ann, guild = call.den.ann, f"/guilds/{call.den.guild}"
         assert await call.regions(f"{guild}/regions") == REGIONS
-        body = {"name": "talk", "type": 2, "rtc_region": "moon"}
-        for method, path in (("POST", f"{guild}/channels"), ("PATCH", f"/channels/{call.channel}")):
-            assert "rtc_region" in (await ann.call(method, path, json=body)).body["errors"]
         await call.mute_works()
         await call.choose(call.owner)
-        await ann.patch(f"/channels/{call.channel}", {"rtc_region": None})
+        # Bots name regions of Discord. An unknown one counts as automatic.
+        await ann.patch(f"/channels/{call.channel}", {"rtc_region": "us-west"})
         await hear(call.callers, call.near.host, call.far.host)
 
         async def can_test() -> bool:

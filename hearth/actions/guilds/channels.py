@@ -10,7 +10,6 @@ from hearth.actions.messages import private
 from hearth.actions.messages.assets import PICTURE_BODY_BYTES
 from hearth.actions.messages.channel_settings import forget_settings
 from hearth.actions.messages.reach import require_reachable
-from hearth.actions.voice.regions import require_region
 from hearth.core.commits import Noun
 from hearth.core.errors import (
     CANNOT_DELETE_CHANNEL,
@@ -113,7 +112,6 @@ async def create_guild_channel(here: InGuild, body: ChannelCreate) -> ChannelObj
     if sum(not channel.is_thread for channel in channels.values()) >= MOST_CHANNELS:
         raise Refused(MAX_CHANNELS)
     values = body.values()
-    require_region(here.world, values.get("rtc_region"))
     kind = values.setdefault("type", ChannelType.GUILD_TEXT)
     parent = category_of(here, values.get("parent_id"), kind)
     overwrites = values.pop("overwrites", None)
@@ -148,7 +146,6 @@ async def update_channel(
     values = body.values()
     if not values.get("name", "x"):
         raise invalid_form(NAMELESS)
-    require_region(here.world, values.get("rtc_region"), before.rtc_region)
     kind = values.get("type", before.type)
     # A name that is sent back unchanged stays, even if a new name would get another form.
     if "name" in values and values["name"] != before.name:

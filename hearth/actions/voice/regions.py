@@ -1,6 +1,5 @@
 """Voice regions: the places where the nodes of a cluster stand. One machine has one region."""
 
-from hearth.core.errors import invalid_form
 from hearth.core.events.voice import REGION
 from hearth.core.models.voice import VoiceRegionObject
 from hearth.core.operations import operation
@@ -27,13 +26,3 @@ def _regions(world: World) -> list[VoiceRegionObject]:
         VoiceRegionObject(id=id, name="Hearth" if id == REGION else id, optimal=len(ids) == 1)
         for id in ids
     ]
-
-
-def require_region(world: World, region: str | None, before: str | None = None) -> None:
-    """Refuse a new `rtc_region` that the cluster lacks. On one machine, the field has no effect."""
-    if world.voice_nodes is None or region in (None, before):
-        return
-    ids = [each.id for each in _regions(world)]
-    if region not in ids:
-        text = f"This region does not exist. Use null or one of: {', '.join(ids)}."
-        raise invalid_form((("rtc_region",), "BASE_TYPE_CHOICES", text))
