@@ -52,6 +52,12 @@ def _cluster(*, apart: bool, roles: tuple[str, ...] = ()) -> Generator[list[Node
         try:
             with three_nodes(Path(place), s3, apart=apart, roles=roles) as nodes:
                 yield nodes
+        except (AssertionError, ExceptionGroup, OSError) as error:
+            logs = "".join(each.read_text() for each in Path(place).glob("node*.log"))
+            errors = sorted(
+                line for line in logs.splitlines() if "Z info " not in line and "Z " in line
+            )
+            raise Failed("\n".join([repr(error), *errors[-10:]])) from error
         finally:
             s3.kill()
 
@@ -71,10 +77,7 @@ def outage(scale: Scale) -> list[Figure]:
     with _cluster(apart=True) as nodes:
         crowd = Crowd(nodes)
         for key in [*FAILURES] * ((scale.rounds + 1) // 2):
-            try:
-                found[key].append(asyncio.run(_pause_s(crowd, *FAILURES[key])))
-            except (AssertionError, ExceptionGroup, TimeoutError) as error:
-                raise Failed(f"{key}: {error!r}") from error
+            found[key].append(asyncio.run(_pause_s(crowd, *FAILURES[key])))
     return [
         Figure(key, spread(its, 1), f"≤ {GOAL_S}", max(its) <= GOAL_S) for key, its in found.items()
     ]
@@ -93,8 +96,7 @@ class Costs:
 
     async def page(self, who: Client) -> None:
         answer = await who.get(f"/channels/{self.den.channel}/messages?limit=50")
-        if answer.status != 200 or len(answer.body) != 50:
-            raise Failed(f"no page of history: {answer.status}")
+        assert (answer.status, len(answer.body)) == (200, 50), answer.body
 
     async def login(self, who: Client) -> None:
         await (await who.connect()).close()
@@ -129,7 +131,7 @@ class Costs:
 
     async def further_us(self) -> Values:
         """Return what one more worker with listeners adds to the owner's time for a message."""
-        alone = self.post, self.people[:1], 200, 5 * WORKERS
+        alone = self.post, self.people[:1], 100, 5 * WORKERS
         few, _ = await self.heard(*alone)
         await self.people[0].close()
         for node in self.nodes[1:]:
@@ -142,7 +144,7 @@ class Costs:
     async def measure(self) -> dict[str, Values]:
         found: dict[str, Values] = {}
         try:
-            for name, times in zip(DEEDS, (60, 60, 15), strict=True):
+            for name, times in zip(DEEDS, (40, 40, 10), strict=True):
                 both = await self.heard(getattr(self, name), self.people, times, 1)
                 found[f"cluster.{name}.owner"], found[f"cluster.{name}.door"] = both
             return found | {"cluster.further": await self.further_us()}
