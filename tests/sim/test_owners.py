@@ -52,7 +52,7 @@ class LatePlaces:
     def __init__(self, cluster: "Cluster") -> None:
         self._network, self._run = cluster.network, cluster.real.run
         self.real = self._run(PostgresPlaces.open(cluster.database, 1, ADDRESSES[0]))
-        self._write(self.real.change, VOTERS)
+        self.rows = self._run(self.real.read())
 
     async def read(self) -> Any:
         rows = self.rows
@@ -157,7 +157,10 @@ class Cluster:
         self.writers: list[Writer] = []
         self.messages: dict[int, int] = {}
         self.users: dict[int, int] = {}
-        self.processes = [Process(self, each) for each in ADDRESSES]
+        self.processes: list[Process] = []
+
+    def start(self, addresses: list[Address]) -> None:
+        self.processes += [Process(self, each) for each in addresses]
 
     def acknowledge(self, known: dict[int, int], id: int, epoch: int) -> None:
         assert epoch == self.places.rows[1][SLOT].epoch, "a former owner has committed"
@@ -213,8 +216,20 @@ def cluster(
         made.close()
 
 
+def test_the_owner_stays_while_new_nodes_become_voters(cluster: Cluster) -> None:
+    cluster.network.loss = cluster.network.late = 0.0
+    cluster.start(ADDRESSES[:1])
+    first = cluster.owner()
+    cluster.network.run(cluster.network.now + 5.0)
+    cluster.start(ADDRESSES[1:3])
+    cluster.run_until(lambda: len(cluster.places.rows[0].addresses) == 3, PATIENCE_S)
+    assert first.holds()
+
+
 def test_two_owners_never_both_commit(cluster: Cluster) -> None:
     network = cluster.network
+    cluster.places._write(cluster.places.real.change, VOTERS)
+    cluster.start(ADDRESSES)
     cluster.step()
     cluster.run_until(cluster.is_settled, SETTLE_S - STEP_S)
 

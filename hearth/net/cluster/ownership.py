@@ -11,7 +11,7 @@ from contextlib import suppress
 
 from msgspec import Struct
 
-from hearth.core.cluster.leases import Lease, Question, Wish, better
+from hearth.core.cluster.leases import SILENT_S, Lease, Question, Wish, better
 from hearth.core.cluster.nodes import Address
 from hearth.core.cluster.places import Place, Places
 from hearth.core.ports.failures import Unavailable
@@ -74,6 +74,8 @@ class Ownership:
         """When the last look at the rows began that had an answer."""
         self._seen: dict[Address, float] = {}
         """When each node ran last."""
+        self._since: dict[int, float] = {}
+        """When each running node was first seen, by its ID."""
         self._running: list[asyncio.Task[None]] = []
 
     async def open(self) -> None:
@@ -144,7 +146,8 @@ class Ownership:
 
     async def _care(self, lease: Lease) -> None:
         """Let the owner of a slot find better voters."""
-        if lease.epoch(now(), 0) is not None and better(lease.voters, self._present()):
+        present = self._present(lease)  # Every node looks, because each can be the next owner.
+        if lease.epoch(now(), 0) is not None and better(lease.voters, present):
             self._node.ask(Wish.SETTLE)
 
     def _epoch_of(self, slot: int) -> int:
@@ -159,14 +162,23 @@ class Ownership:
         owner = Owner(place.slot, place.epoch, address, here)
         if owner != self.owners.get(place.slot):
             self.owners[place.slot] = owner
-            logger.info("owner slot=%d epoch=%d node=%s", place.slot, place.epoch, address)
+            shown = "none" if address is None else f"{address.host}:{address.port}"
+            logger.info("owner slot=%d epoch=%d node=%s", place.slot, place.epoch, shown)
             self._changed(owner)
 
-    def _present(self) -> list[Address]:
-        """Return the nodes that run, or did so a moment ago, the oldest first."""
+    def _present(self, lease: Lease) -> list[Address]:
+        """Return the nodes that run, or did so a moment ago, the oldest first.
+
+        A node says no for a while after its start. As a new voter, it could end all leases.
+        """
         assert self._node.gossip is not None
-        for node in sorted(self._node.gossip.running, key=lambda node: node.id):
-            self._seen[node.address] = now()
+        running = sorted(self._node.gossip.running, key=lambda node: node.id)
+        self._since = {node.id: self._since.get(node.id, now()) for node in running}
+        for node in running:
+            if node.address in lease.voters.addresses or now() - self._since[node.id] >= SILENT_S:
+                self._seen[node.address] = now()
+            else:
+                self._seen.pop(node.address, None)
         self._seen = {at: s for at, s in self._seen.items() if now() - s < GONE_S}
         return [*self._seen]
 
@@ -181,7 +193,7 @@ class Ownership:
         assert lease is not None
         with suppress(Unavailable):
             if question.wish is Wish.SETTLE:
-                if voters := better(question.voters, self._present()):
+                if voters := better(question.voters, self._present(lease)):
                     await self._places.change(voters)
                 return
             free = [each for each in self._rows.values() if each.holder == question.holder]
