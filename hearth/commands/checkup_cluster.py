@@ -83,7 +83,7 @@ def find(status: Status, expected: tuple[str, ...]) -> list[Finding]:
             todo = f"Start Hearth at {' and '.join(status.lost_voters)}, or repair the network."
         found.append(Finding("owner", "trouble", "The cluster has no owner now.", todo))
     else:
-        owner = names.get(status.owner, "A node that this one does not see")
+        owner = names.get(status.owner, "The node")
         found.append(Finding("owner", "ok", f"{owner} at {status.owner} is the owner."))
     found += [
         Finding(
@@ -108,11 +108,24 @@ def find(status: Status, expected: tuple[str, ...]) -> list[Finding]:
         text = f"This node lacks messages: {status.copy}"
         todo = "It can take over later than others. If this lasts, run `hearth doctor messages`."
         found.append(Finding("messages", "warning", text, todo))
-    return found + _unable(status) + _links(status) + _roles(status)
+    return found + _unable(status) + _links(status) + _roles(status) + _counters(status)
+
+
+def _counters(status: Status) -> list[Finding]:
+    """Name the nodes that would forget the counters of the others as the owner."""
+    works = {each.name: each.work for each in status.nodes if each.work is not None}
+    owners = {name: work.counters for name, work in works.items() if "jobs" in work.roles}
+    lacking = [name for name, has in owners.items() if not has and any(owners.values())]
+    todo = "Set counters in section [storage] there, as on the other nodes."
+    return [
+        Finding("counters", "warning", f"{name} would forget failed log-ins and quotas.", todo)
+        for name in lacking
+    ]
 
 
 def _links(status: Status) -> list[Finding]:
     """Name the nodes whose links are missing or slow."""
+    is_served = any(each.work is None or each.work.lag_s is not None for each in status.nodes)
     found: list[Finding] = []
     for each in status.nodes:
         if each.work is None:
@@ -126,8 +139,10 @@ def _links(status: Status) -> list[Finding]:
             todo = "If all nodes are late, give the owner a machine of its own. Else add workers."
         else:
             continue
-        found.append(Finding("links", "warning", text, todo))
-    return found
+        found.append(Finding("links", "warning" if is_served else "trouble", text, todo))
+    if found or not is_served:
+        return found
+    return [Finding("links", "ok", "All running nodes reach the owner.")]
 
 
 def _roles(status: Status) -> list[Finding]:
@@ -171,4 +186,6 @@ def _voters(status: Status) -> Finding:
         return Finding("votes", "ok", f"{there} nodes vote. The others go on without {several}.")
     text = f"{there} of {len(status.nodes)} running nodes vote. If one fails, nobody takes over."
     todo = "Run at least three nodes. New ones vote after about 10 seconds."
+    if status.lost_voters:
+        todo = "Start the missing nodes, so that at least three nodes vote."
     return Finding("votes", "warning", text, todo)

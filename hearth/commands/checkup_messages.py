@@ -73,6 +73,6 @@ def _copies(line: "Line") -> Finding:
     if copies > 2:
         text = f"{copies} nodes keep each message, so messages go on without one of them."
         return Finding("copies", "ok", text)
-    text = f"{copies} of the nodes keep each message. Without one of them, messages are refused."
+    text = f"Copies of each message: {copies}. If one of their nodes fails, messages are refused."
     todo = "With three nodes or more, set the replication of the keyspace to 3."
     return Finding("copies", "warning", text, todo)

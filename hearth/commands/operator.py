@@ -98,7 +98,7 @@ class Operator:
         """Open the data in this process. Its modules load only here, because they take a second."""
         if self.config.cluster.address is not None:
             raise click.ClickException(
-                "No node of the cluster runs on this machine. Start Hearth first."
+                "No node of the cluster runs on this machine yet. Start Hearth, and wait for it."
             )
         from hearth.net.admin import answer
         from hearth.net.gateway import saved

@@ -222,7 +222,8 @@ class Member:
         lag_s = round(max(lags), 4) if lags and len(lags) == len(loads) else None
         copy_s = None if self._follower is None else self._follower.lag_s
         sessions = sum(each.sessions for each in loads)
-        work = Work(cluster.roles, cluster.region, sessions, lag_s, copy_s and round(copy_s, 2))
+        copy_s, counters = copy_s and round(copy_s, 2), self._config.storage.counters is not None
+        work = Work(cluster.roles, cluster.region, sessions, lag_s, copy_s, counters)
         return msgspec.msgpack.encode(work)
 
     async def _there(self, work: Coroutine[Any, Any, T]) -> T:
@@ -352,7 +353,7 @@ class Member:
         if owner.here and not taken.done():
             taken.set_result(Owned(owner.slot, owner.epoch))
         elif taken.done() and not owner.here:
-            self._lose("another node can take over")
+            self._lose("its lease is over")
 
     def _guide(self) -> None:
         """Tell the workers of this node where the owner is, and whether they are cut off."""

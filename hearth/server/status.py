@@ -34,6 +34,7 @@ async def status_of(
         for each, work in zip(running, works, strict=True)
     ]
     there = {each.address for each in running}
+    at = None if owner is None else owner.address
     since, ahead_s, database = 0, 0.0, ""
     try:
         since = 0 if owner is None else await places.taken_at(owner.slot)
@@ -46,7 +47,7 @@ async def status_of(
         _shown(node.address),
         nodes,
         [_shown(each) for each in voters if each not in there],
-        None if owner is None or owner.address is None else _shown(owner.address),
+        _shown(at) if at is not None and at in there else None,
         0 if owner is None else owner.epoch,
         since,
         round(ahead_s, 1),

@@ -11,7 +11,7 @@ from hearth.core.ports.failures import Unusable
 from hearth.server.member import CLOCK_S, check_clock
 
 ADDRESSES = ("10.0.0.1:7000", "10.0.0.2:7000", "10.0.0.3:7000")
-WORK = Work(("gateway", "rest", "voice", "jobs"), None, 12, 0.001, 0.1)
+WORK = Work(("gateway", "rest", "voice", "jobs"), None, 12, 0.001, 0.1, counters=True)
 NODES = [Seen(f"node{number}", at, votes=True, work=WORK) for number, at in enumerate(ADDRESSES, 1)]
 WELL = Status("node1", ADDRESSES[0], NODES, [], ADDRESSES[1], 4, 1_790_000_000, 0.1, "")
 
@@ -59,6 +59,8 @@ def test_a_cluster_without_problems_needs_nothing() -> None:
         ({"nodes": [*NODES[:2], replace(NODES[2], work=None)]}, "links", "warning", "Allow TCP"),
         ({"nodes": last_with(lag_s=None)}, "links", "warning", "from there to 10.0.0.2:7000"),
         ({"nodes": last_with(lag_s=2.0)}, "links", "warning", "add workers"),
+        ({"nodes": [replace(NODES[1], work=replace(WORK, lag_s=None))]}, "links", "trouble", "TCP"),
+        ({"nodes": last_with(counters=False)}, "counters", "warning", "Set counters"),
         ({"database": "It is away."}, "database", "trouble", "hearth doctor database"),
         ({"ahead_s": -5.0}, "clock", "warning", "Set both clocks"),
         ({"copy": "It is not complete yet."}, "messages", "warning", "hearth doctor messages"),

@@ -16,6 +16,8 @@ class Work(Struct, frozen=True):
     """The longest time that a worker waited for the owner. None if one has no owner."""
     copy_lag_s: float | None
     """The age of the node's copy of the messages. None if it follows none."""
+    counters: bool = False
+    """Whether the node keeps counters in Valkey."""
 
 
 class Seen(Struct, frozen=True):

@@ -263,7 +263,7 @@ class Line:
             pass
         except Failed:
             raise Refused(INTERNAL) from None
-        raise Refused(SHUTTING_DOWN)
+        raise Refused(SHUTTING_DOWN, headers={"Retry-After": "1"})
 
     async def _wait(self) -> None:
         """Wait for the next owner. Raises TimeoutError if that is useless."""
