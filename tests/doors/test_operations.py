@@ -650,6 +650,7 @@ INTERNAL = {
     "request_call_state",
     "enter_voice",
     "restore_voice",
+    "count_upload",
     "adopt_voice",
     "place_rooms",
     "hear_voice_node",
