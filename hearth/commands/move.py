@@ -38,8 +38,9 @@ def move(config: Path | None, later: Path, data: str | None, without_damaged: bo
     from hearth.store.lock import AlreadyRunning, lock
     from hearth.store.moving_state import PART, Move, begin, is_ready, places_of, require_settled
 
-    now, new = settings(config, data), settings(later, data)
+    now = settings(config, data)
     require_data(now)
+    new = settings(later, data)
     folder = now.server.data
     before, after = places_of(now.storage), places_of(new.storage)
     _check(now, new, before, after)
