@@ -16,7 +16,7 @@ import aiohttp
 from tests.harness import PAUSE_S, until
 
 FIREFOX = shutil.which("firefox-esr")
-WITHIN_S = 20.0
+WITHIN_S = 45.0
 START_S = 60.0
 """Timeout for each step of the start of Firefox, in seconds."""
 

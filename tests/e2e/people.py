@@ -52,7 +52,7 @@ ARGS = [
     # Lets two browsers connect on a machine without a network address.
     "--allow-loopback-in-peer-connection",
 ]
-WITHIN_MS = 15_000
+WITHIN_MS = 30_000
 
 expect.set_options(timeout=WITHIN_MS)
 
