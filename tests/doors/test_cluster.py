@@ -189,6 +189,7 @@ async def test_a_mention_counts_at_a_log_in_on_another_node(nodes: list[Node]) -
     await asyncio.gather(bob.close(), talk.end())
 
 
+@pytest.mark.soak
 async def test_sessions_go_on_while_the_owner_replaces_its_processes(nodes: list[Node]) -> None:
     talk, first = await Talk.begin(nodes), await owner(nodes)
     other = next(each for each in nodes if each is not first)

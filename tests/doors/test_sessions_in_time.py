@@ -12,6 +12,7 @@ from hearth.net.gateway import connection as connection_module
 from hearth.net.gateway import session as session_module
 from hearth.net.gateway.codec import Payload
 from hearth.net.gateway.connection import ABSENT_S
+from hearth.net.gateway.pump import SESSIONS_PER_STEP
 from hearth.net.gateway.session import DETACHED_S, STALLED_S, Deferred
 from tests.doors.inside import (
     ANN,
@@ -236,7 +237,7 @@ async def test_an_event_that_fails_ends_only_one_session(
 
 
 async def test_sending_to_many_sessions_does_not_block_the_event_loop(inside: Inside) -> None:
-    clients = [await inside.connect("token12") for _ in range(40)]
+    clients = [await inside.connect("token12") for _ in range(SESSIONS_PER_STEP + 4)]
     for client in clients:
         client.take()
     still, loop = inside.clock.now, asyncio.get_running_loop()
@@ -254,11 +255,11 @@ async def test_sending_to_many_sessions_does_not_block_the_event_loop(inside: In
         loop.call_soon(lambda: written.extend(bool(client.pipe.written) for client in clients))
         loop.call_soon(inside.gateway.hub.tell, clients[-1].session, Payload("C", b"{}"))
         await inside.settle()
-        assert written == [True] * 16 + [False] * 24
+        assert written == [True] * SESSIONS_PER_STEP + [False] * 4
     finally:
         inside.clock.now = still
     assert clients[0].names() == ["A", "B"]
-    assert [client.names() for client in clients[1:-1]] == [["B"]] * 38
+    assert [client.names() for client in clients[1:-1]] == [["B"]] * (len(clients) - 2)
     assert clients[-1].names() == ["B", "C"]
 
 

@@ -30,7 +30,8 @@ def prepared(data: Path) -> None:
         (data / name).write_text(f"old {name}")
     (data / BEFORE).mkdir()
     (data / BEFORE / "metadata.postgresql").write_text("of an earlier move")
-    new = begin(data, Move(NOW, LATER, "now.toml", "later.toml"))
+    begin(data, Move(NOW, LATER, "now.toml", "later.toml"))
+    new = data / PART / "new"
     (new / "bucket").mkdir()
     (new / "bucket" / "place.json").write_text("new")
     (new / "metadata.postgresql").write_text("new")
