@@ -57,6 +57,8 @@ async def until_yes(ask: Callable[[], Awaitable[object]]) -> None:
 
 _PORTS = 2500
 """Number of ports for the servers of one test process. Other programs get those from 20000 on."""
+_UNSAFE_PORT = 10_080
+"""Browsers refuse to connect to this port."""
 _next_port = itertools.count(secrets.randbelow(_PORTS))
 
 
@@ -69,6 +71,8 @@ def own_port() -> int:
     worker = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw")) % 4
     while True:
         port = 10_000 + worker * _PORTS + next(_next_port) % _PORTS
+        if port == _UNSAFE_PORT:
+            continue
         with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
             return port
 
