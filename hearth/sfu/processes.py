@@ -181,7 +181,7 @@ class Carrier:
             self._running = self._loop.create_task(self._run(), name=f"voice-{self.index}")
         if self._writer is None:
             self._waiting.append(data)
-        else:
+        elif not self._writer.is_closing():  # Otherwise `_fall` follows, and tells the peers.
             self._writer.write(data)
 
     async def ask(self, order: Callable[[int], control.Order]) -> control.Answer:

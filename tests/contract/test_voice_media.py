@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import uvloop
 
 from hearth.core.ports.voice import May, Media, MediaPeer, MediaSettings, Stream
 from hearth.sfu.media import open_media
@@ -290,6 +291,27 @@ async def test_a_crashed_process_is_restarted(apart: Hall) -> None:
     assert apart.told.crashes == [one, two, three]
     await apart.media.close()
     assert not runs(now.pid)
+
+
+def test_orders_for_a_process_that_just_ended_raise_no_error() -> None:
+    """The server's event loop is uvloop, which refuses writes to a closed socket."""
+
+    async def crash() -> None:
+        hall = Hall("apart")
+        peer = hall.media.join(1, 1, ALL)
+        await hall.obeyed(peer)
+        (health,) = hall.media.health()
+        os.kill(health.pid, signal.SIGKILL)
+        try:
+            while not hall.told.crashes:
+                peer.allow(ALL)
+                await asyncio.sleep(0)
+        finally:
+            await hall.close()
+        assert hall.told.crashes == [peer]
+
+    with asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner:
+        runner.run(crash())
 
 
 @pytest.mark.parametrize("apart", ["two"], indirect=True)

@@ -62,10 +62,11 @@ class Sender:
             self._open.pop(number, None)
 
     def _write(self, orders: bytes) -> None:
-        if self._writer is not None:
+        if self._writer is None:
+            if self._running is not None:
+                self._early.append(orders)
+        elif not self._writer.is_closing():  # uvloop raises an error for a closed socket.
             self._writer.write(orders)
-        elif self._running is not None:
-            self._early.append(orders)
 
     async def _run(self) -> None:
         """Run one process until it ends. Its open notifications are sent again later."""
@@ -109,7 +110,7 @@ class Sender:
             except (EOFError, ConnectionError):
                 pass
             finally:
-                self._writer = None  # uvloop raises an error if a closed socket is written to.
+                self._writer = None
                 if watching is not None:
                     watching.cancel()
                 with suppress(ProcessLookupError):
