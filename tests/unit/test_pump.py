@@ -7,11 +7,12 @@ import pytest
 from hearth.net.gateway.codec import PLAIN, ZLIB_STREAM, Payload, frames
 from hearth.net.gateway.pump import SESSIONS_PER_STEP, Pump
 from hearth.net.gateway.session import Session
+from tests.harness import until
 
 
 async def test_later_events_are_sent_together_with_waiting_ones() -> None:
     invalid: list[Session] = []
-    pump = Pump(invalid.append)
+    pump = Pump(invalid.append, lambda: False)
     writes: list[tuple[int, int]] = []
     sessions: list[Session] = []
     for number in range(3 * SESSIONS_PER_STEP):
@@ -45,7 +46,7 @@ async def test_later_events_are_sent_together_with_waiting_ones() -> None:
 @pytest.mark.parametrize("failing", [0, 3, 11])
 async def test_sessions_share_events_but_no_numbers_or_failures(count: int, failing: int) -> None:
     invalid: list[Session] = []
-    pump = Pump(invalid.append)
+    pump = Pump(invalid.append, lambda: False)
     events = [Payload("EVENT", b'"100 %% of %d"' % number) for number in range(count)]
     written: dict[Session, list[bytes]] = {}
 
@@ -64,3 +65,39 @@ async def test_sessions_share_events_but_no_numbers_or_failures(count: int, fail
     for session, data in written.items():
         assert data == [frames(events, session.base + 1, session.coding, 1000)[0]]
         assert session.unsent == 0
+
+
+def crowd(pump: Pump, count: int) -> tuple[list[Session], list[int]]:
+    """Return sessions with one pending event, and the number of events in each of their writes."""
+    writes: list[int] = []
+    sessions = [Session(str(number), number, b"", intents=1, bot=True) for number in range(count)]
+    for session in sessions:
+        session.write = lambda data: writes.append(data.count(b'{"s":'))
+        pump.tell(session, Payload("FIRST", b"{}"))
+    return sessions, writes
+
+
+async def test_a_large_fan_out_takes_messages_along_that_are_being_stored() -> None:
+    storing = True
+    pump = Pump(lambda session: None, lambda: storing)
+    sessions, writes = crowd(pump, 3 * SESSIONS_PER_STEP)
+    await asyncio.sleep(0)
+    assert writes == []
+    storing = False
+    for session in sessions:
+        pump.tell(session, Payload("SECOND", b"{}"))
+    pump.wake()
+    for _ in range(5):
+        await asyncio.sleep(0)
+    assert writes == [2] * len(sessions)
+
+
+async def test_a_small_fan_out_does_not_wait_for_the_log() -> None:
+    sessions, writes = crowd(Pump(lambda session: None, lambda: True), SESSIONS_PER_STEP)
+    await asyncio.sleep(0)
+    assert writes == [1] * len(sessions)
+
+
+async def test_a_log_that_hangs_stops_no_fan_out() -> None:
+    sessions, writes = crowd(Pump(lambda session: None, lambda: True), 20 * SESSIONS_PER_STEP)
+    await until(lambda: len(writes) == len(sessions))

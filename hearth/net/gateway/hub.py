@@ -59,7 +59,7 @@ class Hub:
         self.detached: dict[Session, bool] = {}
         """Sessions without a connection, which can be resumed, and whether their client left."""
         self.arrivals = Arrivals()
-        self.pump = Pump(invalidate)
+        self.pump = Pump(invalidate, lambda: world.storing > 0)
         self.tell = self.pump.tell
         self.voices = Voices(world, self.tell, self.sessions, self.of_user)
         self.subscriptions = Subscriptions(world, self.tell, self.of_user, self.detached)
@@ -70,6 +70,7 @@ class Hub:
         self._past_events = 0
         """Events of the sessions that have ended."""
         world.receivers.append(self.receive)
+        world.logged_hooks.append(self.pump.wake)
 
     # The life of a session
 

@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import time
 from collections import deque
 from collections.abc import Callable
 from itertools import starmap
@@ -22,16 +23,35 @@ of the sessions that still wait. Under load, this makes the writes larger.
 MANY_EVENTS = 64
 """A session with more pending events gets a step of the event loop for itself."""
 
+SHORTEST_WAIT_S, LONGEST_WAIT_S = 0.001, 0.005
+"""Time for which a large fan-out waits for messages that are being stored.
+
+The log's writer gets the interpreter meanwhile, and the events of these messages join the remaining
+writes. A write takes nearly the same time for one event as for several.
+"""
+
+WAIT_PER_WRITE_S = 0.000_005
+"""Waiting time that each write adds to the budget. A slow disk delays a fan-out by no more."""
+
 
 class Pump:
-    """The sessions with pending events, in the order in which they got the first one."""
+    """The sessions with pending events, in the order in which they got the first one.
 
-    def __init__(self, invalidate: Callable[[Session], None]) -> None:
+    `is_storing` returns whether messages wait for the log. Call `wake` when that ends.
+    """
+
+    def __init__(
+        self, invalidate: Callable[[Session], None], is_storing: Callable[[], bool]
+    ) -> None:
         self.dirty: deque[Session] = deque()
         """Sessions to write to. After appending one, set its `dirty`, and call `wake` later."""
         self._invalidate = invalidate
         """Tells a session to identify again."""
+        self._is_storing = is_storing
         self._pumping = False
+        self._budget_s = LONGEST_WAIT_S
+        self._waiting: tuple[asyncio.TimerHandle, float] | None = None
+        """The timer of the present wait, and when the wait began."""
         self._stencil = Stencil()
 
     def tell(self, session: Session, event: Payload | Deferred) -> None:
@@ -44,9 +64,27 @@ class Pump:
 
     def wake(self) -> None:
         """Write in the next step of the event loop, if a session waits."""
-        if not self._pumping and self.dirty:
+        if self._pumping:
+            if self._waiting is not None and not self._is_storing():
+                self._end_wait()
+        elif self.dirty:
             self._pumping = True
-            asyncio.get_running_loop().call_soon(self._step)
+            asyncio.get_running_loop().call_soon(self._step_or_wait)
+
+    def _step_or_wait(self) -> None:
+        is_large = len(self.dirty) > SESSIONS_PER_STEP
+        if is_large and self._budget_s >= SHORTEST_WAIT_S and self._is_storing():
+            timer = asyncio.get_running_loop().call_later(self._budget_s, self._end_wait)
+            self._waiting = timer, time.monotonic()
+        else:
+            self._step()
+
+    def _end_wait(self) -> None:
+        assert self._waiting is not None
+        (timer, began), self._waiting = self._waiting, None
+        timer.cancel()
+        self._budget_s = max(self._budget_s - (time.monotonic() - began), 0.0)
+        asyncio.get_running_loop().call_soon(self._step)
 
     def _step(self) -> None:
         """Create the frames of some sessions, then write them all.
@@ -54,12 +92,14 @@ class Pump:
         Python and the kernel push each other out of the processor's caches if they alternate.
         """
         self._pumping = False
+        count = min(SESSIONS_PER_STEP, len(self.dirty))
+        self._budget_s = min(self._budget_s + count * WAIT_PER_WRITE_S, LONGEST_WAIT_S)
         stencil, take = self._stencil, self.dirty.popleft
         shared, coding, form = stencil.cut
         sessions: list[Session] = []
         writes: list[Callable[[bytes], None]] = []
         frames: list[bytes] = []
-        for _ in range(min(SESSIONS_PER_STEP, len(self.dirty))):
+        for _ in range(count):
             session = take()
             session.dirty = False
             write, sent = session.write, session.sent
