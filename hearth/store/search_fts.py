@@ -36,6 +36,9 @@ MOSTLY = 0.5
 Reading the long list of this tag would cost more than skipping the messages of other homes.
 """
 
+NICENESS = 10
+"""Lower priority of the thread that indexes. It gets about a tenth of a core that the chat needs."""
+
 _BUILDING, _BUILT, _RENEWING = range(3)
 """Values of the column `built`."""
 
@@ -83,14 +86,14 @@ class FtsSearch:
 
         def connect() -> Database:
             try:
-                return Database(Sqlite(path), _bring_up)
+                return Database(Sqlite(path), _bring_up, niceness=NICENESS)
             except Unusable as error:
                 if path is None:
                     raise
                 logger.warning("index made anew reason=%s", error)
                 for suffix in ("", "-wal", "-shm"):
                     path.with_name(path.name + suffix).unlink(missing_ok=True)
-                return Database(Sqlite(path), _bring_up)
+                return Database(Sqlite(path), _bring_up, niceness=NICENESS)
 
         return cls(await asyncio.to_thread(connect))
 

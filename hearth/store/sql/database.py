@@ -1,10 +1,12 @@
 """The interface of SQL engines, and the threads that run transactions on them."""
 
 import asyncio
+import os
+import sys
 import threading
 from collections.abc import AsyncGenerator, Callable, Iterable, Mapping, Sequence, Set
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from enum import Enum, auto
 from pathlib import Path
 from queue import SimpleQueue
@@ -182,8 +184,13 @@ class Database:
     transaction is undone and the caller gets the error, translated by `Engine.meaning`.
     """
 
-    def __init__(self, engine: Engine, bring_up: Callable[[Connection], object]) -> None:
-        """Connect, and let `bring_up` prepare the schema. This blocks: call it in a thread."""
+    def __init__(
+        self, engine: Engine, bring_up: Callable[[Connection], object], *, niceness: int = 0
+    ) -> None:
+        """Connect, and let `bring_up` prepare the schema. This blocks: call it in a thread.
+
+        `niceness` lowers the priority of the thread that writes.
+        """
         self._engine = engine
         self._connections: list[Connection] = []
         self.away = False
@@ -199,7 +206,7 @@ class Database:
                 raise
             raise meaning from error
         writing, *reading = self._connections
-        self._writer = self._reader = ThreadPoolExecutor(1, "sql-write")
+        self._writer = self._reader = ThreadPoolExecutor(1, "sql-write", _be_nice, (niceness,))
         self._write_idle = self._read_idle = _idle([writing])
         self._looks: list[Look] = []
         """Reads that begin with the next step of the event loop."""
@@ -339,6 +346,13 @@ class Database:
         # The writing connection closes last, because it cleans up the files of the readers.
         while self._connections:
             self._connections.pop().close()
+
+
+def _be_nice(niceness: int) -> None:
+    """Lower the priority of this thread. Other systems than Linux would lower the whole process."""
+    if niceness and sys.platform == "linux":
+        with suppress(OSError):  # A sandbox can forbid it.
+            os.nice(niceness)
 
 
 def _answer(found: Iterable[tuple["asyncio.Future[Any]", Any, BaseException | None]]) -> None:
