@@ -19,6 +19,9 @@ PEOPLE = 100_000
 WORKERS = 6
 """Workers and load generators. Each process may open 20,000 files on many machines."""
 
+WINDOW = 512
+"""Log-ins that each load generator has on their way."""
+
 NAMES = ("crowd", "crowd.memory", "crowd.message")
 
 
@@ -54,7 +57,7 @@ def crowd(scale: Scale) -> list[Figure]:
 
             def arrive(number: int) -> None:
                 loads[number].open(
-                    share, made.tokens, 600, offset=number * share, window=32, calm=1
+                    share, made.tokens, 600, offset=number * share, window=WINDOW, calm=1
                 )
 
             began, cpu = time.monotonic(), server.cpu_ns()

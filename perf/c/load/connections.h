@@ -60,12 +60,25 @@ static void watch(conn *c) {
     epoll_ctl(poller, EPOLL_CTL_ADD, c->fd, &event);
 }
 
+/* Linux tries all even ports before an odd one. With more than 14,000 connections between two
+ * addresses, each connect would take milliseconds: so each 10,000 sessions get a source address. */
+static void choose_source(int fd) {
+    int one = 1;
+    uint32_t place = (uint32_t)session_count / 10000;
+    struct sockaddr_in from = {.sin_family = AF_INET};
+    from.sin_addr.s_addr = htonl(INADDR_LOOPBACK + (place << 8));
+    if (place && (setsockopt(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &one, sizeof one) ||
+                  bind(fd, (struct sockaddr *)&from, sizeof from)))
+        fail("bind");
+}
+
 static conn *dial(enum kind kind) {
     int one = 1;
     conn *c = calloc(1, sizeof *c);
     c->kind = kind;
     c->message = -1;
     c->fd = socket(AF_INET, SOCK_STREAM, 0);
+    choose_source(c->fd);
     if (c->fd < 0 || connect(c->fd, (struct sockaddr *)&server, sizeof server))
         fail("connect");
     fcntl(c->fd, F_SETFL, O_NONBLOCK);
