@@ -98,7 +98,9 @@ def refuse_deferred(operation: str, body: Struct | None) -> None:
     Null, false and empty values are accepted. The first row decides the error, which names all
     parameters with the same error.
     """
-    rows = _BY_OPERATION.get(operation, ())
+    rows = _BY_OPERATION.get(operation)
+    if rows is None:
+        return
     used = [row for field, row in rows if getattr(body, field, None) and _uses(row, body)]
     if used:
         error = used[0].error

@@ -4,8 +4,8 @@ The caller uses `pack_call`, the owner `answer`, and the caller `unpack_reply`. 
 provides the transport.
 """
 
-from collections import ChainMap
 from collections.abc import Callable, Sequence
+from functools import cache
 from typing import Any
 
 import msgspec
@@ -45,7 +45,8 @@ class _Answer(Struct, array_like=True):
 
 
 _encode = msgspec.msgpack.encode
-_NAMED = ChainMap(OPERATIONS, UNSUPPORTED)
+_decode_asked = msgspec.msgpack.Decoder(Asked).decode
+_decode_answer = msgspec.msgpack.Decoder(_Answer).decode
 _ROW_NAMES = {id(row): name for name, row in errors.ROWS.items()}
 
 
@@ -75,8 +76,8 @@ async def answer(
 
     `note` is called before the operation, and can refuse the call.
     """
-    asked = msgspec.msgpack.decode(frame, type=Asked)
-    operation = _NAMED.get(asked.name)
+    asked = _decode_asked(frame)
+    operation = OPERATIONS.get(asked.name) or UNSUPPORTED.get(asked.name)
     if operation is None:  # The caller has a newer version, and this process is updated later.
         return _encode(_Answer(None, None, (_ROW_NAMES[id(errors.SHUTTING_DOWN)], {}, {})))
     body = _decoded(asked.body, operation.body)
@@ -96,7 +97,12 @@ async def answer(
 
 
 def _decoded(raw: bytes | None, form: type[Struct] | None) -> Struct | None:
-    return None if raw is None or form is None else msgspec.msgpack.decode(raw, type=form)
+    return None if raw is None or form is None else _decoder(form)(raw)
+
+
+@cache
+def _decoder(form: type[Struct]) -> Callable[[bytes], Struct]:
+    return msgspec.msgpack.Decoder(form).decode
 
 
 def unpack_reply(name: str, frame: bytes) -> Reply:
@@ -105,13 +111,13 @@ def unpack_reply(name: str, frame: bytes) -> Reply:
     The value of an operation with a path stays JSON (`Raw`), because the HTTP door sends it on. For
     commands, the value is decoded.
     """
-    told = msgspec.msgpack.decode(frame, type=_Answer)
+    told = _decode_answer(frame)
     if told.refused is not None:
         row, more, headers = told.refused
         refused = Refused(errors.ROWS[row], more, headers)
         refused.limit = told.limit
         raise refused
-    operation = _NAMED[name]
+    operation = OPERATIONS.get(name) or UNSUPPORTED[name]
     value: Any = msgspec.Raw(told.value or b"null")
     if value == msgspec.Raw(b"null"):
         value = None

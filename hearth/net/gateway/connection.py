@@ -51,6 +51,9 @@ SWEEP_S = 0.005
 MAX_CONNECTIONS = 50
 """Maximum connections of one person."""
 
+MAX_LOGINS = 128
+"""Maximum log-ins that a process works on at once. Each takes 20 KiB until others see the person."""
+
 
 class Gateway:
     """The gateway at `/gateway`: the hub, and the sockets of its sessions."""
@@ -65,6 +68,7 @@ class Gateway:
         """Maximum messages of one connection per window."""
         self.max_connections = max(1, int(MAX_CONNECTIONS * scale))
         """Maximum connections of one person."""
+        self.logins = asyncio.Semaphore(MAX_LOGINS)
         self.connections: dict[Connection, None] = {}
         self.of_session: dict[str, Connection] = {}
         self.left: Callable[[str], None] = lambda key: None
@@ -371,7 +375,9 @@ class Connection(Framed):
     async def obey(self, wish: Identify | Resume | Command) -> None:
         """Run what the client asked for."""
         if isinstance(wish, Identify):
-            await self._identify(wish)
+            async with self.gateway.logins:
+                if not self.transport.is_closing():
+                    await self._identify(wish)
         elif isinstance(wish, Resume):
             await self._resume(wish)
         elif self.session is not None and not await self._run(self.session, wish):
