@@ -59,6 +59,10 @@ class Node(Server):
         """Its own network, if `put_apart` has made one."""
         self.prefix = sys.executable, "-c", _HANG
 
+    def install(self, checkout: Path) -> None:
+        """Run the code of another checkout from the next start on."""
+        self.prefix = "env", "-C", str(checkout), sys.executable, "-c", _HANG
+
     async def status(self, query: str = "") -> tuple[int, str]:
         """Return the answer of `/readyz`, or 0 if there is none."""
         status, text = await self._get(f"/readyz{query}", ANSWER_S)

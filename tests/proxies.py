@@ -106,7 +106,10 @@ def haproxy(
             "haproxy.cfg",
             (r"bind :443 ssl crt \S+", f"bind 127.0.0.1:{port} ssl crt {both}"),
             (r"mode http\n", rf"\g<0>{logged}"),
-            *((rf"(?s)(\nbackend {role}.*?)server node1 \S+", rf"\1{lines}") for role in ROLES),
+            *(
+                (rf"(?s)(\nbackend {backend}.*?)server node1 \S+", rf"\1{lines}")
+                for backend in (*ROLES, "assets")
+            ),
         )
     )
     return ["haproxy", "-db", "-f", str(file)]

@@ -6,12 +6,14 @@ import asyncio
 import io
 import shutil
 from collections.abc import AsyncIterator, Iterator
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
 import aiohttp
 import pytest
 
+from hearth.net.rest.static import DIST
 from tests.harness import PASSWORD, Client, Gateway, Server, own_port
 from tests.proxies import Proxy, Recipe, caddy, haproxy, nginx, program
 
@@ -154,3 +156,36 @@ async def test_haproxy_leaves_out_a_machine_that_is_away(tmp_path: Path) -> None
                 assert answer.status == 200
     proxy.stop()
     assert server.stop() == 0
+
+
+@pytest.fixture(scope="module")
+def versions(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[Server]]:
+    """Start three servers. The web client of the last one has a further file."""
+    if not (DIST / "index.html").exists():
+        pytest.skip("the web client is not built: make setup")
+    folder = tmp_path_factory.mktemp("versions")
+    unused = shutil.ignore_patterns("node_modules", "src")
+    shutil.copytree(DIST.parents[1], folder / "hearth", ignore=unused)
+    (folder / "hearth/web/dist/assets/new.js").write_text("// new")
+    servers = [Server(folder / name) for name in ("node1", "node2", "node3")]
+    servers[-1].prefix = "env", "-C", str(folder)
+    with ExitStack() as stack:
+        for each in servers:
+            stack.callback(each.start().stop)
+        yield servers
+
+
+@pytest.mark.parametrize("balancer", [nginx, haproxy], ids=lambda each: each.__name__)
+async def test_files_of_a_new_version_are_found_during_an_update(
+    balancer: Recipe, versions: list[Server], tmp_path: Path
+) -> None:
+    async def status(path: str) -> int:
+        async with http.get(proxy.url + path) as answer:
+            return answer.status
+
+    with ExitStack() as stack:
+        proxy = Proxy(balancer, tmp_path, *versions)
+        stack.callback(proxy.stop)
+        async with proxy.http() as http:
+            assert await asyncio.gather(*map(status, ["/assets/new.js"] * 30)) == [200] * 30
+            assert await status("/assets/unknown.js") == 404

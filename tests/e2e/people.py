@@ -93,15 +93,16 @@ class Reader:
         name: str,
         script: str = "",
         host: str = "",
+        url: str = "",
         **context: Any,
     ) -> "Reader":
         """Somebody who has logged in here before; `script` runs before the page's own.
 
-        `host` is another name for the server's. `service_workers="allow"` starts the service
-        worker, which loads all files of the client.
+        `host` is another name for the server's, and `url` the address of a proxy.
+        `service_workers="allow"` starts the service worker, which loads all files of the client.
         """
         context.setdefault("service_workers", "block")
-        url = f"http://{host}:{server.port}" if host else server.url
+        url = url or (f"http://{host}:{server.port}" if host else server.url)
         token = server.operate("create_token", {"user": name})["token"]
         kept = {"name": "hearth.token", "value": json.dumps(token)}
         context["storage_state"] = {"origins": [{"origin": url, "localStorage": [kept]}]}

@@ -7,7 +7,8 @@ import traceback
 from collections import Counter
 from collections.abc import AsyncGenerator, Iterator
 from contextlib import AsyncExitStack, asynccontextmanager, suppress
-from itertools import count
+from itertools import count, cycle
+from pathlib import Path
 
 import pytest
 from playwright.async_api import Browser
@@ -32,6 +33,11 @@ pytestmark = pytest.mark.skipif(
 
 HOUR_S = float(os.environ.get("HEARTH_HOUR_S", "3600"))
 """Duration of the long run, in seconds."""
+
+HERE = Path(__file__).parents[2]
+
+FORMER = Path(os.environ.get("HEARTH_FORMER", HERE)).resolve()
+"""A checkout of another version, after `make setup`. The long run changes to it and back."""
 
 STEP_S = 0.5
 """Pause of a bot after each step, in seconds. The person needs three times as long."""
@@ -85,8 +91,8 @@ class Round:
         self.due: list[Event] = []
         self._over = False
 
-    async def run(self, between_s: float = 0.0) -> list[str]:
-        """Return everything that the clients noticed, except for resumes."""
+    async def run(self, between_s: float = 0.0, checkout: Path = HERE) -> list[str]:
+        """Install `checkout`. Return everything that the clients noticed, except for resumes."""
         for talker in self.talkers:
             talker.events.clear()
             talker.faults.clear()
@@ -97,7 +103,7 @@ class Round:
             for node in self.nodes:
                 await asyncio.sleep(between_s)
                 async with away(node, "stop"):
-                    pass
+                    node.install(checkout)
             self._over = True
         with suppress(TimeoutError):
             async with asyncio.timeout(LATE_S):
@@ -153,10 +159,10 @@ async def test_an_hour_of_upgrades(
     nodes, proxy = cluster
     faults: list[str] = []
     async with entered(proxy, browser) as talkers:
-        end = time.monotonic() + HOUR_S
+        end, checkouts = time.monotonic() + HOUR_S, cycle((FORMER, HERE))
         while time.monotonic() < end:
             one = Round(nodes, talkers)
-            found = await one.run(BETWEEN_S)
+            found = await one.run(BETWEEN_S, next(checkouts))
             resumes = {each.name: each.resumes for each in talkers}
             line = f"events={len(one.due)} resumes={resumes} faults={len(found)}"
             show(capsys, "\n".join([line, *found]))
