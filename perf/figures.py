@@ -89,6 +89,7 @@ NAMES = {
     ),
     "idle.plain": Name("memory", "10,000 sessions", "memory per session", "KiB"),
     "idle.zlib": Name("memory", "10,000 sessions with zlib-stream", "memory per session", "KiB"),
+    "successor": Name("several workers", "the first worker is killed", "pause of text", "s"),
     "crowd": Name("several workers", "100,000 people log in at once", "until all are in", "s"),
     "crowd.memory": Name("several workers", "100,000 people are logged in", "memory", "MB"),
     "crowd.message": Name(
@@ -149,6 +150,13 @@ NAMES = {
             ("cut", "is cut off"),
             ("stop", "stops in order"),
         )
+    },
+    **{
+        f"gap.own.{whose}.{outage}": Name(
+            "voice", f"{node} {how}; a browser uses it through HAProxy", "gap for the browser", "s"
+        )
+        for whose, node in (("room", "node of a call"), ("owner", "owner"))
+        for outage, how in (("kill", "is killed"), ("freeze", "hangs"))
     },
     "burst": Name("voice", "10 % loss for 3 s", "longest time without a new picture", "s"),
     "outage.kill": Name("cluster", "the owner is killed", "pause of text", "s"),

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import sys
 import tempfile
+from collections.abc import Mapping
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -22,6 +23,7 @@ from tests.e2e.test_voice import Speaker
 from tests.harness import Client, until_yes
 from tests.nodes import Node, linked, owner
 from tests.outages import Outage, away, three_nodes
+from tests.proxies import Proxy, haproxy
 from tests.s3_server import S3Server
 
 OUTAGES: tuple[Outage, ...] = "kill", "freeze", "cut", "stop"
@@ -30,6 +32,13 @@ FAILURES: dict[str, tuple[str, Outage]] = {
     f"gap.{whose}.{outage}": (whose, outage) for whose in ("room", "owner") for outage in OUTAGES
 }
 """The node that fails, and how."""
+
+OWN_FAILURES: dict[str, tuple[str, Outage]] = {
+    f"gap.own.{whose}.{outage}": (whose, outage)
+    for whose in ("room", "owner")
+    for outage in OUTAGES[:2]
+}
+"""The same, but the browser's gateway connection leads to this node."""
 
 GOAL_S = 2
 
@@ -43,6 +52,7 @@ WATCH = """() => {
   let before = 0;
   window.heardAt = performance.now();
   window.gap = 0;
+  window.first = connections.at(-1);
   setInterval(async () => {
     let packets = 0;
     for (const one of (await connections.at(-1).getStats()).values())
@@ -58,12 +68,17 @@ WATCH = """() => {
 
 
 class Call:
-    """Two bots and a browser, who are connected to a node that does not fail."""
+    """Two bots and a browser. With a proxy, the browser is connected to the node that fails."""
 
     def __init__(
-        self, nodes: list[Node], guild: int, channel: int, people: dict[str, Client]
+        self,
+        nodes: list[Node],
+        proxy: Proxy | None,
+        guild: int,
+        channel: int,
+        people: dict[str, Client],
     ) -> None:
-        self.nodes, self.guild, self.channel = nodes, guild, channel
+        self.nodes, self.proxy, self.guild, self.channel = nodes, proxy, guild, channel
         self.ann, self.bob = people["ann"], people["bob"]
 
     async def gaps_s(self, browser: Browser, whose: str, outage: Outage) -> tuple[float, float]:
@@ -78,16 +93,27 @@ class Call:
             return (await self.ann.patch(f"/channels/{self.channel}", body)).status == 200
 
         await until_yes(chosen)
-        cat, _ = await asyncio.gather(
-            Speaker.come(browser, near, "cat", 440), asyncio.sleep(CALM_S)
-        )
+        failing = room if whose == "room" else owning
+        cat, _ = await asyncio.gather(self._come(browser, near, failing), asyncio.sleep(CALM_S))
         async with calling(self.guild, self.channel, self.ann, self.bob) as bots:
             await hear(bots, room.host)
             await cat.join("Kitchen")
-            found = await self._fail(bots, cat, room if whose == "room" else owning, outage)
+            found = await self._fail(bots, cat, failing, outage)
             await cat.leave()
             await cat.page.context.close()
         return found
+
+    async def _come(self, browser: Browser, near: Node, failing: Node) -> Speaker:
+        if self.proxy is None:
+            return await Speaker.come(browser, near, "cat", 440)
+        while True:
+            cat = await Speaker.come(
+                browser, near, "cat", 440, url=self.proxy.url, ignore_https_errors=True
+            )
+            # The metrics of a node count its own connections, and the bots have none yet.
+            if await failing.metric("hearth_gateway_connections"):
+                return cat
+            await cat.page.context.close()
 
     async def _fail(
         self, bots: list[Caller], cat: Speaker, node: Node, outage: Outage
@@ -101,20 +127,26 @@ class Call:
             await owner(others)
             await asyncio.sleep(0 if has_room else AFTER_S)
             await hear(bots, *(each.host for each in others))
+            if self.proxy is not None:
+                # The browser joins again with its new session, which can come after a pause.
+                await cat.until("connections.at(-1) !== first")
             await cat.until(f"heardAt > {await cat.page.evaluate('performance.now() + 200')}")
             return max(each.gap_s for each in bots), await cat.page.evaluate("gap / 1000")
 
 
-async def _measured(nodes: list[Node]) -> list[Figure]:
-    call = Call(nodes, *await den(nodes[0], "ann", "bob", "cat"))
+async def _measured(
+    nodes: list[Node], proxy: Proxy | None, failures: Mapping[str, tuple[str, Outage]]
+) -> list[Figure]:
+    call = Call(nodes, proxy, *await den(nodes[0], "ann", "bob", "cat"))
     figures: list[Figure] = []
     async with async_playwright() as playwright:
         browser = await playwright.chromium.launch(executable_path=CHROMIUM, args=ARGS)
-        for key, failure in FAILURES.items():
+        for key, failure in failures.items():
             try:
                 found = await asyncio.wait_for(call.gaps_s(browser, *failure), 90)
             except (AssertionError, ExceptionGroup, TimeoutError) as error:
                 raise Failed(f"{key}: {error!r}") from error
+            found = found if proxy is None else found[1:]
             shown = " / ".join(f"{each:.1f}" for each in found)
             say(f"  {key} {shown} s")
             figures.append(Figure(key, shown, f"≤ {GOAL_S}", max(found) <= GOAL_S))
@@ -125,9 +157,28 @@ async def _measured(nodes: list[Node]) -> list[Figure]:
 @row(*FAILURES)
 def gap(scale: Scale) -> list[Figure]:
     """Take away the node of a call, and then the owner, once in each way."""
+    return _gaps(FAILURES, proxied=False)
+
+
+@row(*OWN_FAILURES)
+def owngap(scale: Scale) -> list[Figure]:
+    """Take away the node that a browser in a call is connected to."""
+    return _gaps(OWN_FAILURES, proxied=True)
+
+
+def _gaps(failures: Mapping[str, tuple[str, Outage]], *, proxied: bool) -> list[Figure]:
     with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
         s3 = S3Server(folder)
         stack.callback(s3.kill)
-        nodes = three_nodes(folder, s3, apart=True, regions=("east", "north", "west"))
-        return asyncio.run(_measured(stack.enter_context(nodes)))
+        regions, trusted = ("east", "north", "west"), "127.0.0.1" if proxied else ""
+        nodes = stack.enter_context(
+            three_nodes(
+                folder, s3, apart=not proxied, regions=regions, HEARTH_HTTP_TRUSTED_PROXIES=trusted
+            )
+        )
+        proxy = None
+        if proxied:
+            proxy = Proxy(haproxy, folder, *nodes)
+            stack.callback(proxy.stop)
+        return asyncio.run(_measured(nodes, proxy, failures))

@@ -31,6 +31,7 @@ import scrolling
 import seed
 import standbys
 import starts
+import successors
 import used
 import year
 from harness import Failed, say
@@ -53,6 +54,7 @@ MODULES = (
     scrolling,
     standbys,
     starts,
+    successors,
     used,
 )
 """Importing these modules registers their scenarios."""

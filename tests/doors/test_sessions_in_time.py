@@ -23,10 +23,12 @@ from tests.doors.inside import (
     EVERY_INTENT,
     NEXT,
     TEXT,
+    Client,
     Inside,
     sweep,
     told_status,
 )
+from tests.harness import until
 
 # Presence
 
@@ -360,3 +362,18 @@ async def test_a_reloaded_guild_continues_its_commit_numbers(inside: Inside) -> 
 async def test_unknown_guilds_are_not_kept_in_memory(inside: Inside) -> None:
     assert (await inside.world.home(77)).snapshot is None
     assert 77 not in inside.world.homes
+
+
+async def test_log_ins_wait_in_order_while_presences_are_not_shown(inside: Inside) -> None:
+    inside.gateway.logins = asyncio.Semaphore(2)
+    clients = [Client(inside.gateway) for _ in range(4)]
+    async with inside.world.user_home(BOB).busy.turn:
+        for client in clients:
+            client.say((2, {"token": "token12", "properties": {}}))
+        await until(lambda: len(inside.gateway.sessions) >= 2)
+        await inside.call("create_message", ANN, {"content": "x"}, channel_id=TEXT)
+        assert [each.connection.session is not None for each in clients] == [1, 1, 0, 0]
+        clients[2].cut()
+    await inside.settle()
+    assert clients[3].names()[0] == "READY"
+    assert len(inside.gateway.sessions) == 3
