@@ -37,7 +37,7 @@ Reading the long list of this tag would cost more than skipping the messages of 
 """
 
 NICENESS = 10
-"""Lower priority of the thread that indexes. It gets about a tenth of a core that the chat needs."""
+"""Lower priority of the thread that indexes. Beside a busy chat, it gets a tenth of the core."""
 
 _BUILDING, _BUILT, _RENEWING = range(3)
 """Values of the column `built`."""

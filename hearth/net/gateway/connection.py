@@ -52,7 +52,7 @@ MAX_CONNECTIONS = 50
 """Maximum connections of one person."""
 
 MAX_LOGINS = 128
-"""Maximum log-ins that a process works on at once. Each takes 20 KiB until others see the person."""
+"""Maximum log-ins that a process runs at once. Each takes 20 KiB until its presence is shown."""
 
 
 class Gateway:
