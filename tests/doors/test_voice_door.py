@@ -23,6 +23,7 @@ class Line:
 
     def __init__(self) -> None:
         self.code: int | None = None
+        self.late = False
         self.said: list[bytes] = []
 
     def write(self, data: bytes) -> None:
@@ -30,6 +31,9 @@ class Line:
 
     def close(self, code: int) -> None:
         self.code = code
+
+    def dismiss(self) -> None:
+        self.code, self.late = 4014, True
 
 
 class Hall:
@@ -146,7 +150,7 @@ async def test_idle_users_move_to_the_afk_channel(hall: Hall) -> None:
     await hall.wait(20)
     assert hall.places == {BOB: AWAY}
     # The client gets a new token and can connect to the AFK channel, where nobody can speak.
-    assert line.code == 4014
+    assert (line.code, line.late) == (4014, True)
     told = dict(bob.take())
     token = told["VOICE_SERVER_UPDATE"]["token"]
     again, _ = await hall.enter(Identify(DEN, BOB, seat.session_id, token))

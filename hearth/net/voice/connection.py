@@ -65,7 +65,8 @@ class VoiceConnection(VoiceSocket):
 
     def said(self, message: Message) -> None:
         """Handle one complete message."""
-        self._act(self.understand(message))
+        if not self._dismissed:
+            self._act(self.understand(message))
 
     def connection_lost(self, exc: Exception | None) -> None:
         """Release the seat, so that the client can resume."""
@@ -79,6 +80,11 @@ class VoiceConnection(VoiceSocket):
         if not self.transport.is_closing():
             self._detach()
             super().close(code)
+
+    def dismiss(self) -> None:
+        """Leave the seat at once, and close the socket soon."""
+        self._detach()
+        super().dismiss()
 
     def goodbye(self, code: int) -> None:
         """Handle the client's close code. After 1000, 1001 and 4014 it cannot resume."""

@@ -196,12 +196,11 @@ class VoiceDoor:
     def _crashed(self, seat: Seat) -> None:
         """Let somebody reconnect whose voice process crashed.
 
-        The voice state stays. Clients wait for a new token after this close code.
+        The voice state stays, and the client gets a new token.
         """
-        line, seat.line, seat.screen = seat.line, None, False
+        seat.screen = False
         self.hang_up(seat)
-        if line is not None:
-            line.close(DISCONNECTED)
+        self._dismiss(seat)
         self._ask("readmit_voice", seat.home_id, seat.user_id, seat.session_id)
 
     def _streams(self, seat: Seat, on: bool) -> None:
@@ -214,6 +213,15 @@ class VoiceDoor:
         if seat.line is not None:
             line, seat.line = seat.line, None
             line.close(code)
+
+    def _dismiss(self, seat: Seat) -> None:
+        """Remove somebody from the room who gets a new token, and close their socket."""
+        if seat.browser or seat.line is None:
+            self._disconnect(seat, DISCONNECTED)
+            return
+        self._forget(seat)
+        line, seat.line = seat.line, None
+        line.dismiss()
 
     def _forget(self, seat: Seat) -> None:
         """Remove a seat and its peer. It may be called again."""
@@ -320,7 +328,7 @@ class VoiceDoor:
         if state is None or state.session_id != seat.session_id:
             self._disconnect(seat, CALL_TERMINATED if snapshot.guild is None else DISCONNECTED)
         elif (state.channel_id, state.node) != (seat.channel_id, self.node):
-            self._disconnect(seat, DISCONNECTED)
+            self._dismiss(seat)
         else:
             seat.may, seat.vad = self._rights(snapshot, state)
             self._allow(seat)

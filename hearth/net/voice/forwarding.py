@@ -27,9 +27,6 @@ Reach = Callable[[VoiceNode, asyncio.Protocol], Awaitable[object]]
 MOVE_S = 10.0
 """Time for which a socket waits for its room to move, after the link to its node has ended."""
 
-DISMISS_S = 0.5
-"""Delay of close code 4014. discord.py can miss a new token that arrives together with it."""
-
 RETRY_S = 0.25
 """Pause before the owner is asked again for the node of a room."""
 
@@ -78,7 +75,6 @@ class Forwarded(VoiceSocket):
         self._left = left
         self._wish: Identify | Resume | None = None
         self._link = _Link(transport, head_of(caller), self.dismiss)
-        self._dismissed = False
         self._task: asyncio.Task[None] | None = None
         self.node = ""
         """The ID of the node with the room, once it is known."""
@@ -136,11 +132,6 @@ class Forwarded(VoiceSocket):
             await ask(self._world, "readmit_voice", **at, session_id=wish.session_id)
         else:
             self.close(conversation.GOING_AWAY)
-
-    def dismiss(self) -> None:
-        """Close with code 4014 soon. Clients with a new token close the socket themselves."""
-        self._dismissed = True
-        asyncio.get_running_loop().call_later(DISMISS_S, self.close, conversation.DISCONNECTED)
 
     def goodbye(self, code: int) -> None:
         """Pass the client's close code on, and answer at once."""

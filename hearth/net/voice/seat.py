@@ -27,6 +27,10 @@ class Line(Protocol):
         """Close the socket with a code."""
         ...
 
+    def dismiss(self) -> None:
+        """Close the socket with code 4014, after the client has had time to get a new token."""
+        ...
+
 
 class Sent:
     """The numbered messages of a voice session. Unacknowledged ones are kept for a resume."""

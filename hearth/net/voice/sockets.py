@@ -11,6 +11,9 @@ from hearth.net.voice.conversation import HEARTBEAT_ACK, HELLO, Beat, Close, Con
 STALLED_BYTES = 1 << 20
 """Maximum bytes that wait to be sent. With more, the connection is closed."""
 
+DISMISS_S = 0.5
+"""Delay of close code 4014. discord.py can miss a new token that arrives together with it."""
+
 
 class VoiceSocket(Framed):
     """One client's socket after the WebSocket upgrade. `scale` multiplies its rate limit."""
@@ -22,6 +25,7 @@ class VoiceSocket(Framed):
     def __init__(self, transport: asyncio.Transport, clock: Clock, scale: float) -> None:
         super().__init__(transport, conversation.SDP_BYTES + conversation.LIMIT_BYTES)
         self._clock = clock
+        self._dismissed = False
         self.talk = Conversation(clock.now(), sends=max(1, int(conversation.SENDS * scale)))
         self._wake: asyncio.TimerHandle | None = None
         self.say(HELLO, b'{"v":8,"heartbeat_interval":%d}' % int(conversation.HEARTBEAT_S * 1000))
@@ -56,6 +60,11 @@ class VoiceSocket(Framed):
         if not self.transport.is_closing():
             self.transport.write(close_frame(code, conversation.REASONS.get(code, "")))
             self.transport.close()
+
+    def dismiss(self) -> None:
+        """Close with code 4014 soon. Clients with a new token close the socket themselves."""
+        self._dismissed = True
+        asyncio.get_running_loop().call_later(DISMISS_S, self.close, conversation.DISCONNECTED)
 
     def goodbye(self, code: int) -> None:
         """Answer the client's close frame."""
