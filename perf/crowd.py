@@ -20,7 +20,7 @@ WORKERS = 6
 """Workers and load generators. Each process may open 20,000 files on many machines."""
 
 WINDOW = 512
-"""Log-ins that each load generator has on their way."""
+"""Log-ins that each load generator has in progress."""
 
 NAMES = ("crowd", "crowd.memory", "crowd.message")
 

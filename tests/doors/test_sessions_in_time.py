@@ -1,17 +1,20 @@
 """Presences, timeouts and stored data of gateway sessions."""
 
 import asyncio
+import hashlib
 import logging
 from typing import Any
 
 import pytest
 
+from hearth.core.models.users import Token
 from hearth.core.operations import OPERATOR
 from hearth.core.permissions import P
 from hearth.net.gateway import connection as connection_module
 from hearth.net.gateway import session as session_module
 from hearth.net.gateway.codec import Payload
 from hearth.net.gateway.connection import ABSENT_S
+from hearth.net.gateway.logins import Logins
 from hearth.net.gateway.pump import SESSIONS_PER_STEP
 from hearth.net.gateway.session import DETACHED_S, STALLED_S, Deferred
 from tests.doors.inside import (
@@ -28,7 +31,7 @@ from tests.doors.inside import (
     sweep,
     told_status,
 )
-from tests.harness import until
+from tests.harness import WAIT_S, until
 
 # Presence
 
@@ -364,16 +367,35 @@ async def test_unknown_guilds_are_not_kept_in_memory(inside: Inside) -> None:
     assert 77 not in inside.world.homes
 
 
-async def test_log_ins_wait_in_order_while_presences_are_not_shown(inside: Inside) -> None:
-    inside.gateway.logins = asyncio.Semaphore(2)
-    clients = [Client(inside.gateway) for _ in range(4)]
+def identifying(inside: Inside, *user_ids: int) -> list[Client]:
+    """Return clients that have just sent IDENTIFY."""
+    clients = [Client(inside.gateway) for _ in user_ids]
+    for client, user_id in zip(clients, user_ids, strict=True):
+        client.say((2, {"token": f"token{user_id}", "properties": {}}))
+    return clients
+
+
+async def test_log_ins_wait_while_the_presences_of_earlier_ones_are_due(inside: Inside) -> None:
+    inside.gateway.logins = Logins(1, hold_s=3600)
     async with inside.world.user_home(BOB).busy.turn:
-        for client in clients:
-            client.say((2, {"token": "token12", "properties": {}}))
-        await until(lambda: len(inside.gateway.sessions) >= 2)
-        await inside.call("create_message", ANN, {"content": "x"}, channel_id=TEXT)
-        assert [each.connection.session is not None for each in clients] == [1, 1, 0, 0]
-        clients[2].cut()
+        identifying(inside, BOB)
+        await until(lambda: inside.gateway.sessions)
+        ann, cat = identifying(inside, ANN, CAT)
+        await inside.call("update_guild", ANN, {"name": "Later"}, guild_id=DEN)
+        revoked = Token(hash=hashlib.sha256(b"token13").digest(), user_id=CAT, created_at_ms=0)
+        await inside.world.save([], delete=[revoked])
+        assert len(inside.gateway.sessions) == 1
     await inside.settle()
-    assert clients[3].names()[0] == "READY"
-    assert len(inside.gateway.sessions) == 3
+    assert ann.names()[0] == "READY"
+    assert (cat.names(), cat.code) == ([], 4004)
+
+
+@pytest.mark.parametrize(("most", "hold_s"), [(2, 3600), (1, 0.01)], ids=["one each", "timeout"])
+async def test_one_user_cannot_stop_other_log_ins(inside: Inside, most: int, hold_s: float) -> None:
+    inside.gateway.logins = Logins(most, hold_s)
+    async with inside.world.user_home(BOB).busy.turn, asyncio.timeout(WAIT_S):
+        identifying(inside, BOB, BOB, BOB)
+        await until(lambda: len(inside.gateway.sessions) == 3)
+        (ann,) = identifying(inside, ANN)
+        await until(lambda: ann.connection.session)
+    await inside.settle()

@@ -99,5 +99,11 @@ async def test_a_small_fan_out_does_not_wait_for_the_log() -> None:
 
 
 async def test_a_log_that_hangs_stops_no_fan_out() -> None:
+    """After a wait that used the whole budget, several steps follow without one."""
     sessions, writes = crowd(Pump(lambda session: None, lambda: True), 20 * SESSIONS_PER_STEP)
+    while not writes:  # noqa: ASYNC110
+        await asyncio.sleep(0)
+    for _ in range(3):
+        await asyncio.sleep(0)
+    assert len(writes) >= 3 * SESSIONS_PER_STEP
     await until(lambda: len(writes) == len(sessions))

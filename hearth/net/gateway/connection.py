@@ -11,7 +11,7 @@ from hearth.core.errors import Refused
 from hearth.core.events.base import ALL_INTENTS, ALWAYS, EVERYTHING
 from hearth.core.models.entering import Entering
 from hearth.core.models.presence import PresencePut
-from hearth.core.operations import OPERATIONS, SYSTEM, Reply
+from hearth.core.operations import OPERATIONS, SYSTEM, Principal, Reply
 from hearth.net.gateway import conversation, mine, ready, trace
 from hearth.net.gateway.audience import in_shard
 from hearth.net.gateway.codec import PLAIN, ZLIB, ZLIB_STREAM, Coding, Payload, ZstdStream, control
@@ -32,6 +32,7 @@ from hearth.net.gateway.conversation import (
 from hearth.net.gateway.framed import Framed
 from hearth.net.gateway.frames import Message, close_frame
 from hearth.net.gateway.hub import Hub
+from hearth.net.gateway.logins import Logins
 from hearth.net.gateway.mine import Mine
 from hearth.net.gateway.session import DETACHED_S, ONLINE, STALLED_S, Session
 from hearth.world.gate import call
@@ -51,9 +52,6 @@ SWEEP_S = 0.005
 MAX_CONNECTIONS = 50
 """Maximum connections of one person."""
 
-MAX_LOGINS = 128
-"""Maximum log-ins that a process runs at once. Each takes 20 KiB until its presence is shown."""
-
 
 class Gateway:
     """The gateway at `/gateway`: the hub, and the sockets of its sessions."""
@@ -68,7 +66,7 @@ class Gateway:
         """Maximum messages of one connection per window."""
         self.max_connections = max(1, int(MAX_CONNECTIONS * scale))
         """Maximum connections of one person."""
-        self.logins = asyncio.Semaphore(MAX_LOGINS)
+        self.logins = Logins()
         self.connections: dict[Connection, None] = {}
         self.of_session: dict[str, Connection] = {}
         self.left: Callable[[str], None] = lambda key: None
@@ -375,9 +373,7 @@ class Connection(Framed):
     async def obey(self, wish: Identify | Resume | Command) -> None:
         """Run what the client asked for."""
         if isinstance(wish, Identify):
-            async with self.gateway.logins:
-                if not self.transport.is_closing():
-                    await self._identify(wish)
+            await self._log_in(wish)
         elif isinstance(wish, Resume):
             await self._resume(wish)
         elif self.session is not None and not await self._run(self.session, wish):
@@ -387,13 +383,21 @@ class Connection(Framed):
         endpoint = self.gateway.voice_endpoint(session)
         return await obey(self.gateway.hub, session, command, endpoint)
 
-    async def _identify(self, wish: Identify) -> None:
-        gateway, hub = self.gateway, self.gateway.hub
-        world = hub.world
-        who = await world.tokens.authenticate(wish.token)
+    async def _log_in(self, wish: Identify) -> None:
+        authenticate = self.gateway.world.tokens.authenticate
+        who = await authenticate(wish.token)
+        if who is not None:
+            async with self.gateway.logins.place(who.user_id):
+                # The token may have been revoked during the wait.
+                who = await authenticate(wish.token)
+                if who is not None and not self.transport.is_closing():
+                    await self._identify(wish, who)
         if who is None:
             self.close(conversation.AUTHENTICATION_FAILED)
-            return
+
+    async def _identify(self, wish: Identify, who: Principal) -> None:
+        gateway, hub = self.gateway, self.gateway.hub
+        world = hub.world
         if gateway.closing:
             self.send_away()
             return

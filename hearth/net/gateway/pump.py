@@ -24,20 +24,20 @@ MANY_EVENTS = 64
 """A session with more pending events gets a step of the event loop for itself."""
 
 SHORTEST_WAIT_S, LONGEST_WAIT_S = 0.001, 0.005
-"""Time for which a large fan-out waits for messages that are being stored.
+"""Limits of one wait of a large fan-out for messages that are being stored, in seconds.
 
 The log's writer gets the interpreter meanwhile, and the events of these messages join the remaining
 writes. A write takes nearly the same time for one event as for several.
 """
 
 WAIT_PER_WRITE_S = 0.000_005
-"""Waiting time that each write adds to the budget. A slow disk delays a fan-out by no more."""
+"""Seconds of waiting that each write earns. This limits the delay that a slow disk can cause."""
 
 
 class Pump:
     """The sessions with pending events, in the order in which they got the first one.
 
-    `is_storing` returns whether messages wait for the log. Call `wake` when that ends.
+    `is_storing` returns whether messages wait for the log. Call `wake` once they are stored.
     """
 
     def __init__(
@@ -92,14 +92,13 @@ class Pump:
         Python and the kernel push each other out of the processor's caches if they alternate.
         """
         self._pumping = False
-        count = min(SESSIONS_PER_STEP, len(self.dirty))
-        self._budget_s = min(self._budget_s + count * WAIT_PER_WRITE_S, LONGEST_WAIT_S)
+        before = len(self.dirty)
         stencil, take = self._stencil, self.dirty.popleft
         shared, coding, form = stencil.cut
         sessions: list[Session] = []
         writes: list[Callable[[bytes], None]] = []
         frames: list[bytes] = []
-        for _ in range(count):
+        for _ in range(min(SESSIONS_PER_STEP, before)):
             session = take()
             session.dirty = False
             write, sent = session.write, session.sent
@@ -118,6 +117,8 @@ class Pump:
                 break
             shared, coding, form = stencil.cut
         self._write(sessions, writes, frames)
+        earned_s = max(before - len(self.dirty), 0) * WAIT_PER_WRITE_S
+        self._budget_s = min(self._budget_s + earned_s, LONGEST_WAIT_S)
         self.wake()
 
     def _write(

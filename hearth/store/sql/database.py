@@ -349,7 +349,7 @@ class Database:
 
 
 def _be_nice(niceness: int) -> None:
-    """Lower the priority of this thread. Other systems than Linux would lower the whole process."""
+    """Lower the priority of this thread. Systems other than Linux would lower the whole process."""
     if niceness and sys.platform == "linux":
         with suppress(OSError):  # A sandbox can forbid it.
             os.nice(niceness)
