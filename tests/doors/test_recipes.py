@@ -160,11 +160,11 @@ async def test_haproxy_leaves_out_a_machine_that_is_away(tmp_path: Path) -> None
 
 @pytest.fixture(scope="module")
 def versions(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[Server]]:
-    """Start three servers. The web client of the last one has a further file."""
+    """Start three servers. The web client of the last one has an extra file."""
     if not (DIST / "index.html").exists():
         pytest.skip("the web client is not built: make setup")
     folder = tmp_path_factory.mktemp("versions")
-    unused = shutil.ignore_patterns("node_modules", "src")
+    unused = shutil.ignore_patterns("node_modules", "src", "*.pyc.*")
     shutil.copytree(DIST.parents[1], folder / "hearth", ignore=unused)
     (folder / "hearth/web/dist/assets/new.js").write_text("// new")
     servers = [Server(folder / name) for name in ("node1", "node2", "node3")]
