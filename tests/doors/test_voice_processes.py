@@ -90,6 +90,21 @@ async def browser_hears(bot: Any, browser: Any, what: bytes) -> None:
     await until_yes(heard)
 
 
+async def test_a_crash_during_the_first_offer_gives_a_new_token(talk: Talk, server: Server) -> None:
+    person = await talk.bot()
+    await person.join(talk.channel)
+    await person.dial()
+    await person.say(0, person.identity() | {"video": True})
+    await person.next(2)
+    pid = carrier(server)["pid"]
+    os.kill(pid, signal.SIGSTOP)
+    await person.say(1, {"protocol": "webrtc", "data": "v=0"})
+    await talk.den.say(talk.den.ann, "the offer waits")
+    os.kill(pid, signal.SIGKILL)
+    assert await person.closed() == DISCONNECTED
+    assert (await person.client.event("VOICE_SERVER_UPDATE"))["token"] != person.server["token"]
+
+
 async def test_the_voice_process_ends_with_the_server(talk: Talk, server: Server) -> None:
     """Test a normal stop and a crash of the server."""
     await talk.inside()

@@ -79,7 +79,8 @@ class VoiceConnection(VoiceSocket):
         """Close the socket. The client can resume its seat, if it still has one."""
         if not self.transport.is_closing():
             self._detach()
-            super().close(code)
+            # Work that fails because of the dismissal must not end the call with another code.
+            super().close(conversation.DISCONNECTED if self._dismissed else code)
 
     def dismiss(self) -> None:
         """Leave the seat at once, and close the socket soon."""

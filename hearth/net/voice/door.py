@@ -216,7 +216,8 @@ class VoiceDoor:
 
     def _dismiss(self, seat: Seat) -> None:
         """Remove somebody from the room who gets a new token, and close their socket."""
-        if seat.browser or seat.line is None:
+        # In a cluster, the node that forwards the socket delays the close code.
+        if seat.browser or self.node or seat.line is None:
             self._disconnect(seat, DISCONNECTED)
             return
         self._forget(seat)
