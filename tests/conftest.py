@@ -1,5 +1,6 @@
 """Pytest hooks for all tests. Fixtures are in the conftest.py of each folder."""
 
+import gc
 import os
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
@@ -99,6 +100,12 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> ByFile:
         False  # xdist would start with the groups that have the most tests
     )
     return ByFile(config, log)
+
+
+def pytest_collection_finish() -> None:
+    """Let the garbage collector skip modules and collected tests. Each pass would take 0.3 s."""
+    gc.collect()
+    gc.freeze()
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:

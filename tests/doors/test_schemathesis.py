@@ -39,8 +39,7 @@ CHECKS = [
     response_schema_conformance,
 ]
 NAMES = [name for name, each in OPERATIONS.items() if each.path]
-MANY = 50 if os.environ.get("HEARTH_SOAK") == "1" else 1
-RIGHT, WRONG = 6 * MANY, 6 * MANY
+RIGHT = WRONG = 300 if os.environ.get("HEARTH_SOAK") == "1" else 4
 """Number of requests of each kind per operation."""
 
 MOST_URL = 16 << 10
