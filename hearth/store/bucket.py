@@ -4,9 +4,11 @@
 """
 
 import asyncio
+import atexit
 import logging
 import re
 import sys
+import threading
 import time
 from collections.abc import (
     AsyncIterable,
@@ -353,6 +355,19 @@ class Listing:
         if len(self._all) > FEW:
             return self._bucket.sizes(folder)
         return {name: size for name, size in self._all.items() if name.startswith(folder)}
+
+
+@atexit.register
+def _outlast_callbacks() -> None:
+    """Wait until the threads of `obstore` have left Python code, for a second at most.
+
+    Such a thread hands over a result and is still on its way back when a short command ends.
+    Python then ends the thread by force, which aborts the process.
+    """
+    own = {each.ident for each in threading.enumerate()}
+    end = time.monotonic() + 1
+    while sys._current_frames().keys() - own and time.monotonic() < end:  # pyright: ignore[reportPrivateUsage]
+        time.sleep(0.001)
 
 
 def key_of(name: str) -> str:

@@ -4,12 +4,15 @@ import asyncio
 import io
 import json
 import os
+import subprocess
+import sys
 from collections.abc import AsyncIterator, Iterator
 from pathlib import Path
 from typing import Any
 
 import aiohttp
 import pytest
+from msgspec.structs import astuple
 
 from hearth.core.models.exports import FAILED
 from hearth.store.bucket import Place
@@ -304,3 +307,28 @@ async def test_data_exports_live_in_the_bucket(
     assert file.exists()
     server.operate("delete_user", {"user": "ann", "purge": False})
     await until(lambda: not file.exists())
+
+
+LATE_CALLBACK = """
+import asyncio, sys, time
+from hearth.store.bucket import Bucket, Place
+
+class Loop(asyncio.SelectorEventLoop):
+    def call_soon_threadsafe(self, *args, **named):
+        handle = super().call_soon_threadsafe(*args, **named)
+        time.sleep(0.1)  # On a busy machine, the thread loses its core here.
+        return handle
+
+class SlowEnd:
+    def __del__(self, sleep=time.sleep):
+        sleep(0.3)
+
+sys.modules["slow"] = SlowEnd()
+with asyncio.Runner(loop_factory=Loop) as runner:
+    assert runner.run(Bucket(Place(*sys.argv[1:])).item("none")) is None
+"""
+
+
+def test_a_program_ends_cleanly_right_after_a_request(place: Place) -> None:
+    command = [sys.executable, "-c", LATE_CALLBACK, *astuple(place)]
+    assert subprocess.run(command, timeout=60, check=False).returncode == 0
