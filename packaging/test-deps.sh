@@ -1,6 +1,7 @@
 #!/bin/sh
 # Installs programs for tests that PyPI does not have: chromium, firefox-esr, strace, nginx, caddy,
-# HAProxy, openssl, coturn, PostgreSQL, Redis, Cassandra with Java 17, a C compiler and discord.js. If
+# HAProxy, Pebble, minisign, age, openssl, coturn, PostgreSQL, Redis, Cassandra with Java 17, a C
+# compiler and discord.js. If
 # one is not available, the script names it, and the tests that need it are skipped. With CI=true,
 # tests of a missing storage server fail instead. The script always succeeds.
 set -u
@@ -16,6 +17,9 @@ command -v turnserver >/dev/null 2>&1 || missing="$missing coturn"
 ls /usr/lib/postgresql/*/bin/initdb >/dev/null 2>&1 || missing="$missing postgresql"
 command -v redis-server >/dev/null 2>&1 || missing="$missing redis-server"
 command -v caddy >/dev/null 2>&1 || missing="$missing caddy"
+command -v pebble >/dev/null 2>&1 || missing="$missing pebble"
+command -v minisign >/dev/null 2>&1 || missing="$missing minisign"
+command -v age >/dev/null 2>&1 || missing="$missing age"
 [ -x /usr/sbin/haproxy ] || command -v haproxy >/dev/null 2>&1 || missing="$missing haproxy"
 # Cassandra 5 runs on Java 11 and 17.
 command -v java >/dev/null 2>&1 || missing="$missing openjdk-17-jre-headless"
