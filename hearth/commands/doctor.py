@@ -21,9 +21,23 @@ if TYPE_CHECKING:
 _MARKS = {"ok": "ok", "warning": "look", "trouble": "TROUBLE"}
 
 
-@click.group()
-def doctor() -> None:
-    """Find problems of a server and of the services that it uses."""
+@click.group(invoke_without_command=True)
+@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--data", help="Data directory of the server. Default: ./data.")
+@click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
+@click.pass_context
+def doctor(context: click.Context, config: Path | None, data: str | None, as_json: bool) -> None:
+    """Find problems of a server and of the services that it uses.
+
+    Without a command, this checks everything and exits with 1 if something is wrong.
+    """
+    if context.invoked_subcommand is not None:
+        return
+    from hearth.commands.checkup_all import check_all
+
+    chosen = settings(config, data)
+    require_data(chosen)
+    _report(check_all(chosen), as_json)
 
 
 @doctor.command()

@@ -37,7 +37,7 @@ from hearth.core.models.mail import Digest, KnownDevice, MailAddress, QueuedLett
 from hearth.core.models.members import Member
 from hearth.core.models.mentions import Mention
 from hearth.core.models.notifying import Decisions
-from hearth.core.models.operators import OperatorEntry
+from hearth.core.models.operators import Alert, OperatorEntry
 from hearth.core.models.presence import Presence, frugal
 from hearth.core.models.private import Recipient, as_member
 from hearth.core.models.roles import Role
@@ -74,6 +74,7 @@ Noun = (
     | AuditEntry
     | Recipient
     | OperatorEntry
+    | Alert
     | Emoji
     | EmojiImage
     | Sticker

@@ -45,6 +45,7 @@ from hearth.core.visibility import Views
 from hearth.core.voice_nodes import VoiceNodes
 from hearth.edge.tasks import Tasks
 from hearth.world.activity import Activity
+from hearth.world.alerting import Alerting
 from hearth.world.calls import Calls
 from hearth.world.counters import Counters
 from hearth.world.counting import Counting
@@ -138,6 +139,7 @@ class World:
         self.mail = Mailing()
         """Mail that leaves this server."""
 
+        self.alerts = Alerting()
         self.counters = Counters()
         self.users = Users(directory)
         self.tokens = Tokens(directory, self.users)

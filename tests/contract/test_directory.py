@@ -88,6 +88,7 @@ async def test_saving_a_record_again_replaces_it(world: SqlDirectory) -> None:
         replace(worlds.invite, uses=2),
         replace(worlds.bob_recipient, open=True),
         replace(worlds.look, uid=5),
+        replace(worlds.alert, raised_at_ms=None),
         replace(worlds.token_use, used_at_ms=2),
         replace(worlds.account, operator=False, bio="", accent_color=None),
         replace(worlds.second_factor, step=3),
@@ -172,12 +173,13 @@ async def test_deleting_a_guild_deletes_its_records(world: SqlDirectory) -> None
         worlds.harvest,
         worlds.decisions,
     ]
-    left += [worlds.dm_icon, *worlds.MAIL]
+    left += [worlds.alert, worlds.dm_icon, *worlds.MAIL]
     left += [worlds.device, worlds.device_use]
     assert same(await everything(world), left)
     assert {name for name, found in (await rows(world)).items() if found} == {
         "users", "credentials", "tokens", "applications", "channels", "recipients",
         "operator_log", "token_uses", "accounts", "second_factors", "recovery_codes", "links",
+        "alerts",
         "relationships", "notes", "settings", "notification_settings", "dismissed_mentions",
         "saved_messages", "scheduled_messages", "harvests", "notification_decisions",
         "assets", "mail_addresses", "letters", "digests", "known_devices",
@@ -206,7 +208,7 @@ async def test_owners_cannot_be_deleted_before_their_guilds(world: SqlDirectory)
     with pytest.raises(Conflict):
         await world.commit([], [worlds.ann])
     await world.commit([], [worlds.ann, worlds.guild, worlds.application])
-    left = [worlds.bob, worlds.bot, worlds.look, worlds.dm_icon]
+    left = [worlds.bob, worlds.bot, worlds.look, worlds.alert, worlds.dm_icon]
     assert same(await everything(world), left)
 
 

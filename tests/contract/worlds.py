@@ -27,7 +27,7 @@ from hearth.core.models.mail import Digest, KnownDevice, MailAddress, QueuedLett
 from hearth.core.models.members import Member
 from hearth.core.models.mentions import Mention
 from hearth.core.models.notifying import Decision, Decisions
-from hearth.core.models.operators import OperatorEntry
+from hearth.core.models.operators import Alert, OperatorEntry
 from hearth.core.models.private import Recipient
 from hearth.core.models.roles import Role
 from hearth.core.models.saved import SavedMessage
@@ -333,6 +333,7 @@ harvest = Harvest(
 )
 ban_sweep = BanSweep(guild_id=GUILD, user_id=BOB, oldest=1, newest=1 << 62)
 
+alert = Alert(key="disk", text="It is full.", remedy="Free it.", raised_at_ms=5, mailed_at_ms=6)
 decision = Decision(
     message_id=501, channel_id=CHANNEL, guild_id=GUILD, at_ms=7, result="never", rule="read"
 )
@@ -398,6 +399,7 @@ WORLD: list[Struct] = [
     guild,
     entry,
     operator_entry,
+    alert,
     application,
     reset_link,
     recovery_code,
@@ -460,7 +462,7 @@ async def everything(directory: Directory) -> list[Struct]:
     found += await directory.invites_of(GUILD)
     for private in await directory.private_channels(ANN):
         found += [private.channel, *private.recipients]
-    found += await directory.operator_log(10)
+    found += [*await directory.operator_log(10), *await directory.alerts()]
     found += [mention] if counts == {CHANNEL: 1} else []
     own = await directory.personal(ANN)
     found += [*own.relationships, *own.notes, *own.settings, *own.notification_settings]

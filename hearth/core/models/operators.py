@@ -1,4 +1,4 @@
-"""The operator log: what operators looked at. Only operators can read it."""
+"""The operator log and alerts. Only operators can read them."""
 
 from msgspec import Struct
 
@@ -11,3 +11,14 @@ class OperatorEntry(Struct, frozen=True, gc=False, kw_only=True):
     uid: int
     action: str
     target_id: int
+
+
+class Alert(Struct, frozen=True, gc=False, kw_only=True):
+    """A problem of the server, and what to do about it."""
+
+    key: str
+    text: str
+    remedy: str
+    raised_at_ms: int | None = None
+    """When the problem began. None once it is solved."""
+    mailed_at_ms: int = 0

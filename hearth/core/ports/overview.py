@@ -4,7 +4,7 @@ from typing import Protocol
 
 from msgspec import Struct
 
-from hearth.core.models.operators import OperatorEntry
+from hearth.core.models.operators import Alert, OperatorEntry
 
 
 class Totals(Struct, frozen=True):
@@ -59,4 +59,8 @@ class Overview(Protocol):
 
     async def operator_log(self, limit: int) -> list[OperatorEntry]:
         """Return up to `limit` entries about what operators looked at, the newest first."""
+        ...
+
+    async def alerts(self) -> list[Alert]:
+        """Return all alerts by key, also those that were cleared."""
         ...

@@ -1,11 +1,12 @@
 """Counts and lists for the operator, and the operator log, in SQL."""
 
-from hearth.core.models.operators import OperatorEntry
+from hearth.core.models.operators import Alert, OperatorEntry
 from hearth.core.ports.overview import AccountLine, GuildLine, Totals
 from hearth.store.directory.queries import Queries
 from hearth.store.directory.tables import Table
 
 OPERATOR_LOG = Table(OperatorEntry, "operator_log", ids=["id"])
+ALERTS = Table(Alert, "alerts", ["key"])
 
 _TOTALS = ", ".join(
     f"(SELECT {what})"
@@ -60,3 +61,6 @@ class OverviewQueries(Queries):
 
     async def operator_log(self, limit: int) -> list[OperatorEntry]:
         return await self._many(OPERATOR_LOG, "ORDER BY id DESC LIMIT ?", limit)
+
+    async def alerts(self) -> list[Alert]:
+        return await self._few(ALERTS, "ORDER BY key")

@@ -28,7 +28,7 @@ from hearth.store.directory.invites import INVITES
 from hearth.store.directory.mail import DIGESTS, KNOWN_DEVICES, LETTERS, MAIL_ADDRESSES
 from hearth.store.directory.members import MEMBERS
 from hearth.store.directory.notifying import DECISIONS
-from hearth.store.directory.overview import OPERATOR_LOG
+from hearth.store.directory.overview import ALERTS, OPERATOR_LOG
 from hearth.store.directory.private import RECIPIENTS
 from hearth.store.directory.reads import MENTIONS, READ_STATES
 from hearth.store.directory.roles import ROLES
@@ -68,6 +68,7 @@ TABLES: tuple[Table[Any], ...] = (
     MENTIONS,
     RECIPIENTS,
     OPERATOR_LOG,
+    ALERTS,
     EMOJIS,
     EMOJI_IMAGES,
     STICKERS,
