@@ -1,9 +1,12 @@
 # All tools live in .venv. The stamp files in it record what is installed.
 .DEFAULT_GOAL := help
-.PHONY: help setup serve quick test format check bench tables docs dist soak lock
+.PHONY: help setup serve quick test format check bench tables docs dist wheel soak lock lock-debian
 
 PYTHON ?= python3
 ARGS ?=
+# Some systems have these names in their environment. Only the command line sets them.
+ARCH :=
+FORM :=
 BIN := .venv/bin
 export PYRIGHT_PYTHON_IGNORE_WARNINGS := 1
 # Keep bytecode: without it, each start of Python compiles all modules again.
@@ -25,10 +28,12 @@ help:
 	@echo "make tables  write the generated pages of the documentation"
 	@echo "make setup   install Hearth into .venv and build the web client"
 	@echo "make docs    build the documentation site into site/"
-	@echo "make dist    build the wheel and the source archive into dist/"
+	@echo "make dist    build all packages into dist/; fewer: ARCH=amd64 FORM=executable"
+	@echo "make wheel   build only the wheel and the source archive"
 	@echo "make bench   measure speed and memory, and write perf/RESULTS.md"
 	@echo "make soak    run all tests with their long runs"
 	@echo "make lock    update the lock files after a change of dependencies; newer versions: UPGRADE=1"
+	@echo "make lock-debian  pin the newest versions of Debian's packages for make dist"
 
 setup: $(RUN) $(WEB)
 
@@ -87,7 +92,14 @@ docs: $(DOCS)
 	@$(BIN)/zensical build --clean --strict
 
 dist: $(RUN) $(WEB)
+	@packaging/setup.sh release build $(ARCH:%=--arch %) $(FORM:%=--form %) \
+		$(if $(SIGNING_KEY),--key "$(SIGNING_KEY)") $(ARGS)
+
+wheel: $(RUN) $(WEB)
 	@$(BIN)/hatchling build
 
 lock: $(RUN)
 	@UPGRADE='$(UPGRADE)' packaging/setup.sh lock
+
+lock-debian: $(RUN)
+	@packaging/setup.sh release lock

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Creates .venv from the locks beside this file. `setup.sh` installs Hearth, `setup.sh dev` adds the
 # packages for checks and tests, and `setup.sh docs` those for the documentation site. `setup.sh web`
-# builds the web client.
+# builds the web client. `setup.sh release …` runs packaging/release with this machine's registry.
 set -eu
 cd "$(dirname "$0")/.."
 python=${PYTHON:-python3}
@@ -69,6 +69,10 @@ web)
     .venv/bin/python packaging/build_web.py build
     ;;
 docs) install --require-hashes -r packaging/requirements-docs.lock ;;
+release)
+    shift
+    PYTHONPATH=packaging exec .venv/bin/python -m release "$@"
+    ;;
 lock)
     lock() {
         .venv/bin/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes \
@@ -82,6 +86,8 @@ lock)
         -o packaging/requirements-web.lock
     lock pyproject.toml --group build --group docs -c packaging/requirements.lock \
         -o packaging/requirements-docs.lock
+    lock pyproject.toml --extra cluster --group release -c packaging/requirements-dev.lock \
+        -o packaging/requirements-release.lock
     ;;
 *)
     echo "setup: unknown part: $1" >&2

@@ -1,0 +1,131 @@
+"""The command behind `make dist`. docs/release.md explains it."""
+
+import os
+import re
+import shutil
+import sys
+import tempfile
+from collections.abc import Callable
+from pathlib import Path
+
+import click
+
+from hearth import __version__
+from release import bill, deb, debian, executable, image, signing, tree, wheels
+from release.base import ARCHITECTURES, ROOT, Architecture, Build, Failure, native, remove, run
+
+FORMS: dict[str, Callable[[Build, Path], Path]] = {
+    "executable": executable.write,
+    "deb": deb.write,
+    "image": image.write,
+}
+_NO_COMMIT_WALL = 1_580_601_600
+"""The time of all files if the sources have no commit. hatchling uses the same."""
+
+
+@click.group()
+def main() -> None:
+    """Build the files of a release."""
+
+
+@main.command()
+def lock() -> None:
+    """Pin the newest versions of Debian's packages."""
+    debian.write_lock()
+
+
+@main.command()
+@click.argument("names", nargs=-1, type=click.Choice([*ARCHITECTURES]))
+@click.option("--or-newest", is_flag=True, help="Replace versions that Debian no longer offers.")
+def fetch(names: tuple[str, ...], or_newest: bool) -> None:
+    """Download everything for these architectures, or for that of this machine."""
+    _fetch([ARCHITECTURES[name] for name in names] or [native()], or_newest)
+
+
+@main.command()
+@click.option("--arch", multiple=True, type=click.Choice([*ARCHITECTURES]), help="Default: all.")
+@click.option("--form", multiple=True, type=click.Choice([*FORMS]), help="Default: all.")
+@click.option("--key", type=click.Path(exists=True, dir_okay=False, path_type=Path))
+@click.option("--out", type=click.Path(file_okay=False, path_type=Path), default=ROOT / "dist")
+@click.option("--fast", is_flag=True, help="Compress quickly. The files become larger.")
+@click.option("--offline", is_flag=True, help="Use the downloads that are here, pinned or not.")
+def build(
+    arch: tuple[str, ...],
+    form: tuple[str, ...],
+    key: Path | None,
+    out: Path,
+    fast: bool,
+    offline: bool,
+) -> None:
+    """Build the packages, the wheel and the source archive."""
+    architectures = [ARCHITECTURES[name] for name in dict.fromkeys(arch or ARCHITECTURES)]
+    for each in architectures:
+        each.tool("gcc")
+    if not (ROOT / "hearth/web/dist/index.html").exists():
+        raise Failure("The web client is not built. Run `make setup`, and read its messages.")
+    if not offline:
+        _fetch(architectures, or_newest=False)
+    wall = _commit_wall()
+    out.mkdir(parents=True, exist_ok=True)
+    # The files of the previous build stay until the new ones are complete.
+    with tempfile.TemporaryDirectory(prefix=".build-", dir=out.resolve()) as name:
+        new = Path(name, "new")
+        new.mkdir()
+        public_key = key and new / "release.pub"
+        if key and public_key:
+            signing.write_public_key(key, public_key)
+        run(
+            *(sys.executable, "-m", "hatchling", "build", "--directory", new),
+            cwd=ROOT,
+            HEARTH_SKIP_WEB="1",
+            SOURCE_DATE_EPOCH=str(wall),
+        )
+        for each in architectures:
+            print(f"dist: building for {each.name}", flush=True)
+            this = Build(each, __version__, wall, Path(name, each.name), fast)
+            this.work.mkdir()
+            tree.assemble(this, next(new.glob("*.whl")), public_key)
+            bill.write(this)
+            shutil.copy(this.tree / "share/sbom.cdx.json", new / f"{this.stem}.cdx.json")
+            shutil.copy(this.tree / "share/licenses.txt", new / f"{this.stem}.licenses.txt")
+            for chosen in form or FORMS:
+                FORMS[chosen](this, new)
+            shutil.rmtree(this.work)
+        signing.write_hashes([*new.iterdir()], new / "SHA256SUMS")
+        if key:
+            signing.sign(sorted({*new.iterdir()} - {public_key}), key, __version__)
+        _publish(new, out)
+    if not key:
+        print("dist: these files are NOT SIGNED. To sign them: make dist SIGNING_KEY=FILE")
+
+
+def _fetch(architectures: list[Architecture], or_newest: bool) -> None:
+    # This machine's Python compiles the bytecode for all architectures.
+    for each in dict.fromkeys([*architectures, native()]):
+        debian.fetch(each, or_newest=or_newest)
+    for each in architectures:
+        wheels.fetch(each)
+
+
+def _commit_wall() -> int:
+    given = os.environ.get("SOURCE_DATE_EPOCH", "")
+    if re.fullmatch(r"\d+", given):
+        return int(given)
+    if (ROOT / ".git").exists() and shutil.which("git"):
+        return int(run("git", "log", "-1", "--format=%ct", cwd=ROOT))
+    return _NO_COMMIT_WALL
+
+
+def _publish(new: Path, out: Path) -> None:
+    """Replace the previous build, so that no old file or signature lies beside the new ones."""
+    remove(out, f"hearth-{__version__}[-.]*", "SHA256SUMS*", "release.pub")
+    for file in sorted(new.iterdir()):
+        if file.suffix != ".minisig":
+            print(f"{file.stat().st_size / 1e6:7.1f} MB  {os.path.relpath(out / file.name)}")
+        file.replace(out / file.name)
+
+
+try:
+    main(prog_name="release")
+except Failure as failure:
+    sys.exit(f"dist: {failure}")

@@ -1,0 +1,121 @@
+"""The facts that all steps of a build share, and the way they run programs."""
+
+import hashlib
+import os
+import platform
+import shutil
+import subprocess
+from dataclasses import dataclass
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+PACKAGING = HERE.parent
+ROOT = PACKAGING.parent
+PYTHON = "python3.11"
+LIBRARY = f"lib/{PYTHON}"
+PACKAGES = f"{LIBRARY}/site-packages"
+"""The folder of Python packages, within the tree."""
+INSTALLED = "usr/lib/hearth"
+"""The folder of the tree in the Debian package and in the image."""
+
+
+class Failure(Exception):
+    """The build cannot continue. The text says why, and what to do."""
+
+
+@dataclass(frozen=True)
+class Architecture:
+    """A processor family, by the names that Debian and the kernel give it."""
+
+    name: str
+    machine: str
+    loader: str
+
+    @property
+    def triplet(self) -> str:
+        """Return the name of its library folders, which is also the prefix of its compiler."""
+        return f"{self.machine}-linux-gnu"
+
+    @property
+    def downloads(self) -> Path:
+        """Return the folder that keeps its downloads between builds."""
+        return ROOT / ".cache" / "release" / self.name
+
+    def tool(self, name: str) -> str:
+        """Return the command for gcc or strip."""
+        command = f"{self.triplet}-{name}"
+        need(command, "gcc" if self == native() else f"gcc-{self.triplet.replace('_', '-')}")
+        return command
+
+
+ARCHITECTURES = {
+    "amd64": Architecture("amd64", "x86_64", "ld-linux-x86-64.so.2"),
+    "arm64": Architecture("arm64", "aarch64", "ld-linux-aarch64.so.1"),
+}
+
+
+@dataclass(frozen=True)
+class Build:
+    """One run of the build, for one architecture."""
+
+    architecture: Architecture
+    version: str
+    wall: int
+    """The time of the commit, which all files get."""
+    work: Path
+    """A temporary folder."""
+    fast: bool
+    """Whether compression is fast instead of good."""
+
+    @property
+    def tree(self) -> Path:
+        """Return the folder that all packages contain."""
+        return self.work / "tree"
+
+    @property
+    def debian(self) -> Path:
+        """Return the folder with Debian's unpacked packages."""
+        return self.work / "debian"
+
+    @property
+    def stem(self) -> str:
+        """Return the name of the executable, which the names of other files begin with."""
+        return f"hearth-{self.version}-linux-{self.architecture.name}"
+
+
+def native() -> Architecture:
+    """Return the architecture of this machine."""
+    for each in ARCHITECTURES.values():
+        if (platform.system(), platform.machine()) == ("Linux", each.machine):
+            return each
+    raise Failure("Packages are built on Linux for amd64 or arm64. Here, use `make wheel`.")
+
+
+def need(program: str, package: str) -> None:
+    """Raise Failure if a program is not installed."""
+    if shutil.which(program) is None:
+        raise Failure(f"The build needs {program}. Install it: apt-get install {package}")
+
+
+def run(*words: str | Path, cwd: Path | None = None, **variables: str) -> str:
+    """Run a program with further environment variables, and return its output. Raises Failure."""
+    environment = {**os.environ, "LC_ALL": "C", **variables}
+    done = subprocess.run(words, cwd=cwd, env=environment, capture_output=True, text=True)
+    if done.returncode:
+        raise Failure(f"{words[0]} failed:\n{(done.stdout + done.stderr)[-3000:].strip()}")
+    return done.stdout
+
+
+def sha256(path: Path) -> str:
+    """Return the hash of a file."""
+    with path.open("rb") as file:
+        return hashlib.file_digest(file, "sha256").hexdigest()
+
+
+def remove(folder: Path, *patterns: str) -> None:
+    """Delete the files and folders that match patterns."""
+    for path in [path for pattern in patterns for path in folder.glob(pattern)]:
+        if path.is_dir() and not path.is_symlink():
+            shutil.rmtree(path)
+        else:
+            path.unlink(missing_ok=True)

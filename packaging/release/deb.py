@@ -1,0 +1,63 @@
+"""Writes the Debian package: the tree, the units for systemd, and the settings file."""
+
+import io
+import os
+import re
+from pathlib import Path
+
+from release import archives
+from release.base import HERE, INSTALLED, PACKAGING, ROOT, Build
+
+_SETTINGS = "etc/hearth/config.toml"
+
+
+def write(build: Build, out: Path) -> Path:
+    """Write the package into a folder, and return its path."""
+    data, control = io.BytesIO(), io.BytesIO()
+    with archives.compressed(build, data, "./") as files:
+        files.file(_SETTINGS, (ROOT / "config.example.toml").read_bytes())
+        for name in ("hearth.service", "hearth.socket"):
+            unit = (PACKAGING / name).read_text().replace("/opt/hearth/bin/", "/usr/bin/")
+            files.file(f"lib/systemd/system/{name}", unit)
+        files.link("usr/bin/hearth", "../lib/hearth/bin/hearth")
+        files.tree(build.tree, INSTALLED)
+        licences = (build.tree / "share/licenses.txt").read_bytes()
+        files.file("usr/share/doc/hearth/copyright", licences)
+    with archives.compressed(build, control, "./") as about:
+        about.file("control", _description(build, files.file_bytes))
+        about.file("conffiles", f"/{_SETTINGS}\n")
+        for script in sorted((HERE / "scripts").iterdir()):
+            about.file(script.name, script.read_bytes(), 0o755)
+    members = {
+        "debian-binary": b"2.0\n",
+        "control.tar.zst": control.getvalue(),
+        "data.tar.zst": data.getvalue(),
+    }
+    path = out / f"{build.stem}.deb"
+    with path.open("wb") as file:  # The format is that of ar.
+        file.write(b"!<arch>\n")
+        for name, content in members.items():
+            head = f"{name:16}{build.wall:<12}{0:<6}{0:<6}{100644:<8}{len(content):<10}`\n"
+            file.write(head.encode() + content + b"\n" * (len(content) % 2))
+    return path
+
+
+def debian_version(version: str) -> str:
+    """Return a version that dpkg sorts as Python does: 1.0.dev1 before 1.0a1 before 1.0."""
+    return re.sub(r"(?<=\d)(a|b|rc)(?=\d)", r"~\1", version).replace(".dev", "~~dev")
+
+
+def _description(build: Build, size_bytes: int) -> str:
+    return f"""\
+Package: hearth
+Version: {debian_version(build.version)}
+Architecture: {build.architecture.name}
+Maintainer: {os.environ.get("MAINTAINER") or "Hearth"}
+Installed-Size: {size_bytes // 1024}
+Recommends: ca-certificates
+Section: net
+Priority: optional
+Description: chat server that speaks Discord's HTTP API and Gateway
+ Hearth serves text chat, voice and video for communities, with a web client.
+ It needs no database and no other service.
+"""

@@ -1,0 +1,105 @@
+"""Writes the container image as an OCI archive, which `docker load` also reads."""
+
+import gzip
+import hashlib
+import io
+import json
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Any
+
+from release import archives
+from release.base import INSTALLED, Build
+
+_TYPE = "application/vnd.oci.image"
+_USER = 1000
+
+
+def write(build: Build, out: Path) -> Path:
+    """Write the archive into a folder, and return its path."""
+    blobs: dict[str, bytes] = {}
+
+    def add(kind: str, content: bytes) -> dict[str, Any]:
+        blobs[_digest(content)] = content
+        return {"mediaType": f"{_TYPE}.{kind}", "digest": _digest(content), "size": len(content)}
+
+    def path_of(digest: str) -> str:
+        return f"blobs/{digest.replace(':', '/')}"
+
+    files = _files(build)
+    layer = add("layer.v1.tar+gzip", _gzip(files, 0 if build.fast else 6))
+    config = add("config.v1+json", _json(_config(build, _digest(files))))
+    content = {"mediaType": f"{_TYPE}.manifest.v1+json", "config": config, "layers": [layer]}
+    manifest = add("manifest.v1+json", _json({"schemaVersion": 2, **content}))
+    tag = build.version.replace("+", "-")
+    manifest["platform"] = {"architecture": build.architecture.name, "os": "linux"}
+    manifest["annotations"] = {
+        "io.containerd.image.name": f"docker.io/library/hearth:{tag}",
+        "org.opencontainers.image.ref.name": tag,
+    }
+    for_docker = {
+        "Config": path_of(config["digest"]),
+        "RepoTags": [f"hearth:{tag}"],
+        "Layers": [path_of(layer["digest"])],
+    }
+    path = out / f"{build.stem}.oci.tar"
+    with path.open("wb") as file, archives.plain(build, file) as archive:
+        archive.file("oci-layout", _json({"imageLayoutVersion": "1.0.0"}))
+        archive.file("index.json", _json({"schemaVersion": 2, "manifests": [manifest]}))
+        archive.file("manifest.json", _json([for_docker]))
+        for digest, blob in blobs.items():
+            archive.file(path_of(digest), blob)
+    return path
+
+
+def _files(build: Build) -> bytes:
+    buffer = io.BytesIO()
+    with archives.plain(build, buffer) as layer:
+        layer.folder("data", 0o700, _USER)
+        layer.file("etc/group", f"root:x:0:\nhearth:x:{_USER}:\n")
+        layer.file("etc/nsswitch.conf", "hosts: files dns\n")
+        layer.file("etc/passwd", f"root:x:0:0::/:\nhearth:x:{_USER}:{_USER}::/data:\n")
+        layer.folder("tmp", 0o1777)
+        layer.link("usr/bin/hearth", "../lib/hearth/bin/hearth")
+        layer.tree(build.tree, INSTALLED)
+    return buffer.getvalue()
+
+
+def _config(build: Build, files_digest: str) -> dict[str, Any]:
+    created = datetime.fromtimestamp(build.wall, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+    return {
+        "created": created,
+        "architecture": build.architecture.name,
+        "os": "linux",
+        "config": {
+            "User": f"{_USER}:{_USER}",
+            "Env": ["PATH=/usr/bin", "HEARTH_SERVER_DATA=/data", "HEARTH_HTTP_LISTEN=0.0.0.0:8080"],
+            "Entrypoint": ["/usr/bin/hearth"],
+            "Cmd": ["serve"],
+            "WorkingDir": "/data",
+            "Volumes": {"/data": {}},
+            "ExposedPorts": {"8080/tcp": {}, "8080/udp": {}},
+            "Labels": {
+                "org.opencontainers.image.title": "Hearth",
+                "org.opencontainers.image.version": build.version,
+            },
+        },
+        "rootfs": {"type": "layers", "diff_ids": [files_digest]},
+        "history": [{"created": created, "created_by": "make dist"}],
+    }
+
+
+def _gzip(content: bytes, level: int) -> bytes:
+    """Compress with a header that is the same in every version of Python."""
+    buffer = io.BytesIO()
+    with gzip.GzipFile(fileobj=buffer, mode="wb", compresslevel=level, mtime=0) as file:
+        file.write(content)
+    return buffer.getvalue()
+
+
+def _digest(content: bytes) -> str:
+    return f"sha256:{hashlib.sha256(content).hexdigest()}"
+
+
+def _json(value: object) -> bytes:
+    return json.dumps(value, separators=(",", ":")).encode()

@@ -1,0 +1,20 @@
+"""Compiles the C programs in launcher/ against the pinned C library."""
+
+from pathlib import Path
+
+from release.base import HERE, Build, run
+
+
+def compile_launcher(build: Build, name: str, into: Path, **constants: str | int) -> None:
+    """Compile launcher/NAME.c into a static program."""
+    gcc, triplet = build.architecture.tool("gcc"), build.architecture.triplet
+    headers, libraries = build.debian / "usr/include", build.debian / "usr/lib" / triplet
+    own_headers = run(gcc, "-print-file-name=include").strip()
+    run(
+        *(gcc, "-std=gnu11", "-O2", "-Wall", "-Werror", "-fstack-protector-strong", "-nostdinc"),
+        *(f"-isystem{each}" for each in (own_headers, headers / triplet, headers)),
+        *(f"-D{key}={value}" for key, value in constants.items()),
+        *("-static", "-s", f"-B{libraries}", f"-L{libraries}", "-Wl,--gc-sections"),
+        *("-o", into, f"{name}.c", "-lzstd"),
+        cwd=HERE / "launcher",
+    )

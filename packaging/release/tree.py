@@ -1,0 +1,127 @@
+"""Assembles the tree that all packages contain.
+
+bin/hearth, bin/python3    launcher/start.c
+libexec/                   Debian's loader and Python
+lib/                       Debian's libraries, Python's library, the wheels and Hearth
+share/                     licences and the bill of materials
+"""
+
+import shutil
+import zipfile
+from pathlib import Path
+
+from release import debian, wheels
+from release.base import HERE, LIBRARY, PACKAGES, PYTHON, Architecture, Build, native, remove, run
+from release.launchers import compile_launcher
+
+_TAG = PYTHON.replace("python", "cpython-").replace(".", "")
+
+_LIBRARIES = (
+    *("libc.so.6", "libdl.so.2", "libm.so.6", "libpthread.so.0", "libresolv.so.2", "librt.so.1"),
+    *("libutil.so.1", "libgcc_s.so.1", "libstdc++.so.6", "libbz2.so.1.0", "libcrypto.so.3"),
+    *("libexpat.so.1", "libffi.so.8", "liblzma.so.5", "libsqlite3.so.0", "libssl.so.3"),
+    *("libuuid.so.1", "libz.so.1"),
+)
+
+_UNUSED_IN_PYTHON = (
+    *("test", "lib2to3", "distutils", "ensurepip", "venv", "pydoc_data", "turtle.py", "curses"),
+    *("dbm", "crypt.py", "sitecustomize.py", "EXTERNALLY-MANAGED", "config-*", "LICENSE.txt"),
+    *(
+        f"lib-dynload/{name}*"
+        for name in ("_crypt", "_curses", "_dbm", "nis", "readline", "ossaudio", "*test", "*xx")
+    ),
+)
+"""Parts of Python's library. Some would need further libraries, such as readline."""
+
+_UNUSED_IN_WHEELS = (
+    *("bin", "include", ".lock", "**/__pycache__", "*/tests", "**/py.typed"),
+    *(f"**/*.{ending}" for ending in ("pyi", "pyx", "pxd", "pxi", "c", "h", "cpp")),
+    # These files describe the installation, and differ between machines.
+    *(f"*.dist-info/{name}" for name in ("RECORD", "INSTALLER", "REQUESTED", "uv_*.json")),
+    "zstandard/_cffi.*",  # The same library once more, for PyPy.
+)
+
+_WITHOUT_SOURCES = ("PIL", "aiohttp", "cryptography", "dns", "pyasn1", "pyasn1_modules", "redis")
+"""Large packages that keep only bytecode, as Python's library does. Their licences allow it."""
+
+
+def assemble(build: Build, wheel: Path, public_key: Path | None) -> None:
+    """Fill `build.tree` from the downloads and from Hearth's wheel."""
+    debian.unpack(build.architecture, build.debian)
+    _add_python(build.architecture, build.debian, build.tree)
+    packages = build.tree / PACKAGES
+    shutil.copytree(wheels.folder_of(build.architecture), packages)
+    with zipfile.ZipFile(wheel) as archive:
+        archive.extractall(packages)
+    shutil.copytree(HERE / "av", packages / "av")
+    remove(packages, *_UNUSED_IN_WHEELS)
+    if public_key is not None:
+        shutil.copyfile(public_key, packages / "hearth" / "release.pub")
+    _strip(build, packages)
+    _add_launchers(build)
+    _compile_bytecode(build)
+    _remove_sources(build.tree)
+
+
+def _add_python(architecture: Architecture, source: Path, tree: Path) -> None:
+    def copy(name: str, to: str) -> None:
+        folders = (source / top / architecture.triplet for top in ("lib", "usr/lib"))
+        shutil.copy(next(each / name for each in folders if (each / name).exists()), tree / to)
+
+    shutil.copytree(source / "usr" / LIBRARY, tree / LIBRARY, symlinks=True)
+    remove(tree / LIBRARY, *_UNUSED_IN_PYTHON)
+    for link in [each for each in (tree / LIBRARY).iterdir() if each.is_symlink()]:
+        content = link.read_bytes()
+        link.unlink()
+        link.write_bytes(content)
+    (tree / "libexec").mkdir()
+    shutil.copy(source / "usr/bin" / PYTHON, tree / "libexec/python")
+    copy(architecture.loader, "libexec/hearth")
+    for name in _LIBRARIES:
+        copy(name, "lib")
+
+
+def _add_launchers(build: Build) -> None:
+    folder = build.tree / "bin"
+    folder.mkdir()
+    compile_launcher(build, "start", folder / "hearth")
+    shutil.copy(folder / "hearth", folder / "python3")
+    # With this file, Python imports from these folders alone.
+    paths = (LIBRARY, f"{LIBRARY}/lib-dynload", PACKAGES)
+    (folder / "python3._pth").write_text("".join(f"../{path}\n" for path in paths))
+
+
+def _strip(build: Build, packages: Path) -> None:
+    """Remove debug symbols. Libraries in NAME.libs stay as they are: strip can break them."""
+    modules = [path for path in packages.rglob("*.so") if path.parent.suffix != ".libs"]
+    run(build.architecture.tool("strip"), "--strip-unneeded", *modules)
+
+
+def _compile_bytecode(build: Build) -> None:
+    """Compile with the pinned Python, in one process: both keep the bytes the same."""
+    tree = build.tree
+    if build.architecture != native():
+        tree = build.work / "native"
+        debian.unpack(native(), build.work / "native-debian")
+        _add_python(native(), build.work / "native-debian", tree)
+    run(
+        *(tree / "libexec/hearth", "--library-path", tree / "lib", tree / "libexec/python"),
+        *("-B", "-S", "-P", "-m", "compileall", "-q", "--invalidation-mode", "unchecked-hash"),
+        *("-s", build.tree, build.tree / LIBRARY),
+        PYTHONHOME=str(tree),
+        PYTHONHASHSEED="0",
+        PYTHONPATH="",
+        PYTHONOPTIMIZE="",
+        PYTHONPYCACHEPREFIX="",
+    )
+
+
+def _remove_sources(tree: Path) -> None:
+    """Save 15 MB. Tracebacks still name file and line."""
+    packages = tree / PACKAGES
+    for source in [*(tree / LIBRARY).rglob("*.py")]:
+        of_python = not source.is_relative_to(packages)
+        if of_python or source.relative_to(packages).parts[0] in _WITHOUT_SOURCES:
+            bytecode = source.parent / "__pycache__" / f"{source.stem}.{_TAG}.pyc"
+            bytecode.rename(source.with_suffix(".pyc"))
+            source.unlink()
