@@ -4,6 +4,7 @@ import click
 
 from hearth import __version__
 from hearth.commands.admin import admin
+from hearth.commands.alerts import alert, operators
 from hearth.commands.backup import backup, restore
 from hearth.commands.ban import ban
 from hearth.commands.bot import bot
@@ -31,6 +32,8 @@ def main() -> None:
 
 main.add_command(serve)
 main.add_command(admin)
+admin.add_command(alert)
+admin.add_command(operators)
 main.add_command(doctor)
 main.add_command(cluster)
 main.add_command(move)

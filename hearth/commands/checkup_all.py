@@ -1,12 +1,29 @@
 """The table of the checks that `hearth doctor` runs without a subcommand."""
 
+from functools import partial
 from importlib import import_module
 
 from hearth.commands.checkup import Finding
+from hearth.commands.checkup_runner import run_checks
 from hearth.config import Config
+from hearth.config.secrets import secrets_of
 
 CHECKS: tuple[tuple[str, str], ...] = (
-    ("files", "checkup_files.check_files"),
+    ("server", "checkup_server.check_server"),
+    ("alerts", "checkup_server.check_alerts"),
+    ("operators", "checkup_server.check_operators"),
+    ("ports", "checkup_ports.check_listening"),
+    ("disk", "checkup_machine.check_disk"),
+    ("clock", "checkup_server.check_time"),
+    ("memory", "checkup_machine.check_memory"),
+    ("mail", "checkup_services.check_mail"),
+    ("push", "checkup_services.check_push"),
+    ("voice", "checkup_voice.check_voice"),
+    ("database", "checkup_services.check_postgres"),
+    ("messages", "checkup_services.check_cassandra"),
+    ("counters", "checkup_services.check_valkey"),
+    ("cluster", "checkup_services.check_nodes"),
+    ("files", "checkup_services.check_bucket"),
 )  # fmt: skip
 """Each check: its name, and its function in this folder, which gets the settings.
 
@@ -15,10 +32,24 @@ sends no mail and no notification, and tells no secret. Each warning and trouble
 """
 
 
-def check_all(config: Config) -> list[Finding]:
-    """Run all checks, and return their findings."""
-    found: list[Finding] = []
-    for _, path in CHECKS:
-        module, function = path.split(".")
-        found += getattr(import_module(f"hearth.commands.{module}"), function)(config)
-    return found
+def check_all(config: Config, within_s: float) -> list[tuple[str, Finding]]:
+    """Run all checks, and return each finding with the name of its check."""
+    checks = {name: partial(_check, path) for name, path in CHECKS}
+    secrets = secrets_of(config)
+
+    def hidden(text: str) -> str:
+        # Findings quote other servers, which can repeat a password.
+        for each in secrets:
+            text = text.replace(each, "…")
+        return text
+
+    return [
+        (name, each._replace(text=hidden(each.text), todo=hidden(each.todo)))
+        for name, found in run_checks(checks, config, within_s).items()
+        for each in found
+    ]
+
+
+def _check(path: str, config: Config) -> list[Finding]:
+    module, function = path.split(".")
+    return getattr(import_module(f"hearth.commands.{module}"), function)(config)

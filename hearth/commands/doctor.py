@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from hearth.commands.operator import some
 from hearth.commands.settings import require_data, settings
 from hearth.edge.text import indented
 from hearth.net.ask import ask
@@ -25,19 +26,38 @@ _MARKS = {"ok": "ok", "warning": "look", "trouble": "TROUBLE"}
 @click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
+@click.option(
+    "--timeout",
+    type=click.IntRange(1, 3600),
+    default=10,
+    metavar="SECONDS",
+    help="Time for all checks together. Default: 10.",
+)
 @click.pass_context
-def doctor(context: click.Context, config: Path | None, data: str | None, as_json: bool) -> None:
+def doctor(
+    context: click.Context, config: Path | None, data: str | None, as_json: bool, timeout: int
+) -> None:
     """Find problems of a server and of the services that it uses.
 
-    Without a command, this checks everything and exits with 1 if something is wrong.
+    Without a command, this checks everything and exits with 1 if something is wrong. It sends no
+    mail and no notification.
     """
     if context.invoked_subcommand is not None:
+        given = {"config": config, "data": data, "as_json": as_json}
+        context.default_map = {context.invoked_subcommand: {k: v for k, v in given.items() if v}}
         return
     from hearth.commands.checkup_all import check_all
 
     chosen = settings(config, data)
     require_data(chosen)
-    _report(check_all(chosen), as_json)
+    found = check_all(chosen, timeout)
+    if as_json:
+        named = {"findings": [{"check": name, **each._asdict()} for name, each in found]}
+        _report([each for _, each in found], as_json, named)
+    else:
+        looks = sum(each.state == "warning" for _, each in found)
+        last = f" {some(looks, 'finding')} to look at." if looks else ""
+        _report([each._replace(subject=name) for name, each in found], as_json, last=last)
 
 
 @doctor.command()
@@ -81,21 +101,27 @@ def push(user: str, config: Path | None, data: str | None, as_json: bool) -> Non
 
 
 def _report(
-    findings: "Sequence[Finding]", as_json: bool, more: Mapping[str, Any] | None = None
+    findings: "Sequence[Finding]",
+    as_json: bool,
+    more: Mapping[str, Any] | None = None,
+    last: str = "",
 ) -> None:
-    """Print the findings, and exit with 1 if there is trouble."""
+    """Print the findings, and exit with 1 if there is trouble.
+
+    `more` has further fields for JSON, and `last` is added to the last line of the text.
+    """
     troubles = sum(each.state == "trouble" for each in findings)
     if as_json:
-        value = {"ok": not troubles, **(more or {})}
-        value["findings"] = [each._asdict() for each in findings]
+        value: dict[str, Any] = {"ok": not troubles, **(more or {})}
+        value.setdefault("findings", [each._asdict() for each in findings])
         click.echo(json.dumps(value))
     else:
         for each in findings:
             click.echo(indented(f"{_MARKS[each.state]:8}{each.subject}: {each.text}"))
             if each.todo:
-                click.echo(f"{'':8}→ {each.todo}")
+                click.echo(indented(f"{'':8}→ {each.todo}"))
         said = {0: "No problems found from here.", 1: "1 problem found."}
-        click.echo(said.get(troubles, f"{troubles} problems found."))
+        click.echo(said.get(troubles, f"{troubles} problems found.") + last)
     if troubles:
         sys.exit(1)
 
@@ -213,6 +239,7 @@ def _look(config: "Config") -> "tuple[Sequence[Finding], Sequence[Route]]":
     """Return all findings, and the ways to the media server."""
     # Only this command needs these modules.
     from hearth.commands import checkup
+    from hearth.commands.checkup_voice import check_ways
     from hearth.core.ports.voice import Route
 
     now_s = time.time()
@@ -229,19 +256,5 @@ def _look(config: "Config") -> "tuple[Sequence[Finding], Sequence[Route]]":
         raise click.ClickException(str(reply["error"].get("message", "The call failed.")))
     report = reply["value"]
     clock = checkup.check_clock(report["newest_ms"], report["wall_ms"], checkup.kernel_clock())
-    if report["fault"]:
-        todo = (
-            "Stop the program that uses the port, or set udp in [voice] to a free one and open it."
-        )
-        return [checkup.Finding("ports", "trouble", report["fault"], todo), *clock, *here], []
     routes = [Route(**each) for each in report["routes"]]
-    tried = checkup.try_routes(routes)
-    own = checkup.own_addresses()
-    ways = checkup.check_routes(tried, own)
-    if config.voice.turn:
-        from hearth.commands import checkup_relays
-
-        relayed = checkup_relays.try_relays(config, routes, now_s)
-        ways += checkup_relays.check_relays(relayed, routes, own)
-    told = [*checkup.check_ports(config, routes), *checkup.check_addresses(config, routes)]
-    return [*told, *ways, *clock, *here], routes
+    return [*check_ways(config, report), *clock, *here], routes

@@ -29,6 +29,8 @@ _READS = frozenset(
         "export_user",
         "rebuild_search",
         "create_backup",
+        "list_alerts",
+        "list_operators",
         "list_users",
         "list_bots",
         "show_account",

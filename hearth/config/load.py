@@ -128,13 +128,13 @@ def _checked(source: str, section: str, key: str, value: Any, *, strict: bool) -
     try:
         return msgspec.convert(value, kind, strict=strict, dec_hook=_converted)
     except msgspec.ValidationError:
-        said = "" if (section, key) in _SECRET else f", not {value!r}"
+        said = "" if (section, key) in SECRET else f", not {value!r}"
         raise ConfigError(
             f"{source}: {key} in section [{section}] must be {allowed(kind)}{said}."
         ) from None
 
 
-_SECRET = {
+SECRET = {
     ("metrics", "token"),
     ("voice", "turn_secret"),
     ("mail", "password"),

@@ -25,6 +25,7 @@ from hearth.edge.memory import calm, settle, settle_early, trimmer
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.session import DETACHED_S
 from hearth.net.rest.sockets import HttpServer
+from hearth.server.alerts import keep_alerts
 from hearth.world import future_ids
 from hearth.world.upkeep import purge_orphans, trim_journal
 from hearth.world.world import World
@@ -64,6 +65,7 @@ def start_jobs(
     start(_end_stays(world), name="stays")
     start(remind(world), name="reminders")
     start(send_scheduled(world), name="scheduled-messages")
+    start(keep_alerts(world), name="alerts")
     if world.mail.on:
         start(run_queue(world), name="letters")
         start(run_digests(world), name="digests")

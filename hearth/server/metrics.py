@@ -61,6 +61,8 @@ def count_stores(metrics: Metrics, world: World, rest: Rest) -> None:
         "1 if the database or the cluster with this data could not be reached at its last use.",
         lambda: {'data="messages"': int(log.away()), 'data="metadata"': int(directory.away())},
     )  # fmt: skip
+    gauge("hearth_alerts", "Alerts for operators that are not cleared.",
+          lambda: len(world.alerts.active()))  # fmt: skip
     gauge("hearth_damaged", "Damaged messages and files that were found.",
           lambda: len(log.damaged()) + len(world.blobs.damaged()))  # fmt: skip
 

@@ -162,6 +162,7 @@ async def serve(
         listeners = await listen(config, http, world.tasks, worker)
         world.settings.origin = config.http.public_url or (member or listeners[0]).url
         places = [each.place for each in listeners if each.place]
+        world.settings.listening = [each.url for each in listeners]
         voice = None
         if member is None:
             voice = open_voice(config, world, gateway, rest, http, metrics, places)

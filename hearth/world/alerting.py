@@ -1,18 +1,36 @@
-"""The alerts for operators, as the owner keeps them in memory."""
+"""The alerts for operators, as a process keeps them in memory."""
 
 import asyncio
 
-from hearth.core.models.operators import Alert
+from hearth.core.models.operators import Alert, Problem
 
 
 class Alerting:
-    """All alerts by key. Memory has the truth, because a full disk can keep an alert from SQL."""
+    """All alerts by key. The owner's memory has the truth, because SQL can be full or away."""
 
     def __init__(self) -> None:
+        self.logged: dict[str, Problem] = {}
+        """The problems that this process has written to its log."""
+        self.waiting: dict[str, Problem | None] = {}
+        """Changes that wait until the stored alerts are read. None clears an alert."""
         self.known: dict[str, Alert] = {}
         self.loaded = False
         """Whether the stored alerts were read."""
         self.unsaved: set[str] = set()
         """Keys of the alerts that differ from their stored form."""
+        self.operator_ids: list[int] = []
+        """The operators at the last look, for the time in which the database is away."""
         self.lock = asyncio.Lock()
         """Held while alerts are read, changed or stored."""
+        self.changed = asyncio.Event()
+        """Set when a mail may be due."""
+
+    def active(self) -> list[Alert]:
+        """Return the alerts that are not cleared, the newest first."""
+        found = [each for each in self.known.values() if each.raised_at_ms is not None]
+        return sorted(found, key=lambda each: (-(each.raised_at_ms or 0), each.key))
+
+    def note(self, alert: Alert) -> None:
+        """Keep a new or changed alert until it can be stored."""
+        self.known[alert.key] = alert
+        self.unsaved.add(alert.key)

@@ -19,6 +19,8 @@ class Settings(Struct, kw_only=True):
     """The mode of registration: open, invite or closed."""
     origin: str = "http://localhost"
     """Address of the server, used in links and file addresses."""
+    listening: list[str] = []
+    """The URLs at which this process accepts connections."""
     data: Path | None = None
     """Data directory for exports; None if the server keeps no files."""
     reserve_bytes: int = 0

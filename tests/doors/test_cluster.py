@@ -160,6 +160,7 @@ async def test_a_node_for_the_gateway_joins_and_leaves(fourth: Node, nodes: list
     assert (refused.status, "role" in refused.body["message"]) == (503, True)
     assert await fourth.status("?role=rest") == (503, "another node serves")
     assert await fourth.status("?role=gateway") == (200, "ready")
+    assert await fourth.status("?role=api") == (400, "unknown role")
     assert not (fourth.data / "messages").exists()
 
     before = await ann.connect()

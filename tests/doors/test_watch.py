@@ -10,6 +10,7 @@ import aiohttp
 import pytest
 
 from hearth.actions.people.auth import FREE_OF_ADDRESS
+from hearth.config.sections import Cluster
 from tests.harness import PASSWORD, Server, until, until_yes
 
 TOKEN = "a long random text".replace(" ", "-")
@@ -48,6 +49,14 @@ async def test_a_running_server_is_healthy_and_ready(
 ) -> None:
     assert await get(http, f"{server.url}/healthz") == (200, '{"status":"ok"}')
     assert await get(http, f"{server.url}/readyz") == (200, '{"status":"ready"}')
+
+
+async def test_readiness_names_an_unknown_role(server: Server, http: aiohttp.ClientSession) -> None:
+    for role in Cluster().roles:
+        assert await get(http, f"{server.url}/readyz?role={role}") == (200, '{"status":"ready"}')
+    said = '{"status":"unknown role","roles":["gateway","rest","voice","jobs"]}'
+    for role in ("api", "", "REST"):
+        assert await get(http, f"{server.url}/readyz?role={role}") == (400, said)
 
 
 async def test_a_full_disk_is_not_ready(tmp_path: Path, http: aiohttp.ClientSession) -> None:

@@ -4,6 +4,7 @@ from hearth.core.events import (
     guilds,
     messages,
     notifying,
+    operators,
     presence,
     private,
     saved,
@@ -16,4 +17,16 @@ from hearth.core.events.base import EVENTS
 
 __all__ = ["EVENTS", "MODULES"]
 
-MODULES = (guilds, messages, notifying, presence, private, saved, scheduled, social, users, voice)
+MODULES = (
+    guilds,
+    messages,
+    notifying,
+    operators,
+    presence,
+    private,
+    saved,
+    scheduled,
+    social,
+    users,
+    voice,
+)

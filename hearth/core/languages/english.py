@@ -49,6 +49,13 @@ ENGLISH: Final = Texts(
         ),
         button="See your devices",
     ),
+    alert=AccountMail(
+        subject="{server} needs your attention",
+        text=("Your server {server} reports:",),
+        button="Open the chat",
+        after="You get this mail as an operator of this server, and again each week while the"
+        " problem lasts.",
+    ),
     device="{client} on {system}",
     unknown_device="An unknown device",
     login_facts="{device}, {date}",

@@ -50,6 +50,13 @@ GERMAN: Final = Texts(
         ),
         button="Deine Geräte ansehen",
     ),
+    alert=AccountMail(
+        subject="{server} braucht deine Aufmerksamkeit",
+        text=("Dein Server {server} meldet (auf Englisch):",),
+        button="Chat öffnen",
+        after="Du bekommst diese E-Mail, weil du diesen Server betreibst. Solange das Problem"
+        " besteht, kommt sie jede Woche.",
+    ),
     device="{client} auf {system}",
     unknown_device="Ein unbekanntes Gerät",
     login_facts="{device}, {date}",

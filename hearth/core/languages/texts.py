@@ -80,6 +80,7 @@ class Texts(Struct, frozen=True, gc=False, kw_only=True):
     address_changed: AccountMail
     password_changed: AccountMail
     login: AccountMail
+    alert: AccountMail
     device: str
     unknown_device: str
     login_facts: str

@@ -2,6 +2,8 @@
 
 from msgspec import Struct
 
+from hearth.core.wire import timestamp
+
 
 class OperatorEntry(Struct, frozen=True, gc=False, kw_only=True):
     """One access by an operator. `uid` is the user of the operating system."""
@@ -22,3 +24,24 @@ class Alert(Struct, frozen=True, gc=False, kw_only=True):
     raised_at_ms: int | None = None
     """When the problem began. None once it is solved."""
     mailed_at_ms: int = 0
+
+
+class Problem(Struct, frozen=True, gc=False):
+    """The words of an alert: what happened, and what to do."""
+
+    text: str
+    remedy: str
+
+
+class AlertObject(Struct, frozen=True, gc=False):
+    """An alert as operators get it."""
+
+    key: str
+    text: str
+    remedy: str
+    since: str
+
+
+def alert_object(alert: Alert) -> AlertObject:
+    """Return an alert that is not cleared, as operators get it."""
+    return AlertObject(alert.key, alert.text, alert.remedy, timestamp(alert.raised_at_ms or 0))

@@ -30,6 +30,15 @@ class AccountLine(Struct, frozen=True, gc=False):
     disabled: int
 
 
+class OperatorLine(Struct, frozen=True, gc=False):
+    """An operator in a list. `verified` says whether the e-mail address is confirmed."""
+
+    id: int
+    username: str
+    disabled: int
+    verified: bool
+
+
 class GuildLine(Struct, frozen=True, gc=False):
     """A guild in a list, with the number of its members, channels and attachments."""
 
@@ -63,4 +72,8 @@ class Overview(Protocol):
 
     async def alerts(self) -> list[Alert]:
         """Return all alerts by key, also those that were cleared."""
+        ...
+
+    async def operators(self) -> list[OperatorLine]:
+        """Return the people who get alerts, by ID."""
         ...

@@ -8,7 +8,7 @@ from aiohttp import web
 from hearth.core.errors import OTHER_NODE, SHUTTING_DOWN, Refused
 from hearth.core.wire import encode
 from hearth.net.cluster.line import APART
-from hearth.net.rest.serve import JSON, Rest
+from hearth.net.rest.serve import JSON, ROLES, Rest
 
 RETRY_S = 5
 """Seconds after which clients should try again. By then, a proxy has found a node that serves."""
@@ -27,9 +27,11 @@ class Roles:
         """Answer one request."""
         first = request.path.removeprefix("/").partition("/")[0]
         role = request.query.get("role") if first == "readyz" else _ROLES.get(first)
-        if role is not None and role not in self._roles:
+        if role not in ROLES:  # `rest` tells the caller of `/readyz` that a role is unknown.
+            return await self._rest.handle(request)
+        if role not in self._roles:
             return unavailable(request, Refused(OTHER_NODE))
-        if role is not None and self._apart.is_set():
+        if self._apart.is_set():
             return unavailable(request, Refused(SHUTTING_DOWN))
         return await self._rest.handle(request)
 

@@ -478,6 +478,7 @@ class Connection(Framed):
         session.acknowledge(1)
         with suppress(Exception):  # It is logged.
             await announced
+        await mine.greet_operator(world, found)
 
     def _attach(self, session: Session) -> asyncio.Task[Reply]:
         """Write the session's events here; return the task that shows its presence to others."""

@@ -5,6 +5,7 @@ READY has everything, with each user object in its place.
 """
 
 from collections.abc import Mapping
+from contextlib import suppress
 from enum import IntEnum
 from typing import Any
 
@@ -14,6 +15,7 @@ from msgspec import Struct
 from hearth.actions.people.acks import unread
 from hearth.actions.people.gateway import presence_of
 from hearth.actions.people.settings import settings_in, shown_notification_settings
+from hearth.core.errors import Refused
 from hearth.core.events.social import friend_presence
 from hearth.core.models.entering import Entering
 from hearth.core.models.presence import Presence, PresencePut, SessionObject, Shown, session_object
@@ -21,8 +23,10 @@ from hearth.core.models.private import PrivateChannelObject
 from hearth.core.models.settings import NotificationSettingsObject, Personal, ReadStateObject
 from hearth.core.models.social import relationship_object
 from hearth.core.models.users import PrivateUserObject, user_object
+from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.net.gateway.codec import Payload
 from hearth.net.gateway.session import Deferred, Session
+from hearth.world.gate import call
 from hearth.world.home import Home
 from hearth.world.world import World
 
@@ -71,6 +75,13 @@ async def load(world: World, user_id: int, homes: list[Home], found: Entering) -
         read_states=await unread(world, user_id, personal, homes, channel_ids),
         presences={each: await presence_of(world, each) for each in found.watchers},
     )
+
+
+async def greet_operator(world: World, found: Entering) -> None:
+    """Let the alerts of the server follow READY, if the person is an operator."""
+    if found.account is not None and found.account.operator:
+        with suppress(Refused):  # There is no owner now. The next one sends them.
+            await call(world, OPERATIONS["show_alerts"], SYSTEM, {"user_id": found.account.user_id})
 
 
 def settle(

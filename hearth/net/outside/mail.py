@@ -109,6 +109,17 @@ class Smtp:
             logger.warning("letter refused reason=%s", nameless(sent.reason))
         return sent
 
+    async def check(self) -> str:
+        """Connect and log in without sending a letter. Return what is wrong, or an empty text."""
+        client = self._client()
+        try:
+            await client.connect()
+        except (SMTPException, OSError, ValueError) as error:
+            return self._explained(error)
+        finally:
+            await _leave(client)
+        return ""
+
     def message(self, letter: Letter) -> bytes:
         """Return a letter as it is sent. Raises ValueError if an address is invalid."""
         sender = self._settings.sender
@@ -129,9 +140,21 @@ class Smtp:
 
     async def _try(self, to: str, message: bytes) -> tuple[Sent, bool]:
         """Send a message. Return the result, and whether the server itself is the problem."""
+        client, sender = self._client(), self._settings.sender
+        try:
+            async with asyncio.timeout(WHOLE_S):
+                await client.connect()
+                await client.sendmail(sender, [to], message)
+        except (SMTPException, OSError, ValueError) as error:
+            return self._judged(error)
+        finally:
+            await _leave(client)
+        return Sent(result="sent"), False
+
+    def _client(self) -> SMTP:
         settings = self._settings
         sender = settings.sender
-        client = SMTP(
+        return SMTP(
             hostname=settings.server,
             port=settings.port or PORTS[settings.tls],
             username=settings.user,
@@ -143,15 +166,6 @@ class Smtp:
             # The default would ask a name server for this machine's name, and block.
             local_hostname=sender.rpartition("@")[2],
         )
-        try:
-            async with asyncio.timeout(WHOLE_S):
-                await client.connect()
-                await client.sendmail(sender, [to], message)
-        except (SMTPException, OSError, ValueError) as error:
-            return self._judged(error)
-        finally:
-            await _leave(client)
-        return Sent(result="sent"), False
 
     def _judged(self, error: Exception) -> tuple[Sent, bool]:
         """Return the result for an error, and whether all other letters would fail too."""

@@ -87,6 +87,9 @@ It gets the transport, the client's address ("" if unknown), the address that th
 media to, and a function to call when the connection ends.
 """
 
+ROLES = ("gateway", "rest", "voice", "jobs")
+"""The roles of nodes, which `/readyz?role=` accepts."""
+
 _API = re.compile(r"^/api(?:/v(\d+))?(/.*)$")
 
 
@@ -188,7 +191,7 @@ class Rest:
             if path == "/healthz":
                 return self._respond(200, b'{"status":"ok"}'), name
             if path == "/readyz":
-                return await self._ready(), name
+                return await self._ready(request.query.get("role")), name
             if path == "/metrics":
                 return await self._metrics(request), name
             if path.startswith("/upload/") and request.method == "PUT":
@@ -385,7 +388,9 @@ class Rest:
 
     # Requests of machines
 
-    async def _ready(self) -> web.Response:
+    async def _ready(self, role: str | None) -> web.Response:
+        if role is not None and role not in ROLES:
+            return self._respond(400, encode({"status": "unknown role", "roles": ROLES}))
         reason = "draining" if self.closing else await self._unready()
         if reason is None:
             return self._respond(200, b'{"status":"ready"}')

@@ -1,7 +1,7 @@
 """Counts and lists for the operator, and the operator log, in SQL."""
 
 from hearth.core.models.operators import Alert, OperatorEntry
-from hearth.core.ports.overview import AccountLine, GuildLine, Totals
+from hearth.core.ports.overview import AccountLine, GuildLine, OperatorLine, Totals
 from hearth.store.directory.queries import Queries
 from hearth.store.directory.tables import Table
 
@@ -64,3 +64,12 @@ class OverviewQueries(Queries):
 
     async def alerts(self) -> list[Alert]:
         return await self._few(ALERTS, "ORDER BY key")
+
+    async def operators(self) -> list[OperatorLine]:
+        columns = ["u.id", "u.username", "a.disabled", "m.verified_at_ms"]
+        source = (
+            "FROM accounts a JOIN users u ON u.id = a.user_id"
+            " LEFT JOIN mail_addresses m ON m.user_id = u.id WHERE a.operator = 1 ORDER BY u.id"
+        )
+        rows = await self._database.read(lambda c: c.bulk(columns, source))
+        return [OperatorLine(id, name, state, at is not None) for id, name, state, at in rows]

@@ -12,6 +12,7 @@ import * as outbox from "./outbox.ts";
 import * as reads from "./reads.ts";
 import * as relationships from "./relationships.ts";
 import * as search from "./search.ts";
+import * as serverAlerts from "./serverAlerts.ts";
 import * as session from "./session.ts";
 import * as settings from "./settings.ts";
 import * as slow from "./slow.ts";
@@ -22,7 +23,7 @@ import * as voice from "./voice.ts";
 /** The stores in the order of their handlers: stores that others read come first. */
 const STORES: { reducers: Reducers }[] = [
   session, users, settings, guilds, channels, notify, relationships, notes, messages, reads, typing, outbox, slow, lists, search,
-  audit, voice,
+  audit, voice, serverAlerts,
 ];
 
 /** Add a store that is loaded later. Its handlers run after all others. */

@@ -29,6 +29,7 @@ import { chatting, pane, panel, place, setChatting, setPane, setPanel, setPlace 
 import { membersOpen, places, setPlaces } from "../store/prefs.ts";
 import { totalMentions } from "../store/reads.ts";
 import { search } from "../store/search.ts";
+import { serverAlerts } from "../store/serverAlerts.ts";
 import { session } from "../store/session.ts";
 import { painted, whenSettled } from "../store/settled.ts";
 import { calls, own, ringing } from "../store/voice.ts";
@@ -57,6 +58,7 @@ const Ringing = lazy(() => import("../parts/Ringing.tsx"));
 const loadHints = () => import("../parts/hints/Hints.tsx");
 const Hints = lazy(loadHints);
 const [hintsLoaded, setHintsLoaded] = createSignal(false);
+const ServerAlerts = lazy(() => import("../parts/ServerAlerts.tsx"));
 const Switcher = lazy(() => import("../parts/Switcher.tsx"));
 
 // The friends load while the connection is made if they are the first page.
@@ -295,11 +297,16 @@ export default function Shell(): JSX.Element {
   );
 }
 
-/** Under the header: trouble with the connection, on narrow screens a stay in voice, and hints. */
+/** Under the header: trouble with the connection or the server, on narrow screens a stay in voice, and hints. */
 function Under(): JSX.Element {
   return (
     <div>
       <Connection />
+      <Show when={serverAlerts().length}>
+        <Suspense>
+          <ServerAlerts />
+        </Suspense>
+      </Show>
       <Show when={own.phase !== "none"}>
         <Suspense>
           <VoiceStrip />

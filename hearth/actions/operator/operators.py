@@ -1,0 +1,83 @@
+"""The accounts of operators, which get the alerts of the server."""
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from hearth.actions.operator.admin import UserNamed, find_user
+from hearth.actions.operator.alerts import settle_alerts, tell_alerts
+from hearth.actions.operator.operator_log import write_down
+from hearth.actions.operator.statistics import STATES
+from hearth.core.errors import ACCOUNT_DISABLED, INVALID_ACCOUNT_TYPE, Refused
+from hearth.core.models.accounts import DELETED, Account
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.world.gate import call
+from hearth.world.scopes import AsOperator, OfUser
+
+
+class OperatorShown(Struct):
+    """An operator. `verified` says whether the person has a confirmed e-mail address."""
+
+    id: str
+    username: str
+    state: str
+    verified: bool
+
+
+class OperatorsShown(Struct):
+    """All operators, by ID."""
+
+    operators: list[OperatorShown]
+
+
+class Appointment(Struct):
+    """Whether a person is an operator from now on."""
+
+    operator: bool
+
+
+@operation()
+async def list_operators(here: AsOperator) -> OperatorsShown:
+    """List the people who get the alerts of the server."""
+    return OperatorsShown(
+        [
+            OperatorShown(str(each.id), each.username, STATES[each.disabled], each.verified)
+            for each in await here.world.directory.operators()
+        ]
+    )
+
+
+@operation()
+async def add_operator(here: AsOperator, body: UserNamed) -> None:
+    """Let a person get the alerts of the server."""
+    await _appoint(here, body, Appointment(operator=True))
+
+
+@operation()
+async def remove_operator(here: AsOperator, body: UserNamed) -> None:
+    """Stop showing and mailing the alerts of the server to a person."""
+    await _appoint(here, body, Appointment(operator=False))
+
+
+async def _appoint(here: AsOperator, body: UserNamed, wish: Appointment) -> None:
+    user = await find_user(here.world, body.user)
+    if user.bot:
+        raise Refused(INVALID_ACCOUNT_TYPE)
+    await write_down(here, "add_operator" if wish.operator else "remove_operator", user.id)
+    await call(here.world, OPERATIONS["set_operator"], SYSTEM, {"user_id": user.id}, wish)
+
+
+@operation(commits=True)
+async def set_operator(here: OfUser, body: Appointment) -> None:
+    """Add or remove an operator, under the lock of the person's home."""
+    world, user_id = here.world, int(here.params["user_id"])
+    account = await world.directory.account(user_id) or Account(user_id=user_id)
+    if account.disabled == DELETED:
+        raise Refused(ACCOUNT_DISABLED)
+    await settle_alerts(world)
+    alerts = world.alerts
+    async with alerts.lock:
+        await world.write([replace(account, operator=body.operator)])
+        others = [each for each in alerts.operator_ids if each != user_id]
+        alerts.operator_ids = [*others, user_id] if body.operator else others
+        tell_alerts(world, user_id, alerts.active() if body.operator else [])
+    alerts.changed.set()

@@ -1,0 +1,21 @@
+"""Finds the secrets in the settings, so that a report can leave them out."""
+
+from urllib.parse import unquote
+
+from hearth.config.load import SECRET
+from hearth.config.sections import Config
+
+SHORTEST = 8
+"""Minimum length of a secret that is looked for. Shorter ones would match usual words."""
+
+
+def secrets_of(config: Config) -> list[str]:
+    """Return the passwords, keys and tokens in the settings, the longest first."""
+    found: set[str] = set()
+    for section, key in SECRET:
+        value = getattr(getattr(config, section, None), key, None)
+        if isinstance(value, str):
+            login = value.partition("://")[2].rpartition("@")[0]
+            password = login.partition(":")[2] or (login if key == "counters" else "")
+            found |= {value, password, unquote(password)}
+    return sorted((each for each in found if len(each) >= SHORTEST), key=len, reverse=True)

@@ -1,0 +1,49 @@
+// A banner with the problems of the server, one at a time. Only operators with an alert load it.
+import { createSignal, For, type JSX, Show } from "solid-js";
+import { serverAlerts as words } from "../i18n/serverAlerts.ts";
+import { remembered } from "../store/kept.ts";
+import { type ServerAlert, serverAlerts } from "../store/serverAlerts.ts";
+import { IconButton } from "../ui/Button.tsx";
+import { Icon } from "../ui/Icon.tsx";
+import styles from "./ServerAlerts.module.css";
+
+/** The alerts that were put away, by key, each with its content at that time. */
+const [hidden, setHidden] = remembered<Record<string, string>>("hiddenAlerts", {});
+const [turns, setTurns] = createSignal(0);
+
+const content = (alert: ServerAlert) => `${alert.since} ${alert.text} ${alert.remedy}`;
+
+export default function ServerAlerts(): JSX.Element {
+  const open = () => serverAlerts().filter((one) => hidden()[one.key] !== content(one));
+  const at = () => turns() % open().length;
+  return (
+    <Show when={open()[at()]}>
+      {(alert) => (
+        <section class={styles.banner} aria-label={words.title}>
+          <Icon name="warning" size={18} class={styles.icon} />
+          <div class={styles.words} role="status" tabindex="0">
+            <p class={styles.text} lang="en">
+              <Sentences text={alert().text} />
+            </p>
+            <p lang="en">
+              <Sentences text={alert().remedy} />
+            </p>
+            <p class={styles.who}>
+              {words.who}
+              {open().length > 1 ? ` · ${words.count({ number: at() + 1, all: open().length })}` : ""}
+            </p>
+          </div>
+          <Show when={open().length > 1}>
+            <IconButton icon="chevron" size={18} class={styles.next} label={words.next} onClick={() => setTurns(at() + 1)} />
+          </Show>
+          <IconButton icon="close" size={18} label={words.hide} onClick={() => setHidden({ ...hidden(), [alert().key]: content(alert()) })} />
+        </section>
+      )}
+    </Show>
+  );
+}
+
+/** Text with commands between backticks. */
+function Sentences(props: { text: string }): JSX.Element {
+  return <For each={props.text.split(/`([^`]+)`/)}>{(part, index) => (index() % 2 ? <code>{part}</code> : part)}</For>;
+}
