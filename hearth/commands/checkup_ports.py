@@ -78,7 +78,10 @@ def _connect(place: str) -> Finding:
             socket.create_connection((_OWN_ADDRESS.get(host, host), port)).close()
     except OSError as error:
         text = f"{place} accepts no connection from this machine: {error.strerror}."
-        todo = "Check the firewall of this machine (nft list ruleset, ufw status), and the log."
+        todo = (
+            "Check that listen in [http] is the address of the server, and the firewall of this"
+            " machine (nft list ruleset, ufw status)."
+        )
         return Finding("ports", "trouble", text, todo)
     return Finding("ports", "ok", f"Hearth listens on {place}.")
 

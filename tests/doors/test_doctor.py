@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import aiohttp
+import psycopg
 import pytest
 
 from hearth.commands.checkup import Finding
@@ -19,8 +20,10 @@ from hearth.commands.checkup_services import check_mail
 from hearth.config import Config
 from hearth.config.sections import Mail
 from tests.command import hearth
-from tests.harness import PASSWORD, Server, until_yes
+from tests.harness import PASSWORD, Server, until, until_yes
 from tests.mailbox import link_in, mailbox
+from tests.outages import kill, three_nodes
+from tests.s3_server import S3Server
 
 FULL = {"HEARTH_STORAGE_RESERVE_BYTES": str(1 << 45)}
 SECRET = "correct horse battery"
@@ -30,7 +33,7 @@ Findings = dict[str, list[dict[str, Any]]]
 
 def examine(server: Server, *words: str, **env: str) -> tuple[int, Findings]:
     """Run the doctor. Return its exit code, and the findings of each check."""
-    env = {**server.env, "HEARTH_HTTP_LISTEN": f"127.0.0.1:{server.port}", **env}
+    env = {**server.env, "HEARTH_HTTP_LISTEN": f"{server.host}:{server.port}", **env}
     done = hearth("doctor", "--data", server.data, "--json", "--timeout", "50", *words, **env)
     assert done.stderr == ""
     assert SECRET not in done.stdout
@@ -193,3 +196,30 @@ async def test_a_password_that_a_server_repeats_is_hidden(server: Server) -> Non
             HEARTH_MAIL_PASSWORD=SECRET,
         )
     assert "Not with …" in found["mail"][0]["text"]
+
+
+@pytest.mark.soak
+def test_each_node_of_a_cluster_is_examined_and_shows_alerts(tmp_path: Path, s3: S3Server) -> None:
+    roles = "jobs,gateway,rest", "jobs,gateway,rest,voice", "gateway,rest,voice"
+    with three_nodes(tmp_path, s3, roles=roles) as nodes:
+        ann = nodes[2].person("ann")
+        nodes[2].operate("add_operator", {"user": "ann"})
+        for node in nodes:
+            code, found = examine(node)
+            assert code == 0, found
+            assert {"database", "messages", "cluster", "files"} < found.keys()
+            assert states(found, "server", "operators", "ports") == ["ok"] * 3
+        with psycopg.connect(nodes[0].env["HEARTH_STORAGE_METADATA"]) as database:
+            database.execute("INSERT INTO alerts VALUES ('oven', 'It is cold.', 'Light it.', 1, 0)")
+        kill(nodes[0])  # The next owner reads the alert.
+        assert "It is cold." in examine(nodes[0])[1]["alerts"][0]["text"]
+
+        async def watch() -> None:
+            await until(lambda: "alert key=oven" in nodes[1].log.read_text())
+            await ann.connect()
+            assert len((await ann.event("SERVER_ALERTS_UPDATE"))["alerts"]) == 1
+            nodes[2].operate("delete_alert", {"key": "oven"})
+            assert await ann.event("SERVER_ALERTS_UPDATE") == {"alerts": []}
+            await ann.close()
+
+        asyncio.run(watch())
