@@ -70,7 +70,7 @@ format: $(DEV)
 	@$(BIN)/ruff check --fix $(ARGS)
 
 soak: $(DEV) $(WEB)
-	@packaging/test-deps.sh
+	@HEARTH_SOAK=1 packaging/test-deps.sh
 	@HEARTH_SOAK=1 $(BIN)/pytest -q --timeout=0 $(ARGS)
 
 check: $(DEV) $(WEB)

@@ -24,6 +24,7 @@ import harness
 import loading
 import media
 import notified
+import packaged
 import pauses
 import pushes
 import rooms
@@ -48,6 +49,7 @@ MODULES = (
     loading,
     media,
     notified,
+    packaged,
     pauses,
     pushes,
     rooms,

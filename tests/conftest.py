@@ -19,6 +19,7 @@ os.environ["HEARTH_PREVIEWS_ENABLED"] = "false"
 
 LONGEST = (
     "tests/e2e/test_voice.py",
+    "tests/packages",
     "tests/e2e/test_screens.py",
     "tests/sfu/test_browsers.py",
     "tests/e2e/test_client.py",
@@ -81,10 +82,11 @@ def group(nodeid: str) -> str:
     """Return the group of tests that one process runs: a file, whose tests share a server.
 
     All tests of a client library form one group, because their API calls are compared at the end.
+    The tests of packages share one build.
     """
     file = nodeid.partition("::")[0]
     folder = file.rpartition("/")[0]
-    return folder if folder.startswith("tests/conformance/") else file
+    return folder if folder.startswith(("tests/conformance/", "tests/packages")) else file
 
 
 class ByFile(LoadFileScheduling):

@@ -65,6 +65,11 @@ def build(
         raise Failure("The web client is not built. Run `make setup`, and read its messages.")
     if not offline:
         _fetch(architectures, or_newest=False)
+    for each in architectures:
+        if not wheels.folder_of(each).exists():
+            raise Failure(f"Nothing is downloaded for {each.name}. Build without --offline.")
+        if others := [package.name for package in debian.unpinned(each)]:
+            print(f"dist: NOT REPEATABLE, these differ from debian.lock: {', '.join(others)}")
     wall = _commit_wall()
     out.mkdir(parents=True, exist_ok=True)
     # The files of the previous build stay until the new ones are complete.

@@ -144,11 +144,12 @@ def _bundled(library: Path) -> dict[str, Any]:
 
 
 def _web_components() -> Iterator[dict[str, Any]]:
+    """Yield the client's own dependencies. Theirs serve types and servers, and are not bundled."""
     locked = json.loads((_WEB / "package-lock.json").read_text())["packages"]
-    for path, about in sorted(locked.items()):
-        if path and not about.get("dev") and not about.get("devOptional"):
-            name, version = path.rpartition("node_modules/")[2], about["version"]
-            component = _component(name, version, f"pkg:npm/{quote(name)}@{quote(version)}")
-            if "license" in about:
-                component["licenses"] = [{"license": {"name": about["license"]}}]
-            yield component
+    for name in sorted(locked[""]["dependencies"]):
+        about = locked[f"node_modules/{name}"]
+        version = about["version"]
+        component = _component(name, version, f"pkg:npm/{quote(name)}@{quote(version)}")
+        if "license" in about:
+            component["licenses"] = [{"license": {"name": about["license"]}}]
+        yield component

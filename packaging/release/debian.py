@@ -68,17 +68,19 @@ def field(file: Path, name: str) -> str:
     return run("dpkg-deb", "--field", file, name).strip()
 
 
+def unpinned(architecture: Architecture) -> list[Package]:
+    """Return the pinned packages whose download is missing, or is another file."""
+    files = {each: file_of(architecture, each.name) for each in pinned(architecture)}
+    return [one for one, file in files.items() if not file.exists() or sha256(file) != one.sha256]
+
+
 def fetch(architecture: Architecture, *, or_newest: bool) -> None:
     """Download the pinned packages that are not here yet.
 
     Debian removes a version when it publishes the next. With `or_newest`, the newest version takes
     its place, checked by Debian's signature.
     """
-    missing = []
-    for package in pinned(architecture):
-        file = file_of(architecture, package.name)
-        if not file.exists() or sha256(file) != package.sha256:
-            missing.append(package)
+    missing = unpinned(architecture)
     if not missing:
         return
     with _apt(architecture) as apt:

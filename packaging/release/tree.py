@@ -38,6 +38,7 @@ _UNUSED_IN_WHEELS = (
     *(f"**/*.{ending}" for ending in ("pyi", "pyx", "pxd", "pxi", "c", "h", "cpp")),
     # These files describe the installation, and differ between machines.
     *(f"*.dist-info/{name}" for name in ("RECORD", "INSTALLER", "REQUESTED", "uv_*.json")),
+    "PIL/_imagingtk.*",  # For windows on a desktop.
     "zstandard/_cffi.*",  # The same library once more, for PyPy.
 )
 

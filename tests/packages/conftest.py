@@ -1,0 +1,52 @@
+"""Fixtures of the tests of packages: one signed build for this machine's architecture."""
+
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from tests.packages.roots import NATIVE, Release, need, output
+
+
+@pytest.fixture(scope="session")
+def keys(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Return a folder with the files `public` and `secret` of minisign."""
+    need("minisign")
+    folder = tmp_path_factory.mktemp("keys")
+    output("minisign", "-G", "-W", "-p", folder / "public", "-s", folder / "secret")
+    return folder
+
+
+@pytest.fixture(scope="session")
+def release(tmp_path_factory: pytest.TempPathFactory, keys: Path) -> Iterator[Release]:
+    """Build all files, with fast compression."""
+    folder = tmp_path_factory.mktemp("release")
+    yield Release.build(folder, "--arch", NATIVE, "--fast", "--key", keys / "secret")
+    shutil.rmtree(folder)
+
+
+@pytest.fixture(scope="session")
+def tree(tmp_path_factory: pytest.TempPathFactory, release: Release) -> Iterator[Path]:
+    """Return the tree that the executable has unpacked. Tests only read it."""
+    folder = tmp_path_factory.mktemp("programs")
+    output(release.file(), "--version", env={"HEARTH_UNPACKED": str(folder)})
+    (unpacked,) = folder.iterdir()
+    yield unpacked
+    shutil.rmtree(folder)
+
+
+@pytest.fixture
+def place(tmp_path: Path) -> Iterator[Path]:
+    """Return a folder that is deleted after the test, because each tree in it is large."""
+    folder = tmp_path / "place"
+    folder.mkdir()
+    yield folder
+    shutil.rmtree(folder)
+
+
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    """Allow these tests more time, because the first one builds the release."""
+    for item in items:
+        if Path(__file__).parent in item.path.parents:
+            item.add_marker(pytest.mark.timeout(0 if item.get_closest_marker("soak") else 600))

@@ -1,0 +1,140 @@
+"""Builds releases, and runs their programs in root directories that contain nothing else."""
+
+import os
+import shutil
+import subprocess
+import sys
+import weakref
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Self
+
+import pytest
+
+from hearth import __version__
+from tests.harness import Server, _end_lost
+
+ROOT = Path(__file__).parents[2]
+NATIVE = {"x86_64": "amd64", "aarch64": "arm64"}.get(os.uname().machine, "")
+PACKAGES = "lib/python3.11/site-packages"
+
+
+def output(*words: str | Path, **options: object) -> str:
+    """Run a program that must succeed, and return its output."""
+    done = subprocess.run(words, capture_output=True, text=True, **options)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+def lacking(reason: str) -> None:
+    """Skip a test that this machine cannot run. In CI, fail instead."""
+    (pytest.fail if os.environ.get("CI") == "true" else pytest.skip)(reason)
+
+
+def need(*programs: str) -> None:
+    """Skip a test if a program is not installed."""
+    for program in programs:
+        if shutil.which(program) is None:
+            lacking(f"{program} is not installed: packaging/test-deps.sh")
+
+
+@dataclass(frozen=True)
+class Release:
+    """The files of one build."""
+
+    folder: Path
+    said: str
+    architecture: str = NATIVE
+
+    @classmethod
+    def build(cls, folder: Path, *options: str | Path, source: Path = ROOT) -> Self:
+        """Build from the downloads of packaging/test-deps.sh, without a network."""
+        need("gcc", "dpkg-deb", "minisign")
+        if not NATIVE or not any(ROOT.glob(f".cache/release/{NATIVE}/wheels-*")):
+            lacking("the parts of a release are not downloaded: packaging/test-deps.sh")
+        said = output(
+            *(sys.executable, "-m", "release", "build", "--offline", "--out", folder, *options),
+            cwd=source,
+            env=os.environ | {"PYTHONPATH": f"{source}/packaging"},
+        )
+        return cls(folder, said)
+
+    def file(self, ending: str = "") -> Path:
+        """Return the executable, or the file beside it with this ending."""
+        return self.folder / f"hearth-{__version__}-linux-{self.architecture}{ending}"
+
+
+_ENTER = """
+mount --bind /dev/null "$0/dev/null"
+if [ -n "$EMULATION" ]; then
+    mount -t binfmt_misc none /proc/sys/fs/binfmt_misc
+    cat "$EMULATION" >/proc/sys/fs/binfmt_misc/register
+fi
+exec env -i "$@"
+"""
+"""A script for new namespaces. Mounts and the emulator end with them."""
+
+
+class Root:
+    """A root directory with /dev/null. It has no shell, no libraries, no /etc and no /proc."""
+
+    def __init__(self, folder: Path, architecture: str = NATIVE) -> None:
+        self.folder = folder
+        self.user = ""
+        self.variables: dict[str, str] = {}
+        self._emulation = "" if architecture == NATIVE else _emulation(architecture)
+        (folder / "dev").mkdir(parents=True)
+        (folder / "dev/null").touch()
+        if subprocess.run([*self._unshare(), "true"], capture_output=True).returncode:
+            pytest.skip("this user cannot create namespaces")
+
+    def command(self, *words: str) -> list[str]:
+        """Return a command that runs `words` in this root. The process keeps its ID."""
+        chroot = [shutil.which("chroot") or "/usr/sbin/chroot"]
+        if self.user and "--map-root-user" not in self._unshare():
+            chroot.append(f"--userspec={self.user}")
+        return [
+            *("env", f"EMULATION={self._emulation}", *self._unshare()),
+            *("sh", "-ec", _ENTER, str(self.folder)),
+            *(f"{name}={value}" for name, value in self.variables.items()),
+            *(*chroot, str(self.folder), *words),
+        ]
+
+    def _unshare(self) -> list[str]:
+        own_users = self._emulation or os.geteuid() != 0
+        return ["unshare", "--mount", *(["--map-root-user"] if own_users else [])]
+
+
+def _emulation(architecture: str) -> str:
+    machine = {"amd64": "x86_64", "arm64": "aarch64"}[architecture]
+    rule = Path(f"/usr/lib/binfmt.d/qemu-{machine}.conf")
+    if not rule.exists():
+        pytest.skip("qemu-user-static is not installed")
+    if tuple(map(int, os.uname().release.split(".")[:2])) < (6, 7):
+        pytest.skip("an emulator for one namespace needs Linux 6.7")
+    return str(rule)
+
+
+class Rooted(Server):
+    """A server in a root directory. `command` starts it there, and its data is in `data`."""
+
+    def __init__(self, root: Root, command: list[str], data: str) -> None:
+        super().__init__(root.folder / data)
+        self.root, self.command = root, command
+        self.log = root.folder.with_suffix(".log")
+
+    def start(self) -> Self:
+        with self.log.open("ab") as log:
+            self.process = subprocess.Popen(
+                self.root.command(*self.command),
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.PIPE,
+                stderr=log,
+                text=True,
+            )
+        self._lost = weakref.finalize(self, _end_lost, self.process)
+        assert self.process.stdout is not None
+        line = self.process.stdout.readline()
+        assert line.startswith("ready "), self.log.read_text()
+        self.port = int(line.rpartition(":")[2])
+        return self

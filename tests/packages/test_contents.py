@@ -1,0 +1,74 @@
+"""The contents of a release: libraries, hashes, signatures, the bill of materials and licences."""
+
+import importlib
+import json
+import re
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from tests.packages.roots import PACKAGES, ROOT, Release, Root, output
+
+LOAD_EVERYTHING = """
+import importlib, pathlib, ssl, sys, zoneinfo
+for folder in map(pathlib.Path, sys.path[1:]):
+    for file in folder.rglob("*.so"):
+        parts = (*file.relative_to(folder).parent.parts, file.name.partition(".")[0])
+        if all(map(str.isidentifier, parts)):
+            importlib.import_module(parts[0].replace("psycopg_binary", "psycopg"))
+            importlib.import_module(".".join(parts))
+import aiosmtplib, asyncssh, joserfc.jwt, pywebpush, redis.asyncio, segno, tinytag, webauthn
+zoneinfo.ZoneInfo("Europe/Berlin")
+print(len(ssl.create_default_context().get_ca_certs()))
+"""
+
+
+def test_all_libraries_load_in_an_empty_root(tree: Path, place: Path) -> None:
+    root = Root(place / "root")
+    output("cp", "--archive", "--link", tree, root.folder / "tree")
+    authorities = output(*root.command("/tree/bin/python3", "-c", LOAD_EVERYTHING))
+    assert int(authorities) > 50
+
+
+def test_every_file_has_a_hash_and_a_signature(release: Release, keys: Path, tree: Path) -> None:
+    names = {each.name for each in release.folder.iterdir() if each.suffix != ".minisig"}
+    checked = output("sha256sum", "--check", "SHA256SUMS", cwd=release.folder)
+    assert set(re.findall(r"(.*): OK", checked)) == names - {"SHA256SUMS"}
+    for name in names - {"release.pub"}:
+        output("minisign", "-V", "-p", keys / "public", "-m", release.folder / name)
+    for copy in (release.folder, tree / PACKAGES / "hearth"):
+        assert (copy / "release.pub").read_text() == (keys / "public").read_text()
+    assert "NOT SIGNED" not in release.said
+
+
+def test_the_bill_and_the_licences_name_the_bundled_software(release: Release, tree: Path) -> None:
+    bill = json.loads(release.file(".cdx.json").read_text())
+    names = {each["name"] for each in bill["components"]}
+    assert {"libc6", "libssl3", "python3.11-minimal", "psycopg", "acsylla", "solid-js"} <= names
+    assert not {"av", "pip", "vite"} & names
+    wheels = [each for each in bill["components"] if each["purl"].startswith("pkg:pypi/")]
+    assert len(wheels) == len([*(tree / PACKAGES).glob("*.dist-info")]) - 1  # Hearth's own
+    licences = release.file(".licenses.txt").read_text()
+    assert [name for name in names if name not in licences] == []
+    assert "GNU LESSER GENERAL PUBLIC LICENSE" in licences
+
+
+def test_the_locks_of_a_release_follow_the_others() -> None:
+    def versions(name: str) -> set[str]:
+        return set(re.findall(r"^\S+==\S+", (ROOT / "packaging" / name).read_text(), re.MULTILINE))
+
+    shipped = versions("requirements-release.lock")
+    for_building = re.compile("editables|hatchling|packaging|pathspec|tomlkit|trove-classifiers")
+    needed = {each for each in versions("requirements.lock") if not for_building.match(each)}
+    assert needed <= shipped, "run make lock"
+    untested = shipped - versions("requirements-dev.lock")
+    assert {each.partition("==")[0] for each in untested} <= {"setuptools"}, "run make lock"
+
+
+def test_dpkg_sorts_versions_as_python_does(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.syspath_prepend(ROOT / "packaging")
+    convert = importlib.import_module("release.deb").debian_version
+    versions = [*map(convert, ("0.9", "1.0.dev0", "1.0a1", "1.0rc1", "1.0", "1.0.1.dev2", "1.0.1"))]
+    for number, later in enumerate(versions[1:]):
+        subprocess.run(["dpkg", "--compare-versions", versions[number], "lt", later], check=True)
