@@ -73,7 +73,7 @@ def plain(build: Build, file: IO[bytes], prefix: str = "") -> Iterator[Archive]:
 def compressed(build: Build, file: IO[bytes], prefix: str = "") -> Iterator[Archive]:
     """Write an archive as one frame of zstd with a checksum."""
     settings = zstandard.ZstdCompressionParameters(
-        compression_level=1 if build.fast else 15,
+        compression_level=1 if build.fast else 10,
         window_log=_WINDOW_LOG,
         enable_ldm=not build.fast,
         write_checksum=True,

@@ -73,12 +73,12 @@ def _config(build: Build, files_digest: str) -> dict[str, Any]:
         "os": "linux",
         "config": {
             "User": f"{_USER}:{_USER}",
-            "Env": ["PATH=/usr/bin", "HEARTH_SERVER_DATA=/data", "HEARTH_HTTP_LISTEN=0.0.0.0:8080"],
+            "Env": ["PATH=/usr/bin", "HEARTH_SERVER_DATA=/data"],
             "Entrypoint": ["/usr/bin/hearth"],
             "Cmd": ["serve"],
             "WorkingDir": "/data",
             "Volumes": {"/data": {}},
-            "ExposedPorts": {"8080/tcp": {}, "8080/udp": {}},
+            "ExposedPorts": {port: {} for port in ("80/tcp", "443/tcp", "443/udp", "8080/tcp")},
             "Labels": {
                 "org.opencontainers.image.title": "Hearth",
                 "org.opencontainers.image.version": build.version,

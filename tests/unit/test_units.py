@@ -29,7 +29,9 @@ def unit(name: str) -> dict[str, dict[str, list[str]]]:
 
 def test_the_units_match_each_other():
     service, socket = unit("hearth.service"), unit("hearth.socket")
-    assert service["Unit"]["Requires"] == ["hearth.socket"]
+    # The socket is optional, because the setup page chooses addresses of its own.
+    assert "Requires" not in service["Unit"]
+    assert "hearth.socket" in service["Unit"]["After"][0].split()
     assert socket["Install"]["WantedBy"] == ["sockets.target"]
     assert int(socket["Socket"]["Backlog"][0]) >= 4096
     (command,) = service["Service"]["ExecStart"]
@@ -39,7 +41,7 @@ def test_the_units_match_each_other():
     assert int(service["Service"]["TimeoutStopSec"][0]) > 10
 
 
-def test_the_service_runs_without_privileges():
+def test_the_service_has_no_privilege_but_low_ports():
     wanted = {
         "DynamicUser": "yes",
         "NoNewPrivileges": "yes",
@@ -47,7 +49,7 @@ def test_the_service_runs_without_privileges():
         "ProtectHome": "yes",
         "PrivateTmp": "yes",
         "PrivateDevices": "yes",
-        "CapabilityBoundingSet": "",
+        "CapabilityBoundingSet": "CAP_NET_BIND_SERVICE",
         "UMask": "0077",
         "StateDirectoryMode": "0700",
     }
