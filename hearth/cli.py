@@ -19,8 +19,10 @@ from hearth.commands.message import message
 from hearth.commands.messages import messages
 from hearth.commands.move import move
 from hearth.commands.role import role
+from hearth.commands.rollback import rollback
 from hearth.commands.serve import serve
 from hearth.commands.sticker import sticker
+from hearth.commands.upgrade import upgrade
 from hearth.commands.user import user
 
 
@@ -37,6 +39,8 @@ admin.add_command(operators)
 main.add_command(doctor)
 main.add_command(cluster)
 main.add_command(move)
+main.add_command(upgrade)
+main.add_command(rollback)
 main.add_command(files)
 main.add_command(messages)
 for each in (user, guild, bot, invite, role, ban, emoji, sticker, message, cert, backup, restore):

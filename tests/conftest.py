@@ -58,6 +58,8 @@ LONGEST = (
     "tests/doors/test_upgrade.py",
     "tests/sim/test_owners.py",
     "tests/doors/test_postgres.py",
+    "tests/doors/test_rollback.py",
+    "tests/doors/test_new_version.py",
     "tests/doors/test_cli_nouns.py",
     "tests/doors/test_bucket.py",
     "tests/doors/test_cli_data.py",

@@ -188,13 +188,14 @@ def _forked(line: socket.socket) -> bool:
 def _main() -> None:
     import hearth.server.run  # noqa: F401
     from hearth.cli import main
-    from tests import cheap_hashes, loopback
+    from tests import cheap_hashes, killing, loopback
 
     loopback.keep()
     cheap_hashes.use()
     gc.freeze()
     signal.signal(signal.SIGCHLD, signal.SIG_IGN)
     if _forked(socket.socket(fileno=int(sys.argv[1]))):
+        killing.arm()
         main()
 
 

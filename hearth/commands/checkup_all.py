@@ -24,6 +24,7 @@ CHECKS: tuple[tuple[str, str], ...] = (
     ("counters", "checkup_services.check_valkey"),
     ("cluster", "checkup_services.check_nodes"),
     ("files", "checkup_services.check_bucket"),
+    ("versions", "checkup_versions.check_versions"),
 )  # fmt: skip
 """Each check: its name, and its function in this folder, which gets the settings.
 

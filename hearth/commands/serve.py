@@ -23,9 +23,10 @@ def serve(config: Path | None, data: str | None, listen: tuple[str, ...]) -> Non
     """Run the server until SIGTERM or SIGINT."""
     # These modules take a second to load, and other commands do not need them.
     from hearth.commands.workers import serve_with_workers, workers_of
+    from hearth.server.restart import restarting
     from hearth.server.run import run
     from hearth.server.run import serve as serve_until_stopped
-    from hearth.server.succession import is_successor
+    from hearth.server.succession import is_successor, is_trial
 
     chosen = settings(config, data, ",".join(listen) or None)
     logs.setup(chosen.log.level)
@@ -37,7 +38,8 @@ def serve(config: Path | None, data: str | None, listen: tuple[str, ...]) -> Non
         # Scripts read standard output, and the log is kept, so the link goes to neither.
         click.echo(f"There is no account yet. Create yours within a day: {link}", err=True)
 
-    with failures(chosen), acting_for_owner(chosen.server.data):
-        if (count := workers_of(chosen)) > 1 or chosen.cluster.address or is_successor():
+    with failures(chosen), restarting(), acting_for_owner(chosen.server.data):
+        count = workers_of(chosen)
+        if count > 1 or chosen.cluster.address or is_successor() or is_trial():
             sys.exit(serve_with_workers(chosen, count, ready, claim))
         run(lambda: serve_until_stopped(chosen, ready, claim))

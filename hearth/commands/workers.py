@@ -29,6 +29,7 @@ def serve_with_workers(
     from hearth.server.door import serve_door
     from hearth.server.run import run, serve
     from hearth.server.succession import Changed, is_trial, legacy
+    from hearth.server.upgrades import try_upgrade
     from hearth.store.metadata import postgres
 
     try:
@@ -38,6 +39,7 @@ def serve_with_workers(
             "[http] listen or [server] workers has changed. Stop the server and start it again."
         ) from None
     if is_trial():
+        try_upgrade(config)
         return 0
 
     is_node = config.cluster.address is not None

@@ -142,6 +142,7 @@ SECRET = {
     ("storage", "metadata"),
     ("storage", "messages"),
     ("storage", "counters"),
+    ("updates", "url"),
     ("cluster", "key"),
 }
 """Settings whose values never appear in an error."""

@@ -38,6 +38,8 @@ from hearth.config.values import (
     OutsideHost,
     PlainAddress,
     Region,
+    ReleaseKey,
+    ReleasePage,
     Seconds,
     Secret,
     Sender,
@@ -56,6 +58,11 @@ class Server(Struct, frozen=True, kw_only=True):
     """The directory that holds everything: messages, metadata, files and the admin socket. It is
     created at the first start. A relative path starts at the directory where Hearth is started.
     Keep it on a local disk: on a network share (NFS, SMB), both databases can lose data."""
+
+    expect_data: Switch = False
+    """Whether Hearth refuses to create a new server if the data directory is empty. Set `true` once
+    your server has members. A disk or volume that is not mounted then stops the start, instead of
+    showing everybody an empty server. Nodes of a cluster ignore this setting."""
 
     name: Annotated[
         str, Meta(min_length=1, max_length=100, description="text of 1 to 100 characters")
@@ -387,6 +394,29 @@ class Push(Struct, frozen=True, kw_only=True):
     Cloud Messaging then get notifications. Google learns which device gets one, and when."""
 
 
+class Updates(Struct, frozen=True, kw_only=True):
+    """[Upgrades](upgrade.md), and the way back."""
+
+    url: ReleasePage | None = None
+    """A page that names the files of the newest release, such as its list of hashes. Hearth reads
+    it at each start and once a day, and tells the operators of a newer version. It installs
+    nothing. Without this setting, Hearth asks nobody."""
+
+    public_key: ReleaseKey | None = None
+    """The public key whose signature `hearth upgrade` demands. If it is not set, it is the key that
+    has signed the installed version."""
+
+    snapshot: Switch = True
+    """Whether Hearth makes a snapshot before a new version changes the form of the data. Without
+    one, `hearth rollback` cannot go back. Set `false` only if you make a backup yourself."""
+
+    snapshot_days: Annotated[
+        int, Meta(ge=1, le=3650, description="a whole number of days from 1 to 3650")
+    ] = 14
+    """Days after which the snapshot is deleted. Until then, it keeps the messages, files and
+    accounts that people have deleted since the upgrade."""
+
+
 class Cluster(Struct, frozen=True, kw_only=True):
     """[Several machines](grow.md#several-machines) that serve one Hearth.
 
@@ -437,6 +467,7 @@ class Config(Struct, frozen=True, kw_only=True):
     outside: Outside = field(default_factory=Outside)
     previews: Previews = field(default_factory=Previews)
     mail: Mail = field(default_factory=Mail)
+    updates: Updates = field(default_factory=Updates)
     cluster: Cluster = field(default_factory=Cluster)
 
 
@@ -455,5 +486,6 @@ SECTIONS: dict[str, type[Struct]] = {
     "outside": Outside,
     "previews": Previews,
     "mail": Mail,
+    "updates": Updates,
     "cluster": Cluster,
 }

@@ -95,6 +95,22 @@ Origin = Annotated[
         examples=["https://chat.example.org"],
     ),
 ]
+ReleasePage = Annotated[
+    str,
+    Meta(
+        pattern=r"^https?://[^/?#\s]+(/\S*)?$",
+        description="an address that begins with https:// or http://",
+        examples=["https://example.org/hearth/latest/SHA256SUMS"],
+    ),
+]
+ReleaseKey = Annotated[
+    str,
+    Meta(
+        pattern=r"^RW[A-Za-z0-9+/]{54}$",
+        description="a public key of minisign: the second line of its file, which begins with RW",
+        examples=["RW" + "x" * 54],
+    ),
+]
 Secret = Annotated[
     str,
     Meta(

@@ -11,6 +11,7 @@ from hearth.core.ports.failures import StorageAway, Unusable
 from hearth.edge.metrics import Metrics
 from hearth.store.blobs_disk import DiskBlobs
 from hearth.store.directory import SqlDirectory
+from hearth.store.upgrades.snapshot import SNAPSHOT
 
 if TYPE_CHECKING:
     from hearth.store.blobs_s3 import S3Blobs
@@ -145,6 +146,7 @@ async def _open_bucket(
         directory.held_blobs,
         wall=wall,
         may_delete=may_delete,
+        keeps_all=(data / SNAPSHOT).exists,  # A rollback needs files that were deleted since.
         recent_bytes=config.media.cache_bytes,
     )
     return blobs, bucket

@@ -33,6 +33,7 @@ from hearth.net.rest.sockets import Counts, HttpServer
 from hearth.net.tls import Certificate
 from hearth.net.workers.owner import Owner, OwnerBus
 from hearth.net.workers.relay import VOICE_SOCKET
+from hearth.server import restart
 from hearth.server.crew import OWNER, Worker
 from hearth.server.jobs import DAY_S, every, start_consumers, start_jobs
 from hearth.server.mail import open_mail
@@ -42,6 +43,7 @@ from hearth.server.patience import OWNER_S, entered
 from hearth.server.previews import open_previews
 from hearth.server.shelf import check_shelf, keep_counters, restore_sessions, save_sessions
 from hearth.server.stores import opened
+from hearth.server.upgrades import start_upgrade_jobs
 from hearth.server.voice import open_voice, place_voice
 from hearth.server.ways import open_ways
 from hearth.store.messages.log import LmdbLog
@@ -158,6 +160,7 @@ async def serve(
             member.admin.here = operate
         consumers = start_consumers(world)
         start_jobs(world, gateway, http, gateway.uses if owner is None else owner.uses)
+        start_upgrade_jobs(config, world)
         open_previews(config, world)
         listeners = await listen(config, http, world.tasks, worker)
         world.settings.origin = config.http.public_url or (member or listeners[0]).url
@@ -236,6 +239,7 @@ class Stop(asyncio.Event):
             signal.SIGINT, self._stop_soon if always_alone else self._stop
         )
         self._loop.add_signal_handler(signal.SIGTERM, self._stop if worker is None else self._hear)
+        restart.listen(self, self._stop, is_worker=worker is not None)
         if worker is not None:
             self._loop.add_signal_handler(signal.SIGHUP, self._leave)
             # The launcher blocks all signals, and the owner inherits that.
@@ -247,6 +251,7 @@ class Stop(asyncio.Event):
         return not self.whole.is_set()
 
     def _stop(self) -> None:
+        restart.cancel()
         self.whole.set()
         self.set()
 

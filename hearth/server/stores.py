@@ -17,6 +17,7 @@ from hearth.edge.clock import Clock as SystemClock
 from hearth.edge.metrics import Metrics
 from hearth.edge.tasks import Tasks
 from hearth.server.files import count_bucket, open_files
+from hearth.server.upgrades import before_migration, require_expected_data
 from hearth.server.ways import push_contact
 from hearth.store.backup import DataBackups
 from hearth.store.blobs_disk import DiskBlobs
@@ -27,6 +28,7 @@ from hearth.store.message_place import open_messages
 from hearth.store.metadata import open_metadata
 from hearth.store.moving_state import places_of, require_settled
 from hearth.store.search_fts import FtsSearch
+from hearth.store.upgrades.snapshot import note_version
 from hearth.store.whole import require_whole
 from hearth.world.bus import MemoryBus
 from hearth.world.future_ids import starting_id
@@ -54,6 +56,7 @@ async def opened(
     """
     data, reserve_bytes = config.server.data, config.storage.reserve_bytes
     clock = clock or SystemClock()
+    require_expected_data(config)
     # Everything closes in reverse order.
     async with AsyncExitStack() as stack:
         if member is None:
@@ -62,6 +65,7 @@ async def opened(
         await asyncio.to_thread(require_settled, data, places_of(config.storage))
         await asyncio.to_thread(require_whole, data, elsewhere=metadata is not None)
         key = await asyncio.to_thread(secret_key, data)
+        await asyncio.to_thread(before_migration, config, clock.wall())
         owned = None if member is None else member.owned
         directory = await open_metadata(data, metadata, owned)
         stack.push_async_callback(directory.close)
@@ -83,6 +87,7 @@ async def opened(
             reserve_bytes=reserve_bytes,
         )
         stack.push_async_callback(log.close)
+        await asyncio.to_thread(note_version, data)
         if member is not None:
             member.watch.log = log
         if metrics is not None:

@@ -15,9 +15,11 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 import msgspec
 from msgspec import Struct
 
+from hearth.server.installation import executable
+
 logger = logging.getLogger(__name__)
 
-_LEGACY, _TRIAL = "_HEARTH_LEGACY", "_HEARTH_TRIAL"
+_LEGACY, TRIAL = "_HEARTH_LEGACY", "_HEARTH_TRIAL"
 """Environment variables for the new program. It tries a start first, to find errors."""
 
 TRIAL_S = 60.0
@@ -69,7 +71,7 @@ def is_successor() -> bool:
 
 def is_trial() -> bool:
     """Return whether this program should only look for errors, and then exit."""
-    return _TRIAL in os.environ
+    return TRIAL in os.environ
 
 
 def sockets(left: Legacy) -> tuple[list[socket.socket], list[list[socket.socket]]]:
@@ -99,10 +101,11 @@ def succeed(
         [each.fileno() for each in passed],
         dict(running),
     )
-    command = [sys.executable, *sys.orig_argv[1:]]
+    program = executable()  # Each version of it has a Python of its own.
+    command = [str(program), *sys.argv[1:]] if program else [sys.executable, *sys.orig_argv[1:]]
     environment = {**os.environ, _LEGACY: msgspec.json.encode(left).decode()}
     try:
-        error = _try(command, {**environment, _TRIAL: "1"}, must_stop)
+        error = _try(command, {**environment, TRIAL: "1"}, must_stop)
     except OSError as failed:
         error = str(failed)
     if must_stop():
@@ -114,7 +117,7 @@ def succeed(
         for each in row:
             each.set_inheritable(True)
     logger.info("replacing workers count=%d", len(kept))
-    os.execve(sys.executable, command, environment)  # noqa: S606
+    os.execve(command[0], command, environment)  # noqa: S606
 
 
 def _try(

@@ -46,7 +46,7 @@ class S3Blobs:
     Files are deleted only if they were not touched since this object exists, because an earlier
     process may have touched them at its end. `may_delete` says whether this server may delete files
     at all. If another process deletes files, `hold` tells it which ones to keep. `state` is a
-    directory for the results of comparisons.
+    directory for the results of comparisons. While `keeps_all` is true, no file is deleted.
     """
 
     def __init__(
@@ -58,6 +58,7 @@ class S3Blobs:
         *,
         wall: Callable[[], float],
         may_delete: Callable[[], Awaitable[bool]],
+        keeps_all: Callable[[], bool] = lambda: False,
         recent_bytes: int = 2 << 30,
         hold: Callable[[bytes], Awaitable[None]] | None = None,
     ) -> None:
@@ -70,6 +71,7 @@ class S3Blobs:
         self._held = held
         self._wall = wall
         self._may_delete = may_delete
+        self._keeps_all = keeps_all
         self._opened = wall()
         self._touched: dict[bytes, float] = {}
         """When files were put or touched by this process."""
@@ -151,7 +153,7 @@ class S3Blobs:
         return await self._recent.file(hash)
 
     async def older(self, than: float) -> AsyncIterator[list[bytes]]:
-        if than <= self._opened or not await self._may_delete():
+        if than <= self._opened or self._keeps_all() or not await self._may_delete():
             return
         async for items in self._bucket.pages():
             found = [

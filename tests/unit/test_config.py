@@ -50,6 +50,11 @@ def test_the_command_line_overrides_environment_and_file(tmp_path: Path):
 
 
 TEXTS = {
+    "expect_data": "True",
+    "url": "https://example.org/SHA256SUMS",
+    "public_key": "RW" + "x" * 54,
+    "snapshot": "False",
+    "snapshot_days": "3",
     "data": "/srv/hearth",
     "name": "Ann's",
     "workers": "3",

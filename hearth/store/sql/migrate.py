@@ -75,6 +75,22 @@ def migrate(
     return [migration.name for migration in pending]
 
 
+def rebuild(
+    connection: Connection,
+    words: Mapping[str, str],
+    earlier: Sequence[Migration],
+    tables: Sequence[str],
+) -> None:
+    """Replace `tables` by the empty ones of an earlier version, within the open transaction."""
+    connection.execute(f"DROP TABLE {', '.join(tables)}")
+    for migration in earlier:
+        for statement in statements(migration.sql, words):
+            connection.execute(statement)
+    for name in _applied(connection) - {migration.name for migration in earlier}:
+        text = f"DELETE FROM {_TABLE} WHERE migration_set = ? AND name = ?"  # noqa: S608
+        connection.execute(text, (_SET, name))
+
+
 def statements(sql: str, words: Mapping[str, str]) -> Iterator[str]:
     """Yield the statements of a migration without comments, and with the engine's own words.
 

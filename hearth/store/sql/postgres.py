@@ -6,6 +6,7 @@ All differences between the engines' SQL are in this file and in `sqlite.py`.
 import re
 import secrets
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import closing
 from functools import lru_cache
 from itertools import count
 from pathlib import Path
@@ -16,7 +17,7 @@ from psycopg import errors
 
 from hearth.core.ports.failures import Conflict, StorageFull, Unavailable, Unreachable, Unusable
 from hearth.store.sql.database import InDoubt, Row, Value
-from hearth.store.sql.migrate import migrate, migrations
+from hearth.store.sql.migrate import Migration, migrate, migrations, rebuild
 from hearth.store.sql.postgres_claim import Claim, Owned
 from hearth.store.sql.postgres_copy import PostgresInstant, create, fill, without_nul
 from hearth.store.sql.postgres_line import (
@@ -261,6 +262,25 @@ class Postgres:
             raise
         finally:
             connection.close()
+
+    def go_back(self, source: Path, schema: Sequence[Migration], tables: Sequence[str]) -> None:
+        """Replace `tables` by the SQLite file `source` with its earlier `schema`, all at once.
+
+        Raises `Unusable`.
+        """
+        with closing(self.connect(write=True)) as connection:
+            try:
+                connection.enforce(False)
+                connection.begin(write=True)
+                assert connection.wire is not None
+                rebuild(connection, self.words, schema, tables)
+                fill(connection.wire, source, self._writing)
+                connection.commit()
+            except (psycopg.Error, InDoubt) as error:
+                place = place_of(self._writing)
+                raise Unusable(
+                    f"The rollback of {place} failed: {reason_of(error)}. Run the command again."
+                ) from error
 
     def meaning(self, error: Exception) -> Exception:
         """Return an error of the ports for an error of PostgreSQL, else `error`."""

@@ -1,7 +1,7 @@
 """Copies metadata between PostgreSQL and SQLite: backups and restored data are SQLite files."""
 
 import sqlite3
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing
 from pathlib import Path
 from typing import Any
@@ -9,7 +9,7 @@ from typing import Any
 from psycopg import sql
 
 from hearth.core.ports.failures import Unusable
-from hearth.store.sql.migrate import migrate, migrations
+from hearth.store.sql.migrate import Migration, migrate, migrations
 from hearth.store.sql.postgres_line import Wire, connect, place_of
 from hearth.store.sql.sqlite import Sqlite
 
@@ -33,9 +33,11 @@ class PostgresInstant:
         # PostgreSQL fixes the moment with the first read.
         self._wire.execute("SELECT 1 FROM users LIMIT 1")
 
-    def copy(self, target: Path, breathe: Callable[[int], None]) -> None:
-        """Write the data to the new SQLite file `target`."""
-        create(target)
+    def copy(
+        self, target: Path, breathe: Callable[[int], None], schema: Sequence[Migration] = ()
+    ) -> None:
+        """Write the data to the new SQLite file `target`. `schema` is an earlier version's."""
+        create(target, schema)
         with closing(sqlite3.connect(target, isolation_level=None)) as copy:
             for pragma in ("journal_mode = OFF", "synchronous = OFF", "foreign_keys = OFF"):
                 copy.execute(f"PRAGMA {pragma}")
@@ -63,7 +65,7 @@ class PostgresInstant:
 def fill(wire: Wire, source: Path, parameters: dict[str, Any], *, renew: bool = False) -> None:
     """Write the data of the SQLite file `source` into empty tables, within the open transaction.
 
-    Both sides have the schema of this version. `renew` deletes earlier rows first. Without it, this
+    Both sides have the same schema. `renew` deletes earlier rows first. Without it, this
     raises `Unusable` if a table has rows already.
     """
     with closing(sqlite3.connect(f"{source.absolute().as_uri()}?mode=ro", uri=True)) as copy:
@@ -83,12 +85,12 @@ def fill(wire: Wire, source: Path, parameters: dict[str, Any], *, renew: bool = 
                     writing.write_row([without_nul(value) for value in row])
 
 
-def create(path: Path) -> None:
-    """Create an SQLite file with the schema of this version, or migrate an earlier one."""
+def create(path: Path, schema: Sequence[Migration] = ()) -> None:
+    """Create an SQLite file with `schema` or that of this version, or migrate an earlier one."""
     engine = Sqlite(path)
     connection = engine.connect(write=True)
     try:
-        migrate(connection, engine.words, migrations())
+        migrate(connection, engine.words, schema or migrations())
         connection.execute("PRAGMA journal_mode = DELETE")  # Leaves no other files behind.
     finally:
         connection.close()

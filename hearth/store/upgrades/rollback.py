@@ -1,0 +1,184 @@
+"""Puts the snapshot in the place of the data, and keeps the present data beside it.
+
+`prepare` changes no store, and ends by one rename. From then on no server starts until `switch`
+and `finish` are done. Both can be repeated.
+"""
+
+import logging
+import os
+import sqlite3
+import time
+from pathlib import Path
+
+import lmdb
+import msgspec
+from msgspec import Struct
+
+from hearth.core.ports.backups import BLOBS, MANIFEST, MESSAGES, METADATA, Manifest
+from hearth.core.ports.failures import StorageFull, Unusable
+from hearth.store.copying import Copier, flush, part_of
+from hearth.store.moving_state import write
+from hearth.store.upgrades.changes import Changed, find_changes
+from hearth.store.upgrades.metadata import StoredMetadata, known_schema
+from hearth.store.upgrades.snapshot import (
+    FOLDER,
+    KEPT,
+    ROLLBACK,
+    SNAPSHOT,
+    UNFINISHED,
+    Upgrade,
+    discard,
+    last_upgrade,
+    note_version,
+    staged,
+    tidy,
+)
+from hearth.store.upgrades.still_backup import back_up, bucket_of, copy_verified, link_blobs
+from hearth.store.whole import CLUSTERED
+
+logger = logging.getLogger(__name__)
+
+REPORT = "rollback.json"
+
+_BACKUP = "Restore a backup from before the upgrade instead."
+
+
+class Rollback(Struct, frozen=True):
+    """A rollback of `upgrade`. `kept` names the folder with the data that it has replaced.
+
+    `changes` is what was written between both, or None if damage prevented the comparison.
+    """
+
+    upgrade: Upgrade
+    kept: str
+    changes: list[Changed] | None
+
+
+def interrupted(data: Path) -> Rollback | None:
+    """Return the rollback that was prepared and is not finished, if there is one."""
+    path = data / ROLLBACK / REPORT
+    return msgspec.json.decode(path.read_bytes(), type=Rollback) if path.exists() else None
+
+
+def way_back(metadata: StoredMetadata) -> Upgrade:
+    """Return the upgrade that can be undone. Raises `Unusable` with the reason if there is none."""
+    data, schema = metadata.data, metadata.schema()
+    upgrade = last_upgrade(data)
+    if (data / CLUSTERED).exists():
+        raise Unusable(f"The messages are in Cassandra, where no rollback is possible. {_BACKUP}")
+    if upgrade is None:
+        raise Unusable(
+            f"There is no snapshot in {data}, so there is nothing to roll back. If the last upgrade"
+            " is too long ago or made no snapshot, restore a backup from before it."
+        )
+    if schema == upgrade.before:
+        raise Unusable("The data still have their earlier form. Start the earlier version.")
+    if schema != upgrade.after:
+        raise Unusable(f"The data were upgraded again without a snapshot. {_BACKUP}")
+    if (metadata.id(), bucket_of(data)) != (upgrade.database, upgrade.bucket):
+        raise Unusable(
+            "The data were moved to other places since the upgrade. Restore the snapshot instead:"
+            f" hearth admin restore {data / SNAPSHOT} --data NEW"
+        )
+    if metadata.address is not None and not schema <= known_schema():
+        raise Unusable("A newer version has changed the database. Roll back with that version.")
+    return upgrade
+
+
+def prepare(metadata: StoredMetadata, upgrade: Upgrade, reserve_bytes: int) -> Rollback:
+    """Verify the snapshot, back up the present data, and compare both.
+
+    A failure leaves the data as they were. Raises `StorageFull`, `Unusable`, OSError.
+    """
+    data, wall = metadata.data, time.time()
+    snapshot, part = data / SNAPSHOT, data / UNFINISHED / "new"
+    tidy(data)
+    try:
+        copier = Copier(data, reserve_bytes=reserve_bytes)
+        _stage(metadata, copier)
+        back_up(metadata, part / "kept", wall, reserve_bytes)
+        try:
+            scratch = data / UNFINISHED / METADATA
+            changes = find_changes(snapshot, part / "kept", upgrade.after, copier, scratch)
+        except (sqlite3.DatabaseError, lmdb.Error) as error:
+            logger.warning("changes since the upgrade not found reason=%s", error)
+            changes = None
+        # Files that nothing refers to do no harm, so this step needs no way back.
+        link_blobs(copier, snapshot / BLOBS, data / BLOBS)
+        rollback = Rollback(upgrade, _free_name(data, wall), changes)
+        for folder in (part, part / "kept"):
+            write(folder / REPORT, msgspec.json.encode(rollback, order="sorted"))
+        os.sync()
+        part.rename(data / ROLLBACK)
+    except BaseException as error:
+        if not (data / ROLLBACK).exists():
+            tidy(data)
+        if isinstance(error, StorageFull):
+            raise StorageFull(f"Nothing was rolled back. {error}") from error
+        raise
+    flush(data / FOLDER)
+    return rollback
+
+
+def _stage(metadata: StoredMetadata, copier: Copier) -> None:
+    """Copy the stores of the snapshot beside the present ones. Raises `Unusable` for damage."""
+    snapshot = metadata.data / SNAPSHOT
+    try:
+        files = msgspec.json.decode((snapshot / MANIFEST).read_bytes(), type=Manifest).files
+        for name, target in staged(metadata.data).items():
+            if name == METADATA and metadata.address is not None:
+                found = part_of(snapshot / name)
+            else:
+                found = copy_verified(copier, snapshot / name, target)
+            if found != files.get(name):
+                raise Unusable(f"{snapshot / name} is damaged, and nothing was changed. {_BACKUP}")
+    except (FileNotFoundError, msgspec.DecodeError) as error:
+        raise Unusable(f"{snapshot} is damaged, and nothing was changed. {_BACKUP}") from error
+
+
+def _free_name(data: Path, wall: float) -> str:
+    while True:
+        name = f"{FOLDER}/{KEPT}{time.strftime('%Y-%m-%d-%H%M%S', time.gmtime(wall))}"
+        if not (data / name).exists():
+            return name
+        wall += 1
+
+
+def switch(metadata: StoredMetadata, rollback: Rollback) -> None:
+    """Replace the stores.
+
+    The metadata come last. Until then, earlier versions refuse the data as too new, even those
+    that know nothing of rollbacks.
+    """
+    data, upgrade = metadata.data, rollback.upgrade
+    if (data / ROLLBACK / "kept").exists():
+        (data / ROLLBACK / "kept").rename(data / rollback.kept)
+        flush(data / FOLDER)
+    if metadata.schema() == upgrade.before:
+        return
+    # Sessions would resume with events that never happened, and the index would find such texts.
+    for path in (*data.glob("sessions*"), *data.glob("search.db*")):
+        path.unlink()
+    note_version(data, upgrade.version)
+    flush(data)
+    _replace(data, MESSAGES)
+    if metadata.address is None:
+        metadata.settle()
+        _replace(data, METADATA)
+    else:
+        later = data / rollback.kept / METADATA
+        metadata.put_back(data / SNAPSHOT / METADATA, upgrade.before, later)
+
+
+def _replace(data: Path, name: str) -> None:
+    ready = staged(data)[name]
+    if ready.exists():
+        ready.replace((data / name).resolve())
+        flush(ready.parent)
+
+
+def finish(data: Path) -> None:
+    """Let servers start again. The snapshot is deleted, because it has become the data."""
+    discard(data, SNAPSHOT)
+    discard(data, ROLLBACK)
+    tidy(data)

@@ -1,0 +1,55 @@
+"""Verifies signatures in the format of minisign: Ed25519, over a file or its BLAKE2b hash."""
+
+import hashlib
+from base64 import b64decode
+from pathlib import Path
+
+from cryptography.exceptions import InvalidSignature
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
+
+_PLAIN, _HASHED = b"Ed", b"ED"
+_TRUSTED = b"trusted comment: "
+_KEY_BYTES, _SIGNATURE_BYTES = 42, 74
+"""Each begins with two bytes for the algorithm and eight for the ID of the key."""
+
+
+class BadSignature(Exception):
+    """A file is not what the owner of the key has signed. The text ends a sentence."""
+
+
+def verify(file: Path, signature: bytes, key: str) -> None:
+    """Raise `BadSignature` unless `key` has signed `file`.
+
+    `signature` is the content of a `.minisig` file. `key` is a `.pub` file, or its last line.
+    """
+    try:
+        public = b64decode(key.split()[-1], validate=True)
+    except (ValueError, IndexError):
+        public = b""
+    if len(public) != _KEY_BYTES or public[:2] != _PLAIN:
+        raise BadSignature("the public key is not one of minisign")
+    try:
+        _, first, comment, second = signature.strip().splitlines()
+        of_file, of_comment = b64decode(first, validate=True), b64decode(second, validate=True)
+    except ValueError:
+        of_file = of_comment = comment = b""
+    algorithm = of_file[:2]
+    is_whole = len(of_file) == _SIGNATURE_BYTES and comment.startswith(_TRUSTED)
+    if not is_whole or algorithm not in (_PLAIN, _HASHED):
+        raise BadSignature("its signature is not one of minisign")
+    if of_file[2:10] != public[2:10]:
+        raise BadSignature(f"it was signed with the key {_id(of_file)}, not with {_id(public)}")
+    with file.open("rb") as opened:
+        hashed = algorithm == _HASHED
+        signed = hashlib.file_digest(opened, "blake2b").digest() if hashed else opened.read()
+    verifier = Ed25519PublicKey.from_public_bytes(public[10:])
+    try:
+        verifier.verify(of_file[10:], signed)
+        verifier.verify(of_comment, of_file[10:] + comment.removeprefix(_TRUSTED))
+    except InvalidSignature:
+        raise BadSignature("it does not match its signature") from None
+
+
+def _id(decoded: bytes) -> str:
+    """Return the ID of a key as minisign prints it."""
+    return f"{int.from_bytes(decoded[2:10], 'little'):016X}"

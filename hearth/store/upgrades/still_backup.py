@@ -1,0 +1,170 @@
+"""Backs up a data directory that nothing writes to, in whatever form its version gave it.
+
+The result is a backup like any other, so `hearth admin restore` reads it.
+"""
+
+import errno
+import os
+import sqlite3
+from collections.abc import Iterator
+from pathlib import Path
+
+import lmdb
+import msgspec
+
+from hearth import __version__
+from hearth.core.ports.backups import (
+    BLOB_LIST,
+    BLOBS,
+    FORMAT,
+    KEY,
+    MANIFEST,
+    MESSAGES,
+    METADATA,
+    SEAL,
+    Counts,
+    Manifest,
+    Part,
+)
+from hearth.core.ports.failures import Unusable
+from hearth.core.wire import timestamp
+from hearth.store.backup import table_counts
+from hearth.store.comparing import FOLDERS
+from hearth.store.copying import Copier, folders, part_of
+from hearth.store.free_space import NO_ROOM, disk_full, free_bytes
+from hearth.store.upgrades.metadata import StoredMetadata, frozen
+
+_FOLDER_BYTES = 4_096
+"""Space that a folder with some links takes."""
+
+_NO_LINKS = frozenset({errno.EXDEV, errno.EMLINK, errno.EPERM, errno.EOPNOTSUPP, errno.ENOSYS})
+"""Errors that say that a file cannot be linked, but perhaps copied."""
+
+
+def needed_bytes(metadata: StoredMetadata) -> int:
+    """Return about how much space a backup takes in the data directory."""
+    data = metadata.data
+    blobs = data / BLOBS
+    needed = metadata.size() + (data / MESSAGES).stat().st_size
+    if blobs.exists() and blobs.stat().st_dev != data.stat().st_dev:
+        return needed + sum(entry.stat().st_size for _, entry in _blobs(blobs))
+    return needed + _FOLDER_BYTES * sum(len(_entries(blobs / name)) for name in FOLDERS)
+
+
+def bucket_of(data: Path) -> str:
+    """Return the bucket that has the files of a data directory, or an empty text."""
+    if not (data / "bucket").exists():
+        return ""
+    from hearth.store.file_place import known_place  # Loads the driver for buckets.
+
+    known = known_place(data)
+    return "" if known is None else known.place
+
+
+def back_up(metadata: StoredMetadata, target: Path, wall: float, reserve_bytes: int) -> Manifest:
+    """Fill the new directory `target`, and verify it. The caller deletes it after a failure.
+
+    Small files are durable only after `os.sync`. Raises `StorageFull`, `Unusable`, OSError.
+    """
+    data = metadata.data
+    needed = needed_bytes(metadata) + reserve_bytes
+    if free_bytes(data) < needed:
+        raise disk_full(data, needed)
+    try:
+        folders((target / MESSAGES).parent)
+        copier = Copier(target, reserve_bytes=reserve_bytes)
+        metadata.copy(target / METADATA, copier.breathe)
+        files = {METADATA: part_of(target / METADATA)}
+        certificates = [f"tls/{each.name}" for each in _entries(data / "tls") if each.is_file()]
+        for name in (MESSAGES, KEY, *certificates):
+            folders((target / name).parent)
+            files[name] = copy_verified(copier, data / name, target / name)
+        sizes = link_blobs(copier, data / BLOBS, target / BLOBS)
+        bucket = bucket_of(data)
+        listed = {} if bucket else sizes
+        lines = (f"{name} {size}\n".encode() for name, size in listed.items())
+        files[BLOB_LIST] = copier.write(lines, target / BLOB_LIST)
+        manifest = Manifest(
+            format=FORMAT,
+            version=__version__,
+            made_at=timestamp(int(wall * 1000)),
+            schema=tuple(sorted(metadata.schema())),
+            counts=Counts(*_counts(target), len(listed), sum(listed.values())),
+            files=files,
+            bucket=bucket,
+        )
+        text = msgspec.json.format(msgspec.json.encode(manifest), indent=2) + b"\n"
+        seal = copier.write([text], target / MANIFEST).sha256
+        copier.write([f"{seal}  {MANIFEST}\n".encode()], target / SEAL)
+    except OSError as error:
+        if error.errno in NO_ROOM:
+            raise disk_full(data) from error
+        raise
+    return manifest
+
+
+def copy_verified(copier: Copier, source: Path, target: Path) -> Part:
+    """Copy a file, read the copy back from the disk, and return its hash. Raises `Unusable`."""
+    written = copier.copy(source, target)
+    with target.open("rb") as file:
+        os.fsync(file.fileno())
+        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+    if part_of(target) != written:
+        raise Unusable(f"The copy {target} differs from {source}. Check the disk.")
+    return written
+
+
+def link_blobs(copier: Copier, source: Path, target: Path) -> dict[str, int]:
+    """Give `target` the files of `source` that it lacks. Return the sizes of all, by name.
+
+    Nothing ever changes such a file, so a hard link is as good as a copy.
+    """
+    sizes: dict[str, int] = {}
+    made = ""
+    for folder, entry in _blobs(source):
+        if folder != made:
+            copier.breathe(_FOLDER_BYTES)
+            folders(target / folder)
+            made = folder
+        place = f"{target}/{folder}/{entry.name}"
+        try:
+            os.link(entry.path, place)
+        except FileExistsError:
+            pass
+        except OSError as error:
+            if error.errno not in _NO_LINKS:
+                raise
+            draft = target / "draft"  # A file must never be there in part.
+            draft.unlink(missing_ok=True)
+            copy_verified(copier, Path(entry.path), draft)
+            draft.rename(place)
+        sizes[entry.name] = entry.stat().st_size
+    return sizes
+
+
+def _blobs(path: Path) -> Iterator[tuple[str, os.DirEntry[str]]]:
+    """Yield each file with its folder `ab/cd`, in the order of their names."""
+    for first in FOLDERS:
+        for second in _entries(path / first):
+            for entry in _entries(second.path):
+                if entry.is_file():
+                    yield f"{first}/{second.name}", entry
+
+
+def _entries(path: Path | str) -> list[os.DirEntry[str]]:
+    if not os.path.isdir(path):
+        return []
+    with os.scandir(path) as entries:
+        return sorted(entries, key=lambda entry: entry.name)
+
+
+def _counts(backup: Path) -> tuple[int, int, int, int]:
+    """Return the numbers of messages, channels, guilds and users. Damage makes them 0."""
+    folder = str((backup / MESSAGES).parent)
+    try:
+        with lmdb.open(folder, readonly=True, lock=False, max_dbs=16) as env, env.begin() as txn:
+            messages = txn.stat(env.open_db(b"messages", txn=txn, create=False))["entries"]
+        with frozen(backup / METADATA) as sql:
+            return messages, *table_counts(sql)
+    except (lmdb.Error, sqlite3.DatabaseError):
+        return 0, 0, 0, 0

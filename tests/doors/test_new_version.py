@@ -1,0 +1,324 @@
+"""`hearth upgrade` with signatures of the real minisign, and the daily look for newer versions."""
+
+import asyncio
+import shutil
+import subprocess
+from collections.abc import AsyncIterator, Iterator
+from pathlib import Path
+
+import pytest
+from aiohttp import web
+
+from hearth import __version__
+from hearth.commands.checkup_versions import check_versions
+from hearth.config import load
+from hearth.core.versions import newest_release, rank
+from hearth.store.upgrades.signature import BadSignature, verify
+from tests import earlier
+from tests.command import hearth
+from tests.doors.test_rollback import Done, good, kill_at, refused
+from tests.earlier import FILES, TEXTS, history
+from tests.engines import missing
+from tests.harness import Held, Server, until
+
+MIGRATION = "CREATE TABLE next (id ID);\n"
+
+
+class Signer:
+    """A key pair of minisign."""
+
+    def __init__(self, folder: Path) -> None:
+        if shutil.which("minisign") is None:
+            missing("minisign")
+        folder.mkdir()
+        self._secret, self.file = folder / "secret", folder / "release.pub"
+        self._run("-G", "-W", "-s", self._secret, "-p", self.file)
+        self.key = self.file.read_text().split()[-1]
+
+    def sign(self, file: Path, *options: str) -> Path:
+        self._run("-S", "-s", self._secret, "-m", file, *options)
+        return Path(f"{file}.minisig")
+
+    def _run(self, *words: str | Path) -> None:
+        subprocess.run(["minisign", *words], check=True, capture_output=True)
+
+
+class Machine:
+    """A machine with this version as its executable."""
+
+    def __init__(self, folder: Path) -> None:
+        self.folder, self.data = folder, folder / "data"
+        self.signer = Signer(folder / "keys")
+        (folder / "bin").mkdir()
+        self.data.mkdir()
+        (self.data / "metadata.db").touch()
+        self.program = earlier.executable(folder / "bin" / "hearth", earlier.ROOT)
+        self.first = self.program.read_bytes()
+        self.env = {
+            "HEARTH_EXECUTABLE": str(self.program),
+            "HEARTH_UPDATES_PUBLIC_KEY": self.signer.key,
+        }
+        self.servers: list[Server] = []
+
+    def release(self, version: str, migration: str = "") -> Path:
+        """Return the signed executable of another version."""
+        code = earlier.next_version(self.folder / version, version, migration)
+        file = earlier.executable(self.folder / f"hearth-{version}-linux-amd64", code)
+        file.chmod(0o644)  # As a download has it.
+        self.signer.sign(file)
+        return file
+
+    def script(self, text: str) -> Path:
+        """Return a signed program that is no Hearth."""
+        file = self.folder / "download"
+        file.write_text(text)
+        self.signer.sign(file)
+        return file
+
+    def run(self, *words: str | Path, **env: str) -> Done:
+        return hearth(*words, "--data", self.data, **self.env | env)
+
+    def serve(self, server: Server) -> Server:
+        """Start the executable. Its arguments follow `python -m hearth` in the harness."""
+        server.prefix += ("/bin/sh", "-c", 'shift 3; exec "$0" "$@"', str(self.program))
+        self.servers.append(server)
+        return server.start()
+
+    def is_untouched(self) -> bool:
+        files = list(self.program.parent.iterdir())
+        return files == [self.program] and self.program.read_bytes() == self.first
+
+
+@pytest.fixture
+def machine(tmp_path: Path) -> Iterator[Machine]:
+    made = Machine(tmp_path)
+    yield made
+    for server in made.servers:
+        if server.process is not None:
+            server.stop()
+
+
+def saying(version: str) -> str:
+    return f'#!/bin/sh\necho "hearth, version {version}"\n'
+
+
+# Signatures
+
+
+@pytest.mark.parametrize("options", [(), ("-l",)], ids=["hashed", "legacy"])
+def test_only_the_signed_bytes_pass(tmp_path: Path, options: tuple[str, ...]) -> None:
+    signer, file = Signer(tmp_path / "keys"), tmp_path / "file"
+    file.write_bytes(b"program" * 1000)
+    signature = signer.sign(file, *options).read_bytes()
+    verify(file, signature, signer.key)
+    verify(file, signature.replace(b"\n", b"\r\n"), signer.file.read_text())
+    lines = signature.splitlines(keepends=True)
+    for bad in (
+        b"",
+        b"\xff" * 300,
+        b"".join(lines[:2]),
+        signature.replace(b"timestamp:", b"timestamp:1"),
+        b"".join([lines[0], lines[3], lines[2], lines[1]]),
+        b"".join([*lines[:3], lines[1]]),
+    ):
+        with pytest.raises(BadSignature):
+            verify(file, bad, signer.key)
+    for key in ("", "RW", "ü", Signer(tmp_path / "other").key):
+        with pytest.raises(BadSignature, match="key"):
+            verify(file, signature, key)
+    file.write_bytes(b"program" * 999 + b"Program")
+    with pytest.raises(BadSignature, match="does not match"):
+        verify(file, signature, signer.key)
+
+
+def test_a_file_without_the_right_signature_never_runs(machine: Machine) -> None:
+    ran = machine.folder / "ran"
+    file = machine.script(saying("9.0.0"))
+    file.write_text(f"#!/bin/sh\ntouch {ran}\n")
+    assert "does not match its signature" in refused(machine.run("upgrade", file))
+    signature = Signer(machine.folder / "stranger").sign(file)
+    assert "was signed with the key" in refused(machine.run("upgrade", file))
+    signature.unlink()
+    assert "minisig is missing" in refused(machine.run("upgrade", file))
+    assert "is no file" in refused(machine.run("upgrade", machine.folder))
+    del machine.env["HEARTH_UPDATES_PUBLIC_KEY"]
+    assert "built without a key" in refused(machine.run("upgrade", file))
+    assert machine.is_untouched()
+    assert not ran.exists()
+
+
+@pytest.mark.parametrize(
+    ("text", "reason"),
+    [
+        ("a list of hashes", "is no Hearth that runs on this machine"),
+        (saying("0.0.1"), "older than this one"),
+        (
+            f'{saying("9.0.0")}[ "$1" = --version ] || {{ echo "Error: No." >&2; exit 1; }}',
+            "cannot start, so it was not installed. No.",
+        ),
+    ],
+    ids=["text", "older", "failing"],
+)
+def test_a_signed_file_that_does_not_fit_is_refused(
+    machine: Machine, text: str, reason: str
+) -> None:
+    assert reason in refused(machine.run("upgrade", machine.script(text)))
+    assert machine.is_untouched()
+
+
+def test_a_clone_verifies_and_says_how_it_is_upgraded(machine: Machine) -> None:
+    del machine.env["HEARTH_EXECUTABLE"]
+    said = refused(machine.run("upgrade", machine.script(saying("9.0.0"))))
+    assert "is valid" in said
+    assert "git pull" in said
+
+
+# The program
+
+
+def test_without_a_migration_only_the_program_goes_back(machine: Machine) -> None:
+    file = machine.script(saying("9.0.0"))
+    assert "No server is running" in good(machine.run("upgrade", file))
+    assert machine.program.read_bytes() == file.read_bytes()
+    assert "installed already" in good(machine.run("upgrade", file))
+    good(machine.run("admin", "user", "create", "ann", "--link"))
+    assert f"is version {__version__} again" in good(machine.run("rollback"))
+    assert machine.is_untouched()
+    assert "ann" in good(machine.run("admin", "user", "list"))
+
+
+def test_a_program_that_somebody_has_exchanged_is_not_put_back(machine: Machine) -> None:
+    good(machine.run("admin", "user", "create", "ann", "--link"))
+    good(machine.run("upgrade", machine.script(saying("9.0.0"))))
+    Path(f"{machine.program}.previous").write_text(saying("6.6.6"))
+    assert "nothing to roll back" in refused(machine.run("rollback"))
+
+
+@pytest.mark.parametrize("stride", [5, pytest.param(1, marks=pytest.mark.soak)])
+def test_a_killed_upgrade_leaves_one_whole_program(machine: Machine, stride: int) -> None:
+    good(machine.run("admin", "user", "create", "ann", "--link"))
+    file = machine.script(saying("9.0.0"))
+    for step in range(3, 100, stride):
+        done = machine.run("upgrade", file, **kill_at(step, machine.program.parent))
+        assert machine.program.read_bytes() in (machine.first, file.read_bytes())
+        good(machine.run("upgrade", file))
+        good(machine.run("rollback"))
+        assert machine.is_untouched()
+        if not done.returncode:
+            break
+    assert step > 10
+
+
+@pytest.mark.parametrize(
+    ("kind", "workers"),
+    [(Held, 1), (Server, 2), pytest.param(Server, 1, marks=pytest.mark.soak)],
+    ids=["systemd", "workers", "alone"],
+)
+async def test_a_running_server_goes_to_the_new_version_and_back(
+    machine: Machine, kind: type[Server], workers: int
+) -> None:
+    server = machine.serve(kind(machine.data, HEARTH_SERVER_WORKERS=str(workers)))
+    lived = await earlier.live(server)
+    file = machine.release("9.0.0", MIGRATION)
+    said = good(await asyncio.to_thread(machine.run, "upgrade", file))
+    assert "The new version is running." in said
+    assert server.operate("show_stats")["version"] == "9.0.0"
+    assert server.process is not None
+    assert server.process.poll() is None
+    if workers == 1:
+        assert server.process.stdout is not None
+        assert server.process.stdout.readline() == f"ready {server.url}\n"
+    assert await history(server, lived) == [*TEXTS, *FILES]
+    server.person("bob")
+    assert server.stop() == 0
+    if isinstance(server, Held):
+        server.socket.close()
+    said = good(machine.run("rollback"))
+    assert "- accounts: 1 new" in said
+    assert f"is version {__version__} again" in said
+    assert machine.is_untouched()
+    assert "bob" not in good(machine.run("admin", "user", "list"))
+
+
+@pytest.mark.soak
+def test_a_version_that_fails_in_its_migration_can_be_taken_back(machine: Machine) -> None:
+    server = machine.serve(Server(machine.data))
+    server.person("ann")
+    file = machine.release("9.0.0", "CREATE TABLE users (id ID);\n")
+    full = {"HEARTH_STORAGE_RESERVE_BYTES": str(1 << 45)}
+    assert "needs a snapshot" in refused(machine.run("upgrade", file, **full))
+    assert machine.is_untouched()
+    assert "did not start" in refused(machine.run("upgrade", file))
+    server.kill()
+    assert "stay as they are" in good(machine.run("rollback"))
+    assert machine.is_untouched()
+    assert "ann" in good(machine.run("admin", "user", "list"))
+
+
+@pytest.mark.soak
+def test_a_release_knows_the_key_that_signed_it(machine: Machine) -> None:
+    code = earlier.next_version(machine.folder / "code", "1.0.0")
+    (code / "hearth" / "release.pub").unlink(missing_ok=True)
+    shutil.copy(machine.signer.file, code / "hearth")
+    earlier.executable(machine.program, code)
+    words = [machine.program, "upgrade", machine.script(saying("9.0.0")), "--data", machine.data]
+    done = subprocess.run(words, capture_output=True, text=True)
+    assert "Version 9.0.0 is installed" in good(done)
+
+
+# Newer versions
+
+
+def test_versions_have_an_order() -> None:
+    ordered = "0.1.0.dev0 0.1.0a1.dev2 0.1.0a1 0.1.0b1 0.1.0rc1 0.1.0 0.1.1.dev0 0.9 0.10.0 1.0.0"
+    assert sorted(set(ordered.split()), key=rank) == ordered.split()
+    assert rank(__version__)
+    page = "hearth-0.9.0-linux-arm64 hearth-0.10.0-linux-amd64 hearth-2.0.0rc1-linux-amd64"
+    assert newest_release(page) == "0.10.0"
+    assert newest_release("hearth-<b>-linux-amd64") is None
+
+
+@pytest.fixture
+async def releases() -> AsyncIterator[str]:
+    """Return the address of a site whose page /VERSION lists the files of this version."""
+
+    async def page(request: web.BaseRequest) -> web.Response:
+        if request.path == "/gone":
+            return web.Response(status=404)
+        return web.Response(text=f"{'0' * 64}  hearth-{request.path[1:]}-linux-amd64\n")
+
+    runner = web.ServerRunner(web.Server(page))
+    await runner.setup()
+    await web.TCPSite(runner, "127.0.0.1", 0).start()
+    yield f"http://127.0.0.1:{runner.addresses[0][1]}"
+    await runner.cleanup()
+
+
+async def test_operators_hear_of_a_newer_version(tmp_path: Path, releases: str) -> None:
+    server = Server(tmp_path / "data")
+    for version, line in (
+        ("9.0.0", "alert key=update: Hearth 9.0.0 is available."),
+        ("gone?token=secret", "url in [updates] answers with status 404"),
+        ("0.0.1", "alert cleared key=update"),
+    ):
+        server.env["HEARTH_UPDATES_URL"] = f"{releases}/{version}"
+        await asyncio.to_thread(server.start)
+        await until(lambda line=line: line in server.log.read_text())
+        assert server.stop() == 0
+    assert "secret" not in server.log.read_text()
+
+
+@pytest.mark.parametrize(
+    ("page", "state", "text"),
+    [
+        ("9.0.0", "warning", "Hearth 9.0.0 is available"),
+        ("0.0.1", "ok", "no newer release"),
+        ("nothing", "warning", "names no file"),
+    ],
+)
+async def test_doctor_looks_for_a_newer_version(
+    tmp_path: Path, releases: str, page: str, state: str, text: str
+) -> None:
+    config = load(None, {}, {"server.data": str(tmp_path), "updates.url": f"{releases}/{page}"})
+    (found,) = await asyncio.to_thread(check_versions, config)
+    assert (found.state, text in found.text, bool(found.todo)) == (state, True, state != "ok")

@@ -1,0 +1,489 @@
+"""The snapshot before a migration and `hearth rollback`, on data of all earlier versions."""
+
+import json
+import os
+import random
+import shutil
+import signal
+import sqlite3
+import subprocess
+import time
+from collections.abc import Iterator
+from contextlib import closing
+from itertools import count
+from pathlib import Path
+
+import msgspec
+import pytest
+
+from hearth import __version__
+from hearth.commands.checkup_versions import check_versions
+from hearth.commands.settings import settings
+from hearth.server.stores import opened
+from hearth.store.metadata import postgres
+from hearth.store.sql.migrate import migrate, migrations
+from hearth.store.sql.postgres_copy import fill
+from hearth.store.sql.postgres_line import connect, parsed
+from hearth.store.upgrades.snapshot import last_upgrade
+from tests import earlier, forks, killing
+from tests import postgres as databases
+from tests.command import hearth
+from tests.earlier import FILES, SCHEMAS, TEXTS, blob, content, history
+from tests.harness import Gateway, Server, until
+from tests.s3_server import S3Server
+from tests.s3_server import settings as bucket_settings
+
+Done = subprocess.CompletedProcess[str]
+
+
+@pytest.fixture
+def data(tmp_path: Path) -> Path:
+    """Return a data directory of commit 6742cc8."""
+    earlier.lived_in(tmp_path / "data")
+    return tmp_path / "data"
+
+
+@pytest.fixture
+def server(data: Path) -> Iterator[Server]:
+    made = Server(data)
+    yield made
+    if made.process is not None:
+        made.kill()
+
+
+def good(done: Done) -> str:
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+def refused(done: Done) -> str:
+    assert done.returncode == 1, done.stdout
+    assert "Traceback" not in done.stderr
+    return done.stderr
+
+
+def upgrade(data: Path, **env: str) -> Done:
+    """Run a command that opens the data, and writes nothing."""
+    return hearth("admin", "--data", data, "guild", "list", **env)
+
+
+def rollback(data: Path, **env: str) -> Done:
+    return hearth("rollback", "--data", data, **env)
+
+
+def kept_in(data: Path) -> Path:
+    (kept,) = (data / "upgrades").glob("rolled-back-*")
+    return kept
+
+
+def names(data: Path) -> set[str]:
+    return {str(each.relative_to(data)) for each in data.rglob("*")} - {"lock"}
+
+
+# The way there and back
+
+
+@pytest.mark.parametrize(
+    "schema",
+    [pytest.param(each, marks=pytest.mark.soak if i % 4 else ()) for i, each in enumerate(SCHEMAS)],
+)
+async def test_data_of_each_version_go_there_and_back(tmp_path: Path, schema: str) -> None:
+    data = earlier.from_dump(tmp_path / "data", schema)
+    config, old = settings(None, str(data)), content(data)
+    async with opened(config):
+        pass
+    new = content(data)
+    assert new != old
+    assert "No messages, accounts or communities have changed" in good(rollback(data))
+    assert content(data) == old
+    assert content(kept_in(data)) == new
+    async with opened(config):
+        pass
+    assert content(data) == new
+
+
+async def test_a_rollback_keeps_and_names_what_was_written_since(
+    data: Path, server: Server, tmp_path: Path
+) -> None:
+    lived, old = json.loads((data / "lived.json").read_bytes()), content(data)
+    server.start()
+    assert blob(data / "upgrades/snapshot", FILES[0]).samefile(blob(data, FILES[0]))
+    assert await history(server, lived) == [*TEXTS, *FILES]
+    bot, messages = earlier.scribe(server, lived), f"/channels/{lived['channel']}/messages"
+    gateway = await bot.connect()
+    page = (await bot.get(messages)).body
+    await bot.delete(f"{messages}/{page[0]['id']}")
+    await bot.patch(f"{messages}/{page[2]['id']}", {"content": "edited"})
+    await bot.put(f"{messages}/{page[3]['id']}/reactions/🔥/@me")
+    await bot.post(messages, {"content": "later\n\x1b[31m"})
+    await earlier.send_file(bot, lived["channel"], b"a later file")
+    server.person("bob")
+    later = await history(server, lived)
+    assert "The server is running" in refused(rollback(data))
+    assert server.stop() == 0
+    await bot.close()
+    blob(data, FILES[1]).unlink()  # The hourly job does this, because its message is deleted.
+
+    said = good(rollback(data))
+    assert content(data) == old
+    assert (
+        "- messages: 2 new, 1 changed, 1 deleted\n- reactions: 1 new\n- accounts: 1 new\n" in said
+    )
+    assert f"kept as a backup in {kept_in(data)}" in said
+    lines = map(json.loads, (kept_in(data) / "messages.jsonl").read_text().splitlines())
+    assert [(each["change"], each["author"], each["content"]) for each in lines] == [
+        ("changed", "scribe", "edited"),
+        ("new", "scribe", "later\n\x1b[31m"),
+        ("new", "scribe", ""),
+    ]
+    assert "nothing to roll back" in refused(rollback(data))
+
+    server.start()
+    assert await history(server, lived) == [*TEXTS, *FILES]
+    assert server.operate("check_storage")["faults"] == []
+    again = await Gateway.open(server)
+    await again.send(6, {"token": bot.token, "session_id": gateway.session_id, "seq": gateway.seq})
+    await again.other(9)  # Clients must load everything anew.
+    await again.close()
+    server.stop()
+
+    other = Server(tmp_path / "other")
+    good(hearth("admin", "restore", kept_in(data), "--data", other.data))
+    assert await history(other.start(), lived) == later
+    other.stop()
+
+
+def test_a_rollback_after_a_crash_keeps_the_last_writes(data: Path, server: Server) -> None:
+    old = content(data)
+    server.start().person("bob")
+    server.operate("create_user", {"username": "cat"})
+    server.kill()
+    assert (data / "metadata.db-wal").stat().st_size
+    assert "- accounts: 2 new" in good(rollback(data))
+    assert content(data) == old
+
+
+def test_a_rollback_names_the_version_and_warns_of_undone_removals(data: Path) -> None:
+    (data / "version").write_text("0.0.9\n")
+    good(hearth("admin", "--data", data, "bot", "token", "scribe"))
+    assert (data / "version").read_text() == f"{__version__}\n"
+    said = good(rollback(data))
+    assert "Old passwords, log-ins and rights are valid again." in said
+    assert "Now start version 0.0.9." in said
+    assert (data / "version").read_text() == "0.0.9\n"
+
+
+def test_the_snapshot_is_a_backup(data: Path, tmp_path: Path) -> None:
+    old = content(data)
+    good(upgrade(data))
+    good(hearth("admin", "restore", data / "upgrades/snapshot", "--data", tmp_path / "other"))
+    assert content(tmp_path / "other") == old
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(0)
+@pytest.mark.parametrize("commit", ["6742cc8", "df2394a5"])
+async def test_the_earlier_program_opens_the_data_again(tmp_path: Path, commit: str) -> None:
+    old, new = Server(tmp_path / "data"), Server(tmp_path / "data")
+    old.prefix = earlier.checked_out(commit, tmp_path / "code")
+    lived = await earlier.live(old.start())
+    old.kill()
+    new.start().person("bob")
+    new.stop()
+    # Wherever a rollback is killed, the earlier program refuses the data or finds them whole.
+    for step in count(1):
+        copy = Server(tmp_path / f"copy-{step}")
+        copy.prefix = old.prefix
+        shutil.copytree(new.data, copy.data)
+        done = rollback(copy.data, **kill_at(step, copy.data))
+        if (copy.data / "upgrades/rollback").exists() or done.returncode == 0:
+            try:
+                copy.start()
+            except RuntimeError as error:
+                assert "newer version" in str(error)  # noqa: PT017
+                assert done.returncode
+                copy.kill()
+            else:
+                assert await history(copy, lived) == [*TEXTS, *FILES]
+                assert copy.operate("check_storage")["faults"] == []
+                copy.person("bob")
+                assert copy.stop() == 0
+        if done.returncode == 0:
+            break
+    new = Server(copy.data).start()
+    assert await history(new, lived) == [*TEXTS, *FILES]
+    new.stop()
+
+
+# Kills
+
+
+def kill_at(step: int, data: Path) -> dict[str, str]:
+    return {killing.STEP: str(step), killing.BELOW: str(data)}
+
+
+class Trip:
+    """Upgrades and rolls back copies of one data directory, and knows what they must contain."""
+
+    def __init__(self, data: Path) -> None:
+        self.old, self.new = data, data.with_name("upgraded")
+        shutil.copytree(self.old, self.new)
+        good(upgrade(self.new))
+        self.before, self.upgraded = content(self.old), content(self.new)
+        good(hearth("admin", "--data", self.new, "user", "create", "later", "--link"))
+        self.written = content(self.new)
+        self.data = data.with_name("trip")
+        self.interrupted = 0
+        """Rollbacks that were killed while they replaced the stores."""
+
+    def begin(self, source: Path) -> Path:
+        shutil.rmtree(self.data, ignore_errors=True)
+        return shutil.copytree(source, self.data)
+
+    def after_killed_upgrade(self) -> None:
+        good(upgrade(self.data))
+        assert content(self.data) == self.upgraded
+        assert os.listdir(self.data / "upgrades") == ["snapshot"]
+        good(rollback(self.data))
+        assert content(self.data) == self.before
+
+    def after_killed_rollback(self) -> None:
+        if (self.data / "upgrades/rollback").exists():
+            self.interrupted += 1
+            assert "Complete it with: hearth rollback" in refused(upgrade(self.data))
+            assert "- accounts: 1 new" in good(rollback(self.data))
+        elif last_upgrade(self.data) is not None:
+            assert content(self.data) == self.written
+            assert "- accounts: 1 new" in good(rollback(self.data))
+        assert content(self.data) == self.before
+        assert content(kept_in(self.data)) == self.written
+        good(upgrade(self.data))
+        assert content(self.data) == self.upgraded
+        assert not [name for name in names(self.data) if "unfinished" in name or ".roll" in name]
+
+    def kill_upgrade(self, step: int) -> bool:
+        """Return whether the command had so many steps."""
+        done = upgrade(self.begin(self.old), **kill_at(step, self.data))
+        self.after_killed_upgrade()
+        return done.returncode == -signal.SIGKILL
+
+    def kill_rollback(self, step: int) -> bool:
+        done = rollback(self.begin(self.new), **kill_at(step, self.data))
+        self.after_killed_rollback()
+        return done.returncode == -signal.SIGKILL
+
+
+def test_kills_at_some_steps_lose_nothing(data: Path) -> None:
+    trip, dice = Trip(data), random.Random(16)
+    for step in dice.sample(range(5, 55), 3):
+        assert trip.kill_upgrade(step), step
+    for step in (dice.randrange(5, 60), *dice.sample(range(66, 85), 4)):
+        assert trip.kill_rollback(step), step
+    assert trip.interrupted
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(0)
+def test_kills_at_every_step_lose_nothing(data: Path) -> None:
+    trip = Trip(data)
+    for kill in (trip.kill_upgrade, trip.kill_rollback):
+        steps = next(step for step in count(1) if not kill(step))
+        assert steps > 50
+    assert trip.interrupted > 10
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(0)
+@pytest.mark.parametrize("schema", SCHEMAS)
+def test_kills_at_random_times_lose_nothing(tmp_path: Path, schema: str) -> None:
+    """Unlike steps, times also lie within the work of SQLite and LMDB."""
+    seed = int(os.environ.get("HEARTH_SEED") or random.randrange(1 << 32))
+    print(f"repeat with HEARTH_SEED={seed}")  # noqa: T201
+    trip, dice = Trip(earlier.from_dump(tmp_path / "data", schema)), random.Random(seed)
+
+    def run(source: Path, within_s: float, *words: str) -> float:
+        said = [*words, "--data", str(trip.begin(source))]
+        with (tmp_path / "said").open("wb") as out:
+            began = time.monotonic()
+            running = forks.start(said, dict(os.environ), out, stdout=out)
+            try:
+                running.wait(within_s)
+            except subprocess.TimeoutExpired:
+                running.kill()
+                running.wait()
+        return time.monotonic() - began
+
+    for source, words, check in (
+        (trip.old, ("admin", "guild", "list"), trip.after_killed_upgrade),
+        (trip.new, ("rollback",), trip.after_killed_rollback),
+    ):
+        whole_s = run(source, 60, *words)
+        for _ in range(4):
+            run(source, dice.uniform(0.1, 1) * whole_s, *words)
+            check()
+
+
+# Little room, damage, and settings
+
+
+def test_without_room_nothing_is_upgraded(data: Path) -> None:
+    old, files = content(data), names(data)
+    full = {"HEARTH_STORAGE_RESERVE_BYTES": str(1 << 45)}
+    said = refused(hearth("serve", "--data", data, "--listen", "127.0.0.1:0", **full))
+    assert "needs a snapshot, and has changed nothing" in said
+    assert "Free at least" in said
+    assert (content(data), names(data)) == (old, files)
+    good(upgrade(data, HEARTH_UPDATES_SNAPSHOT="false"))
+    assert not (data / "upgrades").exists()
+    assert "There is no snapshot" in refused(rollback(data))
+
+
+def limited(*words: str | Path) -> str:
+    """Run a command that can write no file of over 100 kB, as if the disk filled up meanwhile."""
+    with open(os.devnull, "wb") as nothing:
+        prefix = "sh", "-c", 'exec prlimit --fsize=100000 "$@" 2>&1', "sh"
+        running = forks.start([*map(str, words)], dict(os.environ), nothing, prefix=prefix)
+    assert running.stdout is not None
+    with running.stdout:
+        said = running.stdout.read()
+    assert running.wait() == 1, said
+    return said
+
+
+def test_a_disk_that_fills_up_leaves_nothing_half_done(data: Path) -> None:
+    old, files = content(data), names(data)
+    assert "has changed nothing" in limited("admin", "--data", data, "guild", "list")
+    assert (content(data), names(data)) == (old, files)
+    good(upgrade(data))
+    new, files = content(data), names(data)
+    assert "Nothing was rolled back" in limited("rollback", "--data", data)
+    assert (content(data), names(data)) == (new, files)
+
+
+@pytest.mark.parametrize("name", ["metadata.db", "messages/data.mdb", "manifest.json"])
+def test_a_damaged_snapshot_replaces_nothing(data: Path, name: str) -> None:
+    good(upgrade(data))
+    new, files = content(data), names(data)
+    with (data / "upgrades/snapshot" / name).open("r+b") as file:
+        file.write(b"\xff\xff\xff\xff")
+    assert "is damaged, and nothing was changed" in refused(rollback(data))
+    assert (content(data), names(data)) == (new, files)
+
+
+def test_a_failed_migration_leaves_nothing_to_roll_back(data: Path) -> None:
+    with closing(sqlite3.connect(data / "metadata.db")) as sql:
+        sql.execute("CREATE TABLE devices (id)")
+    old = content(data)
+    assert upgrade(data).returncode
+    assert "still have their earlier form" in refused(rollback(data))
+    assert content(data) == old
+
+
+def test_new_and_current_data_get_no_snapshot(tmp_path: Path) -> None:
+    good(hearth("admin", "--data", tmp_path, "user", "create", "ann", "--link"))
+    good(upgrade(tmp_path))
+    assert not (tmp_path / "upgrades").exists()
+
+
+async def test_an_old_snapshot_is_deleted(data: Path, server: Server) -> None:
+    good(upgrade(data))
+    made = last_upgrade(data)
+    assert made is not None
+    aged = msgspec.structs.replace(made, wall=made.wall - 15 * 86_400)
+    (data / "upgrades/snapshot/upgrade.json").write_bytes(msgspec.json.encode(aged))
+    server.start()
+    await until(lambda: not (data / "upgrades").exists())
+    assert blob(data, FILES[0]).read_bytes() == FILES[0]
+
+
+def test_doctor_tells_the_state_of_the_data(data: Path) -> None:
+    def states() -> list[tuple[str, str]]:
+        return [(each.state, each.text) for each in check_versions(settings(None, str(data)))][1:]
+
+    old = content(data)
+    assert states() == [("ok", "The data are from an earlier version. The next start changes"
+                         " their form. It makes a snapshot first.")]  # fmt: skip
+    assert content(data) == old
+    good(upgrade(data))
+    assert "`hearth rollback` can return" in states()[0][1]
+    good(rollback(data))
+    assert states()[1][0] == "warning"
+    assert str(kept_in(data)) in states()[1][1]
+
+
+def test_expected_data_are_never_created(data: Path, tmp_path: Path) -> None:
+    expect, empty = {"HEARTH_SERVER_EXPECT_DATA": "true"}, tmp_path / "volume"
+    for words in (
+        ("serve", "--listen", "127.0.0.1:0"),
+        ("admin", "user", "create", "ann", "--link"),
+    ):
+        assert "Mount the disk or volume" in refused(hearth(*words, "--data", empty, **expect))
+        assert not empty.exists()
+    good(upgrade(data, **expect))
+
+
+# Storage servers
+
+
+def rows_of(address: str) -> dict[str, list[str]]:
+    """Return the columns, indexes and rows of a PostgreSQL database."""
+    public = "FROM information_schema.columns WHERE table_schema = 'public'"
+    with connect(parsed(address, "test")) as wire:
+        tables = {name for (name,) in wire.execute(f"SELECT table_name {public}")}
+        asked = {name: f"SELECT * FROM {name}" for name in tables - {"hearth_server"}}
+        asked["columns"] = f"SELECT table_name, column_name, data_type, is_nullable {public}"
+        asked["indexes"] = "SELECT indexdef FROM pg_indexes WHERE schemaname = 'public'"
+        return {name: sorted(map(repr, wire.execute(text))) for name, text in asked.items()}
+
+
+def test_postgresql_goes_there_and_back(tmp_path: Path) -> None:
+    schema, address = "0028_refusals", databases.server().create()
+    data = earlier.from_dump(tmp_path / "data", schema)
+    engine = postgres()(address, "mine", new=True)
+    with closing(engine.connect(write=True)) as connection:
+        migrate(
+            connection, engine.words, [m for m in migrations(engine.without) if m.name <= schema]
+        )
+        connection.begin(write=True)
+        assert connection.wire is not None
+        fill(connection.wire, data / "metadata.db", {})
+        connection.commit()
+    (data / "metadata.db").unlink()
+    (data / "metadata.postgresql").write_text("mine\n")
+    old, env = rows_of(address), {"HEARTH_STORAGE_METADATA": address}
+    good(hearth("admin", "--data", data, "user", "create", "later", "--link", **env))
+    assert rows_of(address) != old
+    assert "Name it in metadata" in refused(rollback(data))
+    assert "- accounts: 1 new" in good(rollback(data, **env))
+    assert rows_of(address) == old
+    assert not (data / "metadata.db").exists()
+    assert "later" not in good(hearth("admin", "--data", data, "user", "list", **env))
+    with closing(sqlite3.connect(kept_in(data) / "metadata.db")) as sql:
+        assert sql.execute("SELECT 1 FROM users WHERE username = 'later'").fetchone()
+
+
+def test_with_cassandra_the_way_back_is_a_backup(data: Path) -> None:
+    (data / "messages.cassandra").write_text("mine\n")
+    found = check_versions(settings(None, str(data)))[1]
+    assert (found.state, found.text.endswith("It makes no snapshot.")) == ("warning", True)
+    assert "in Cassandra, where no rollback is possible" in refused(rollback(data))
+
+
+async def test_a_bucket_keeps_all_files_while_a_snapshot_exists(
+    data: Path, s3: S3Server, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    env = bucket_settings(s3.place())
+    good(hearth("files", "copy", "--data", data, "--to", env["HEARTH_STORAGE_FILES"], **env))
+    for name, value in env.items():
+        monkeypatch.setenv(name, value)
+
+    async def deletable() -> int:
+        async with opened(settings(None, str(data))) as world:
+            return sum([len(some) async for some in world.blobs.older(time.time() + 3600)])
+
+    old = content(data)
+    assert await deletable() == 0
+    assert "Newer files are only in s3://" in good(rollback(data))
+    assert content(data) == old
+    monkeypatch.setenv("HEARTH_UPDATES_SNAPSHOT", "false")
+    assert await deletable() == len(FILES)
