@@ -178,6 +178,8 @@ export function reactAtOnce(messageId: Id, emoji: Emoji, on: boolean): void {
 
 export const reducers: Reducers = {
   READY() {
+    // The server may have gone back to earlier data, which have these messages again.
+    gone.clear();
     for (const [id, stretch] of Object.entries(stretches)) {
       if (id === viewed) setStretches(id, { stale: true, missed: stretch?.ids.at(-1) });
       else if (stretch) drop(id);

@@ -82,6 +82,15 @@ test("a loaded history has no gaps, keeps live messages, and never brings back d
   expect(stretches[ROOM]?.atStart).toBe(false);
 });
 
+test("a new session shows the history of a server that went back to earlier data", () => {
+  view(ROOM);
+  place(ROOM, page(0, 10), "newest", { atEnd: true });
+  apply("MESSAGE_DELETE", { id: id(3), channel_id: ROOM });
+  ready();
+  place(ROOM, page(0, 5), "newest", { atEnd: true });
+  expect(stretches[ROOM]?.ids).toEqual([0, 1, 2, 3, 4].map(id));
+});
+
 test("the reply to an own message undoes no earlier event", () => {
   place(ROOM, [], "newest", { atEnd: true });
   apply("MESSAGE_CREATE", message(id(1), { author: me as Message["author"] }));
