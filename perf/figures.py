@@ -191,6 +191,9 @@ NAMES = {
     "standby.redis": Name(
         "storage", "Redis fails, replica promoted after 1 s", "pause of writing", "s"
     ),
+    "snapshot": Name(
+        "backup", "1 million messages, 10 GB in 50,000 files", "snapshot before an upgrade", "s"
+    ),
     "year.backup": Name("backup", "1 million messages, 10,000 files", "pause of all writes", "ms"),
     "year.backup.ack": Name("backup", "200 messages/s during a backup", "confirmation p99", "ms"),
     "year.backup.seconds": Name("backup", "1 million messages, 10,000 files", "duration", "s"),

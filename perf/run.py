@@ -30,6 +30,7 @@ import pushes
 import rooms
 import scrolling
 import seed
+import snapshots
 import standbys
 import starts
 import successors
@@ -54,6 +55,7 @@ MODULES = (
     pushes,
     rooms,
     scrolling,
+    snapshots,
     standbys,
     starts,
     successors,
