@@ -18,6 +18,7 @@ from hearth.commands.invite import invite
 from hearth.commands.message import message
 from hearth.commands.messages import messages
 from hearth.commands.move import move
+from hearth.commands.proxy import proxy
 from hearth.commands.role import role
 from hearth.commands.rollback import rollback
 from hearth.commands.serve import serve
@@ -38,6 +39,7 @@ admin.add_command(alert)
 admin.add_command(operators)
 main.add_command(doctor)
 main.add_command(cluster)
+main.add_command(proxy)
 main.add_command(move)
 main.add_command(upgrade)
 main.add_command(rollback)

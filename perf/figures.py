@@ -89,6 +89,9 @@ NAMES = {
     ),
     "idle.plain": Name("memory", "10,000 sessions", "memory per session", "KiB"),
     "idle.zlib": Name("memory", "10,000 sessions with zlib-stream", "memory per session", "KiB"),
+    "certificate": Name(
+        "certificates", "renewal by a test authority", "until visitors get the new one", "s"
+    ),
     "successor": Name("several workers", "the first worker is killed", "pause of text", "s"),
     "crowd": Name("several workers", "100,000 people log in at once", "until all are in", "s"),
     "crowd.memory": Name("several workers", "100,000 people are logged in", "memory", "MB"),

@@ -16,6 +16,7 @@ import sys
 import apart
 import breaks
 import calls
+import certificates
 import clusters
 import cold
 import crowd
@@ -58,6 +59,7 @@ MODULES = (
     snapshots,
     standbys,
     starts,
+    certificates,
     successors,
     used,
 )

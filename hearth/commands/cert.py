@@ -1,49 +1,16 @@
 """`hearth admin cert`: certificates for tests and local networks, and their authority."""
 
 import contextlib
-import ipaddress
 import json
-import os
 import socket
-import subprocess
-import tempfile
 from pathlib import Path
 
 import click
 
 from hearth.commands.operator import Operator, by_first_operator
 from hearth.commands.ownership import acting_for_owner
-
-CA_DAYS, DAYS = 3650, 397
-"""Validity of the authority and of a certificate. Browsers accept none that is valid for longer."""
-
-_CURVE = ("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes")
-
-_CA = """[req]
-distinguished_name = name
-x509_extensions = extensions
-prompt = no
-[name]
-CN = {name}
-[extensions]
-basicConstraints = critical, CA:TRUE, pathlen:0
-keyUsage = critical, keyCertSign, cRLSign
-subjectKeyIdentifier = hash
-"""
-
-_SERVER = """[req]
-distinguished_name = name
-prompt = no
-[name]
-CN = {name}
-[extensions]
-basicConstraints = critical, CA:FALSE
-keyUsage = critical, digitalSignature
-extendedKeyUsage = serverAuth
-subjectKeyIdentifier = hash
-authorityKeyIdentifier = keyid
-subjectAltName = {names}
-"""
+from hearth.edge.hosts import address_of, is_name
+from hearth.edge.whole_files import replace_file
 
 
 @click.command()
@@ -54,15 +21,14 @@ subjectAltName = {names}
 def cert(operator: Operator, names: tuple[str, ...]) -> None:
     """Create a certificate for tests and local networks."""
     folder = operator.config.server.data / "tls"
-    known = [*dict.fromkeys([*names, *own_names()])]
-    for name in known:
+    for name in names:
         if not _is_name(name):
             raise click.ClickException(f"{name} is neither a host name nor an address.")
     try:
         with acting_for_owner(folder.parent):
             folder.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
             folder.mkdir(mode=0o700, exist_ok=True)
-            made_ca = _make(folder, known)
+            known, made_ca = _make(folder, names)
     except OSError as error:
         raise click.ClickException(f"{error.filename or folder}: {error.strerror}.") from None
     value = {
@@ -85,7 +51,7 @@ def cert(operator: Operator, names: tuple[str, ...]) -> None:
         "  Python:   SSL_CERT_FILE=ca.pem      Node: NODE_EXTRA_CA_CERTS=ca.pem      "
         "curl: --cacert ca.pem\n"
         "  Browsers: import it among the authorities that may identify websites\n"
-        f"Keep {folder / 'ca.key'} secret. Anyone who has it can pose as any website to these"
+        f"Keep {folder / 'ca.key'} secret. Anyone who has it can pose as this server to these"
         " clients."
     )
 
@@ -105,78 +71,29 @@ def own_names() -> list[str]:
 
 
 def _is_name(name: str) -> bool:
-    if _is_address(name):
-        return True
-    labels = name.removeprefix("*.").split(".")
-    return len(name) <= 253 and all(
-        0 < len(label) < 64 and label.isascii() and label.replace("-", "").isalnum()
-        for label in labels
-    )
+    return address_of(name) is not None or is_name(name.removeprefix("*."))
 
 
-def _is_address(name: str) -> bool:
+def _make(folder: Path, wanted: tuple[str, ...]) -> tuple[list[str], bool]:
+    """Write the files, replacing older ones. Return the names, and whether the authority is new."""
+    # Other commands do not need these modules.
+    from hearth.net.certificates.authority import Authority
+    from hearth.net.tls import BadCertificate
+
+    file, names = folder / "ca.pem", [*dict.fromkeys([*wanted, *own_names()])]
     try:
-        ipaddress.ip_address(name)
-    except ValueError:
-        return False
-    return True
-
-
-def _make(folder: Path, names: list[str]) -> bool:
-    """Write the files, replacing older ones. Return whether the authority is new."""
-    ca, ca_key = folder / "ca.pem", folder / "ca.key"
-    with tempfile.TemporaryDirectory(dir=folder) as place:
-        work = Path(place)
-        new = not (ca.exists() and ca_key.exists())
-        if new:
-            (work / "ca.cnf").write_text(_CA.format(name=f"Hearth on {names_host(names)}"))
-            _openssl(
-                "req", "-x509", *_CURVE, "-days", CA_DAYS, "-config", work / "ca.cnf",
-                "-keyout", work / "ca.key", "-out", work / "ca.pem",
-            )  # fmt: skip
-            _put(work / "ca.key", ca_key, 0o600)
-            _put(work / "ca.pem", ca, 0o644)
-        listed = ",".join(f"{'IP' if _is_address(name) else 'DNS'}:{name}" for name in names)
-        (work / "server.cnf").write_text(_SERVER.format(name=names_host(names)[:64], names=listed))
-        _openssl(
-            "req", "-new", *_CURVE, "-config", work / "server.cnf",
-            "-keyout", work / "key.pem", "-out", work / "request.pem",
-        )  # fmt: skip
-        _openssl(
-            "x509", "-req", "-in", work / "request.pem", "-CA", ca, "-CAkey", ca_key,
-            "-set_serial", int.from_bytes(os.urandom(16)) >> 1, "-days", DAYS, "-sha256",
-            "-extfile", work / "server.cnf", "-extensions", "extensions",
-            "-out", work / "certificate.pem",
-        )  # fmt: skip
-        _put(work / "key.pem", folder / "key.pem", 0o600)
-        _put(work / "certificate.pem", folder / "certificate.pem", 0o644)
-    return new
-
-
-def names_host(names: list[str]) -> str:
-    """Return the main name of a certificate: the first that is not an address."""
-    return next((name for name in names if not _is_address(name)), names[0])
-
-
-def _put(source: Path, target: Path, mode: int) -> None:
-    source.chmod(mode)
-    source.replace(target)
-
-
-def _openssl(*words: str | int | Path) -> None:
-    try:
-        # The arguments are files. Names were checked by `_is_name` and are inside one of them.
-        done = subprocess.run(  # noqa: S603
-            ["openssl", *map(str, words)],  # noqa: S607 - wherever the system keeps it
-            capture_output=True,
-            text=True,
-            umask=0o077,
-            check=False,
-        )
-    except FileNotFoundError:
-        raise click.ClickException(
-            "The openssl command is missing. On Debian, install it with `apt-get install openssl`."
-        ) from None
-    if done.returncode:
-        said = (done.stderr.strip().splitlines() or ["no reason given"])[-1]
-        raise click.ClickException(f"openssl failed: {said}.")
+        known = Authority.read(file) if file.with_suffix(".key").exists() else None
+    except BadCertificate as error:
+        raise click.ClickException(str(error)) from None
+    authority = known or Authority.create(file, names)
+    for name in wanted:
+        if not authority.permits(name):
+            raise click.ClickException(
+                f"The authority {file} was not created for {name}. Delete that file and repeat the"
+                " command with all names. Clients must then trust the new authority."
+            )
+    names = [name for name in names if authority.permits(name)]
+    certificate, key = authority.issue(names)
+    replace_file(folder / "key.pem", key)
+    replace_file(folder / "certificate.pem", certificate, 0o644)
+    return names, known is None

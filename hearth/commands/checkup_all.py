@@ -13,6 +13,7 @@ CHECKS: tuple[tuple[str, str], ...] = (
     ("alerts", "checkup_server.check_alerts"),
     ("operators", "checkup_server.check_operators"),
     ("ports", "checkup_ports.check_listening"),
+    ("certificate", "checkup_tls.check_tls"),
     ("disk", "checkup_machine.check_disk"),
     ("clock", "checkup_server.check_time"),
     ("memory", "checkup_machine.check_memory"),

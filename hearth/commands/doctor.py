@@ -239,11 +239,12 @@ def _look(config: "Config") -> "tuple[Sequence[Finding], Sequence[Route]]":
     """Return all findings, and the ways to the media server."""
     # Only this command needs these modules.
     from hearth.commands import checkup
+    from hearth.commands.checkup_tls import check_tls
     from hearth.commands.checkup_voice import check_ways
     from hearth.core.ports.voice import Route
 
     now_s = time.time()
-    here = [*checkup.check_endpoint(config), *checkup.check_certificate(config, now_s)]
+    here = [*checkup.check_endpoint(config), *check_tls(config)]
     call: dict[str, Any] = {"operation": "report_voice", "params": {}, "body": None}
     try:
         reply = ask(config.server.data / "admin.sock", call)

@@ -5,8 +5,9 @@ from pathlib import Path
 
 import click
 
+from hearth.commands.first_start import offers_setup, serve_with_setup
 from hearth.commands.ownership import acting_for_owner
-from hearth.commands.settings import failures, settings
+from hearth.commands.settings import failures, own_settings, settings
 from hearth.edge import logs
 
 
@@ -28,7 +29,8 @@ def serve(config: Path | None, data: str | None, listen: tuple[str, ...]) -> Non
     from hearth.server.run import serve as serve_until_stopped
     from hearth.server.succession import is_successor, is_trial
 
-    chosen = settings(config, data, ",".join(listen) or None)
+    given = config, data, ",".join(listen) or None
+    chosen = settings(*given)
     logs.setup(chosen.log.level)
 
     def ready(address: str) -> None:
@@ -42,4 +44,7 @@ def serve(config: Path | None, data: str | None, listen: tuple[str, ...]) -> Non
         count = workers_of(chosen)
         if count > 1 or chosen.cluster.address or is_successor() or is_trial():
             sys.exit(serve_with_workers(chosen, count, ready, claim))
-        run(lambda: serve_until_stopped(chosen, ready, claim))
+        if offers_setup(chosen, own_settings(*given)):
+            serve_with_setup(lambda: settings(*given), ready, claim)
+        else:
+            run(lambda: serve_until_stopped(chosen, ready, claim))

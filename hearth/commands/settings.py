@@ -8,19 +8,29 @@ from pathlib import Path
 import click
 
 from hearth.commands.ownership import owner_name
-from hearth.config import Config, ConfigError, load
+from hearth.config import Config, ConfigError
+from hearth.config.derived import Values
+from hearth.config.load import gather, settle, with_choice
 from hearth.store.whole import has_data
 
 
 def settings(config: Path | None, data: str | None, listen: str | None = None) -> Config:
     """Return the settings, with the options of the command line on top. Exit if one is invalid."""
+    try:
+        return settle(with_choice(own_settings(config, data, listen)))
+    except ConfigError as error:
+        raise click.ClickException(str(error)) from None
+
+
+def own_settings(config: Path | None, data: str | None, listen: str | None) -> Values:
+    """Return only the settings that the operator has set. Exit if one is invalid."""
     given = {
         name: text
         for name, text in (("server.data", data), ("http.listen", listen))
         if text is not None
     }
     try:
-        return load(config, given=given)
+        return gather(config, given=given)
     except ConfigError as error:
         raise click.ClickException(str(error)) from None
 

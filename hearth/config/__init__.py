@@ -1,6 +1,7 @@
 """The settings of Hearth: `sections` defines them, `load` reads them, `docs` describes them."""
 
 from hearth.config.load import ConfigError, load, variable
+from hearth.config.reach import Tls
 from hearth.config.sections import (
     SECTIONS,
     Config,
@@ -12,7 +13,6 @@ from hearth.config.sections import (
     Registration,
     Server,
     Storage,
-    Tls,
     Voice,
 )
 from hearth.config.values import Ip, Network

@@ -10,6 +10,9 @@ from typing import Annotated, Any, Literal, cast, get_args, get_origin
 import msgspec
 from msgspec import Meta
 
+from hearth.config import derived
+from hearth.config.derived import Values
+from hearth.config.reach import Host
 from hearth.config.sections import SECTIONS, Config
 from hearth.config.values import Ip, Network, NodePlace
 
@@ -28,7 +31,16 @@ def load(
     `environ` replaces the environment of this process. `given` maps "section.key" to the text of a
     command line option. Raises ConfigError.
     """
-    values: dict[str, dict[str, Any]] = {section: {} for section in SECTIONS}
+    return settle(gather(file, environ, given))
+
+
+def gather(
+    file: Path | None,
+    environ: Mapping[str, str] | None = None,
+    given: Mapping[str, str] | None = None,
+) -> Values:
+    """Return the settings that are set, without defaults. The arguments are those of `load`."""
+    values: Values = {section: {} for section in SECTIONS}
     if file is not None:
         for section, table in _read(file).items():
             if section not in SECTIONS:
@@ -47,6 +59,19 @@ def load(
     for path, text in (given or {}).items():
         section, _, key = path.partition(".")
         values[section][key] = _checked("command line", section, key, text, strict=False)
+    return values
+
+
+def with_choice(values: Values) -> Values:
+    """Return the settings with those that the setup page has stored. Raises ConfigError."""
+    file = derived.data_of(values) / derived.CHOSEN
+    if derived.takes_choice(values) and os.path.exists(file):
+        derived.add_choice(values, gather(file, {}))
+    return values
+
+
+def settle(values: Values) -> Config:
+    """Return the settings with their defaults. Raises ConfigError if they contradict each other."""
     if values["http"].get("listen") == ():
         raise ConfigError("listen in section [http] must name at least one address.")
     if len(values["tls"].keys() & {"certificate", "key"}) == 1:
@@ -64,6 +89,9 @@ def load(
             f" set {variables} in the environment."
         )
     _check_cluster(values)
+    if problem := derived.names_problem(values):
+        raise ConfigError(problem)
+    derived.derive_from_names(values)
     return Config(**{name: kind(**values[name]) for name, kind in SECTIONS.items()})  # pyright: ignore[reportArgumentType]
 
 
@@ -156,6 +184,8 @@ def _converted(kind: type, value: object) -> object:
         return Network(value)
     if kind is Ip and isinstance(value, str):
         return Ip(value)
+    if kind is Host and isinstance(value, str):
+        return Host(value)
     if kind is NodePlace and isinstance(value, str):
         return NodePlace(value)
     raise ValueError("not one")

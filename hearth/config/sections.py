@@ -9,6 +9,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta, Struct, field
 
+from hearth.config.reach import Setup, Tls
 from hearth.config.values import (
     Address,
     BucketEndpoint,
@@ -24,7 +25,6 @@ from hearth.config.values import (
     FileType,
     Ips,
     Kbps,
-    KeyFile,
     Keyspace,
     MailPassword,
     MailPort,
@@ -114,23 +114,6 @@ class Http(Struct, frozen=True, kw_only=True):
     """Maximum number of open HTTP connections per address, and of gateway connections as well. The
     /64 network of an IPv6 address counts as one address. There is no limit for this machine, Unix
     sockets and trusted proxies."""
-
-
-class Tls(Struct, frozen=True, kw_only=True):
-    """HTTPS without a proxy. If both files are set, every TCP address of `listen` uses TLS 1.2 or
-    later.
-
-    Hearth looks for new files each second, and uses a new certificate from the next connection on.
-    If a new file cannot be used, the log says why and the old certificate stays. The log also warns
-    daily, from 14 days before a certificate expires.
-    """
-
-    certificate: File | None = None
-    """File with the server's certificate, followed by the intermediate certificates, in PEM.
-    [`hearth admin cert`](cli.md#hearth-admin) creates one for tests and local networks."""
-
-    key: KeyFile | None = None
-    """File with the private key of the certificate, in PEM and without a password."""
 
 
 class Metrics(Struct, frozen=True, kw_only=True):
@@ -456,6 +439,7 @@ class Config(Struct, frozen=True, kw_only=True):
     server: Server = field(default_factory=Server)
     http: Http = field(default_factory=Http)
     tls: Tls = field(default_factory=Tls)
+    setup: Setup = field(default_factory=Setup)
     metrics: Metrics = field(default_factory=Metrics)
     log: Log = field(default_factory=Log)
     limits: Limits = field(default_factory=Limits)
@@ -475,6 +459,7 @@ SECTIONS: dict[str, type[Struct]] = {
     "server": Server,
     "http": Http,
     "tls": Tls,
+    "setup": Setup,
     "metrics": Metrics,
     "log": Log,
     "limits": Limits,

@@ -14,3 +14,12 @@ def own_ipv4() -> str:
         except OSError:
             return LOOPBACK
         return str(probe.getsockname()[0])
+
+
+def every_address() -> str:
+    """Return the host that stands for all addresses of this machine, with IPv6 if it has that."""
+    try:
+        socket.socket(socket.AF_INET6).close()
+    except OSError:
+        return "0.0.0.0"  # noqa: S104
+    return "::"

@@ -13,6 +13,7 @@ from typing import Any
 
 from hearth.net.proxies import counted_as, plain
 from hearth.net.rest.sockets import HttpServer, is_media
+from hearth.net.tls import Certificate
 
 logger = logging.getLogger(__name__)
 
@@ -20,6 +21,12 @@ BACKLOG = 4096
 INHERITED = "inherited"
 _ACCEPTS = 64
 """Connections accepted in one step of the event loop, so that open ones get their turn."""
+
+_HELLO_BYTES = 5 + (1 << 14)
+"""Maximum size of the first record of a TLS handshake."""
+
+_HELLO_LOOK_S = 0.05
+"""Interval of the looks for the rest of that record."""
 
 _FULL = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)
 
@@ -183,14 +190,14 @@ class Listener:
     """
 
     def __init__(
-        self, http: HttpServer, sock: socket.socket, tls: SSLContext | None, *, ours: bool = True
+        self, http: HttpServer, sock: socket.socket, tls: Certificate | None, *, ours: bool = True
     ) -> None:
         self._http = http
         self._ours = ours
         self._socket = sock
         self._name = sock.getsockname()
         self._is_unix = sock.family == socket.AF_UNIX
-        self._tls = None if self._is_unix else tls
+        self.certificate = None if self._is_unix else tls
         self._url = url_of(sock, tls=tls is not None)
         self._server: asyncio.Server | None = None
         self._loop = asyncio.get_running_loop()
@@ -213,7 +220,7 @@ class Listener:
 
     async def open(self) -> None:
         """Accept connections from now on."""
-        if self._tls is None:
+        if self.certificate is None:
             make = self._loop.create_unix_server if self._is_unix else self._loop.create_server
             self._server = await make(self._http.accept, sock=self._socket, backlog=BACKLOG)
             return
@@ -282,6 +289,22 @@ class Listener:
             self._loop.remove_reader(sock)
         return sock.recv(1, socket.MSG_PEEK)
 
+    async def _context_for(self, sock: socket.socket) -> SSLContext:
+        """Return the context for a connection. An authority that tests this server has its own."""
+        assert self.certificate is not None
+        challenges, usual = self.certificate.challenges, self.certificate.context
+        if challenges is None or not challenges.awaits_handshake():
+            return usual
+        await self._peek(sock)
+        # The first record can come in several packets. Its bytes 3 and 4 have its length.
+        async with asyncio.timeout(self._http.head_timeout_s):
+            while challenges.awaits_handshake():
+                hello = sock.recv(_HELLO_BYTES, socket.MSG_PEEK)
+                if not hello.startswith(b"\x16") or len(hello) >= 5 + int.from_bytes(hello[3:5]):
+                    return challenges.context_for(hello) or usual
+                await asyncio.sleep(_HELLO_LOOK_S)
+        return usual
+
     async def _greet(self, sock: socket.socket, key: str) -> None:
         try:
             if self._http.media is not None and is_media(await self._peek(sock)):
@@ -291,7 +314,7 @@ class Listener:
             await self._loop.connect_accepted_socket(
                 self._http.accept,
                 sock,
-                ssl=self._tls,
+                ssl=await self._context_for(sock),
                 ssl_handshake_timeout=self._http.head_timeout_s,
             )
         except OSError:  # Includes errors of TLS and timeouts.

@@ -6,12 +6,26 @@ import ssl
 from datetime import UTC, datetime
 from pathlib import Path
 
+from hearth.net.certificates.challenges import Challenges
+
 logger = logging.getLogger(__name__)
 
 SOON_DAYS = 14
 """Warnings begin this many days before a certificate expires."""
 
+ALERT = "certificate"
+"""The key of alerts about the certificate."""
+
 _DAY_S = 86_400
+
+
+def expiry_text(ends: datetime | None, wall: float) -> str | None:
+    """Return a sentence about the end of a certificate if that is within `SOON_DAYS`, or past."""
+    if ends is None or ends.timestamp() >= wall + SOON_DAYS * _DAY_S:
+        return None
+    return (
+        f"The certificate {'expires' if ends.timestamp() > wall else 'expired'} on {ends.date()}."
+    )
 
 
 class BadCertificate(Exception):
@@ -21,16 +35,30 @@ class BadCertificate(Exception):
 class Certificate:
     """A certificate and its key on disk. `context` always has the last valid pair.
 
-    Clients need TLS 1.2 or later. Raises BadCertificate.
+    Clients need TLS 1.2 or later. Raises BadCertificate, unless the server has `challenges`: it
+    then gets the certificate itself, and handshakes fail until it has one.
     """
 
-    def __init__(self, certificate: Path, key: Path) -> None:
+    def __init__(self, certificate: Path, key: Path, challenges: Challenges | None = None) -> None:
         self.certificate = certificate
         self.key = key
-        self._seen = self._stamp()
-        self._try()
+        self.challenges = challenges
         self.context = _context()
-        self.context.load_cert_chain(certificate, key, _no_password)
+        self.ends: datetime | None = None
+        """The end of the certificate that clients get."""
+        self._seen = self._stamp()
+        try:
+            self._load()
+        except BadCertificate:
+            if challenges is None:
+                raise
+
+    def _load(self) -> None:
+        # A context keeps a new certificate even if its key does not fit, so another context tries
+        # the pair first.
+        self._try()
+        self.context.load_cert_chain(self.certificate, self.key, _no_password)
+        self.ends = self.expires_at()
 
     def refresh(self) -> None:
         """Load the files again if they have changed. New connections use the new certificate.
@@ -41,10 +69,7 @@ class Certificate:
         if seen == self._seen:
             return
         try:
-            # A context keeps a new certificate even if its key does not fit, so another context
-            # tries the pair first.
-            self._try()
-            self.context.load_cert_chain(self.certificate, self.key, _no_password)
+            self._load()
         except (BadCertificate, OSError) as error:
             logger.error("certificate not taken reason=%s", error)
         else:
@@ -55,7 +80,7 @@ class Certificate:
     def warn(self, now: datetime) -> None:
         """Log a warning if the certificate has expired, or will within `SOON_DAYS`."""
         ends = self.expires_at()
-        if ends is None:
+        if ends is None or self.challenges is not None:  # Short-lived ones always end soon.
             return
         left_s = (ends - now).total_seconds()
         if left_s <= 0:

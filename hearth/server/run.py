@@ -24,6 +24,7 @@ from hearth.core.operations import Principal
 from hearth.edge.metrics import Metrics
 from hearth.edge.tasks import Tasks
 from hearth.net.admin import AdminDoor, answer
+from hearth.net.certificates.challenges import Challenges
 from hearth.net.gateway import saved
 from hearth.net.gateway.connection import Gateway
 from hearth.net.listen import Listener, inherited, sockets
@@ -35,6 +36,7 @@ from hearth.net.workers.owner import Owner, OwnerBus
 from hearth.net.workers.relay import VOICE_SOCKET
 from hearth.server import restart
 from hearth.server.crew import OWNER, Worker
+from hearth.server.https import Https, trust_of
 from hearth.server.jobs import DAY_S, every, start_consumers, start_jobs
 from hearth.server.mail import open_mail
 from hearth.server.media_streams import MEDIA_SOCKET, accept_streams
@@ -54,6 +56,7 @@ from hearth.world.world import World
 
 if TYPE_CHECKING:
     from hearth.server.member import Member
+    from hearth.server.setup import Setup
 
 T = TypeVar("T")
 
@@ -94,12 +97,14 @@ async def serve(
     *,
     member: "Member | None" = None,
     stop: "Stop | None" = None,
+    setup: "Setup | None" = None,
 ) -> None:
     """Serve until SIGTERM or SIGINT.
 
     `ready` is called with each address once it accepts connections. `claim` is called with a claim
     link if nobody can log in yet. If this is the owner among several workers, it is `worker`. In a
-    cluster, `member` is this node, which owns the server, and `stop` exists already.
+    cluster, `member` is this node, which owns the server, and `stop` exists already. A new
+    server can have a `setup` page.
     """
     stop = stop or Stop(worker)
     metrics = Metrics()
@@ -164,6 +169,9 @@ async def serve(
         open_previews(config, world)
         listeners = await listen(config, http, world.tasks, worker)
         world.settings.origin = config.http.public_url or (member or listeners[0]).url
+        https = Https(config, rest, http)
+        stack.push_async_callback(https.close)
+        await https.open(listeners)
         places = [each.place for each in listeners if each.place]
         world.settings.listening = [each.url for each in listeners]
         voice = None
@@ -176,6 +184,9 @@ async def serve(
                 await owner.accept_voice(data / VOICE_SOCKET, rest.voice)
                 world.tasks.start(accept_streams(data / MEDIA_SOCKET, http), name="streams")
             owner.begin()
+        if setup is not None:
+            await setup.open(rest, https, listeners, stop.reopen)
+        await https.settle(stop)
         link = await _first_claim(world)
         if link is not None:
             claim(link)
@@ -231,6 +242,8 @@ class Stop(asyncio.Event):
         super().__init__()
         self.whole = asyncio.Event()
         """Set when the whole server stops."""
+        self.again = False
+        """Whether this process opens the server again after it has stopped."""
         self.replaced = always_alone
         """Whether another worker accepts the connections of this one."""
         self._place = None if worker is None else worker.place
@@ -250,8 +263,15 @@ class Stop(asyncio.Event):
         """Whether the other workers continue."""
         return not self.whole.is_set()
 
+    def reopen(self) -> None:
+        """Stop the server so that it can open again, unless a signal ends the process."""
+        if not self.is_set():
+            self._stop()
+            self.again = True
+
     def _stop(self) -> None:
         restart.cancel()
+        self.again = False
         self.whole.set()
         self.set()
 
@@ -355,6 +375,7 @@ def doors(
         unready=whole.unready,
         metrics_token=config.metrics.token,
     )
+    rest.trust = trust_of(config)
     server = HttpServer(
         rest.handle,
         counts=Counts(http.connections_per_address, unlimited, requests),
@@ -374,13 +395,14 @@ async def listen(
     """Accept connections, with TLS if there is a certificate."""
     tls = None
     if config.tls.certificate is not None and config.tls.key is not None:
-        certificate = Certificate(config.tls.certificate, config.tls.key)
+        challenges = Challenges(config.server.data) if config.tls.names else None
+        certificate = Certificate(config.tls.certificate, config.tls.key, challenges)
         certificate.warn(datetime.now(UTC))
         tasks.start(every(1.0, certificate.refresh), name="certificate")
         tasks.start(
             every(DAY_S, lambda: certificate.warn(datetime.now(UTC))), name="certificate-end"
         )
-        tls = certificate.context
+        tls = certificate
     # The launcher of several workers keeps their sockets open, as systemd does.
     passed = inherited() if worker is None else worker.sockets
     opened = sockets(config.http.listen, passed) if worker is None else worker.sockets

@@ -141,7 +141,7 @@ class House:
         counts = Counts(most, lambda address: free)
         self.http = HttpServer(self.handle, counts=counts, **wish)
         self.bodies: list[int] = []
-        self.tls: ssl.SSLContext | None = None
+        self.tls: Certificate | None = None
         self.household = False
         self.listener: Listener | None = None
         self.port = 0
@@ -283,7 +283,7 @@ async def test_tls_handshakes_per_address_are_limited(
     made = json.loads(done.stdout)
     house = House(3, head_timeout_s=3600.0)
     house.household = household
-    house.tls = Certificate(Path(made["certificate"]), Path(made["key"])).context
+    house.tls = Certificate(Path(made["certificate"]), Path(made["key"]))
     await opened(houses, house)
     silent = [await house.connect() for _ in range(4)]
     ends = [asyncio.create_task(reader.read()) for reader, _ in silent]

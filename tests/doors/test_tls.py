@@ -2,7 +2,6 @@
 
 import json
 import os
-import shutil
 import socket
 import ssl
 import stat
@@ -15,10 +14,6 @@ import pytest
 
 from tests.command import hearth
 from tests.harness import PASSWORD, Server
-
-pytestmark = pytest.mark.skipif(
-    shutil.which("openssl") is None, reason="the openssl command is missing"
-)
 
 
 def cert(data: Path, *words: str) -> dict[str, Any]:
@@ -186,3 +181,13 @@ def test_invalid_certificate_names_are_refused(tmp_path: Path, name: str) -> Non
     assert done.returncode == 1
     assert "neither a host name nor an address" in done.stderr
     assert not (tmp_path / "data").exists()
+
+
+def test_an_authority_is_kept_if_it_cannot_vouch_for_a_new_name(tmp_path: Path) -> None:
+    root = Path(cert(tmp_path, "--name", "*.chat.test")["ca"])
+    before = root.read_bytes()
+    assert "nas.lan" in cert(tmp_path, "--name", "nas.lan", "--name", "a.chat.test")["names"]
+    done = hearth("admin", "--data", tmp_path, "cert", "--name", "example.org")
+    assert done.returncode == 1
+    assert "was not created for example.org" in done.stderr
+    assert root.read_bytes() == before

@@ -4,7 +4,6 @@ import asyncio
 import json
 import shutil
 import socket
-import ssl
 from collections.abc import AsyncGenerator, Callable
 from contextlib import asynccontextmanager
 from pathlib import Path
@@ -15,6 +14,7 @@ from aiohttp import web
 
 from hearth.net.listen import Listener
 from hearth.net.rest.sockets import Counts, HttpServer
+from hearth.net.tls import Certificate
 from hearth.sfu.sfu import Sfu
 from tests.command import hearth
 from tests.sfu.conftest import Rig, until
@@ -27,7 +27,7 @@ async def hello(request: web.BaseRequest) -> web.Response:
 
 @asynccontextmanager
 async def listening(
-    media: Callable[[Callable[[], None]], object | None], tls: ssl.SSLContext | None
+    media: Callable[[Callable[[], None]], object | None], tls: Certificate | None
 ) -> AsyncGenerator[tuple[int, HttpServer]]:
     """Listen on a port that accepts HTTP and `Media.stream`."""
     http = HttpServer(
@@ -50,20 +50,18 @@ async def listening(
 
 
 @pytest.fixture(params=["plain", "tls"])
-def tls(request: pytest.FixtureRequest, tmp_path: Path) -> ssl.SSLContext | None:
-    """Return None, or a TLS context with a self-signed certificate."""
+def tls(request: pytest.FixtureRequest, tmp_path: Path) -> Certificate | None:
+    """Return None, or a certificate."""
     if request.param == "plain":
         return None
     if shutil.which("openssl") is None:
         pytest.skip("the openssl command is missing")
     done = hearth("admin", "--data", tmp_path, "cert", "--json", "--name", "localhost")
     made = json.loads(done.stdout)
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(made["certificate"], made["key"])
-    return context
+    return Certificate(Path(made["certificate"]), Path(made["key"]))
 
 
-async def test_media_and_http_share_a_port(rig: Rig, tls: ssl.SSLContext | None):
+async def test_media_and_http_share_a_port(rig: Rig, tls: Certificate | None):
     async with listening(rig.sfu.stream, tls) as (port, http), aiohttp.ClientSession() as session:
         peer, browser = rig.sfu.join(1, 11, ALL), rig.browser()
         rig.sfu.tcp_port = port

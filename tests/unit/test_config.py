@@ -114,6 +114,17 @@ TEXTS = {
     "allowed_hosts": "ntfy.lan,192.168.1.5:8090,[fd00::5]",
 }
 
+REACH = {
+    ("tls", "names"): "chat.example.org,203.0.113.7",
+    ("tls", "issuer"): "own",
+    ("tls", "acme_directory"): "https://ca.example.org/acme",
+    ("tls", "acme_root"): "/etc/root.pem",
+    ("tls", "redirect"): "[::]:8000",
+    ("setup", "host"): "192.168.1.5",
+    ("setup", "https_port"): "8443",
+    ("setup", "http_port"): "8000",
+}
+
 ENGINES = ("metadata", "messages", "files", "s3_key_id", "s3_secret")
 """The settings that every cluster needs."""
 
@@ -134,6 +145,12 @@ def test_environment_overrides_every_key(section: str, key: str):
         config = load(None, engines | {variable(section, each): CLUSTER[each] for each in CLUSTER})
         value = getattr(config.cluster, key)
         assert (value if isinstance(value, str) else ",".join(value)) == CLUSTER[key]
+        return
+    if (section, key) in REACH:
+        text = REACH[section, key]
+        environ = {"HEARTH_TLS_NAMES": "chat.lan", variable(section, key): text}
+        value = getattr(getattr(load(None, environ), section), key)
+        assert (",".join(value) if isinstance(value, tuple) else str(value)) == text
         return
     environ = {variable(section, key): TEXTS[key]}
     if section == "tls":

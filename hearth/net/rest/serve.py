@@ -38,7 +38,7 @@ from hearth.edge.metrics import CONTENT_TYPE, Metrics
 from hearth.net.gateway.connection import Connection, Gateway
 from hearth.net.gateway.upgrade import read_handshake, take_over
 from hearth.net.proxies import FORWARDED_FOR, Proxies, counted_as, is_here, plain
-from hearth.net.rest import unsubscribe
+from hearth.net.rest import qr, unsubscribe
 from hearth.net.rest.bodies import read_body
 from hearth.net.rest.files import Files
 from hearth.net.rest.reference import DOCUMENTS, unchanging
@@ -46,6 +46,7 @@ from hearth.net.rest.replies import JSON, JsonReply, is_ordinary, limit_lines
 from hearth.net.rest.routes import Routes, parameters
 from hearth.net.rest.sockets import Counts
 from hearth.net.rest.static import SHARE, Static
+from hearth.net.rest.trust import Trust
 from hearth.world.gate import Check, Sent, call
 from hearth.world.scopes import Open
 from hearth.world.world import World
@@ -75,6 +76,9 @@ http_logger.addFilter(_OneLine())
 
 VIA = "1.1 hearth"
 """A header of each 429. Without it, discord.py raises an error instead of waiting."""
+
+SETUP = "/setup"
+"""The path of the setup page, and of its requests."""
 
 BODY_LIMIT_BYTES = 1024 * 1024
 CROWDED_S = 5.0
@@ -134,6 +138,9 @@ class Rest:
         self._report = report
         self._unready = unready
         self._static = Static()
+        self.trust = Trust()
+        self.setup: Callable[[web.BaseRequest], Awaitable[web.Response]] | None = None
+        """Answers the setup page while a new server has one."""
         gateway.left = counts.leave
         self._public = public_url
         self._count = count
@@ -200,10 +207,12 @@ class Rest:
                 return await self._files.answer(request, path.split("/", 2)[2]), "file"
             if path.startswith(unsubscribe.PREFIX) and request.method in ("GET", "HEAD", "POST"):
                 return await unsubscribe.answer(self.world, request), "unsubscribe"
+            if path == SETUP and request.method == "POST" and self.setup is not None:
+                return await self.setup(request), "setup"
             if path == SHARE and request.method == "POST":
                 return self._respond(303, None, {"Location": "/"}), "share"
             if request.method in ("GET", "HEAD"):
-                shown = self._static.answer(path, request.headers)
+                shown = self.page(path, request)
                 if shown is not None:
                     return shown, name
             raise Refused(ROUTE_NOT_FOUND)
@@ -222,6 +231,13 @@ class Rest:
         except Exception:
             logger.exception("call failed method=%s route=%s", request.method, _shape(path))
             return self._refuse(Refused(INTERNAL)), name
+
+    def page(self, path: str, request: web.BaseRequest) -> web.Response | None:
+        """Return a file of the web client, or one that its pages show. Return None for others."""
+        if path.startswith(qr.PREFIX):
+            return qr.answer(path, self.world.settings.origin, self.trust)
+        shown = self.trust.answer(path)
+        return self._static.answer(path, request.headers) if shown is None else shown
 
     def client(self, request: web.BaseRequest) -> str:
         """Return the address of the client, or "" for a Unix socket."""

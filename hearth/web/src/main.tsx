@@ -8,7 +8,7 @@ import { duration } from "./core/duration.ts";
 import { entry as text } from "./i18n/entry.ts";
 import { refusals } from "./i18n/refusals.ts";
 import { watchUpdates } from "./parts/update.ts";
-import { Entry, entryOf, Invite, isOpen, MailPage, Settings, Shell, VoiceCheck, withoutSecret } from "./routes.ts";
+import { Entry, entryOf, Invite, isOpen, MailPage, Settings, Setup, Shell, Trust, VoiceCheck, Welcome, withoutSecret } from "./routes.ts";
 import { applyPrefs, places } from "./store/prefs.ts";
 import { session } from "./store/session.ts";
 import { whenSettled } from "./store/settled.ts";
@@ -35,7 +35,7 @@ if (window.trustedTypes) {
 }
 
 const HOME = "/channels/@me";
-const isView = (at: string) => /^\/(channels|settings)(\/|$)/.test(at);
+const isView = (at: string) => /^\/(channels|settings|welcome)(\/|$)/.test(at);
 
 /** The page that a person who was logged out asked for. The log-in leads there. */
 let wanted = isView(path()) ? path() : "";
@@ -66,6 +66,12 @@ function App(): JSX.Element {
     <>
       <Suspense fallback={<Splash />}>
         <Switch fallback={<Splash />}>
+          <Match when={path() === "/setup"}>
+            <Setup />
+          </Match>
+          <Match when={path() === "/trust"}>
+            <Trust />
+          </Match>
           <Match when={isOpen(path())}>
             <VoiceCheck />
           </Match>
@@ -76,6 +82,9 @@ function App(): JSX.Element {
           </Match>
           <Match when={invited()} keyed>
             {(code) => <Invite code={code} />}
+          </Match>
+          <Match when={session.phase === "in" && path() === "/welcome"}>
+            <Welcome />
           </Match>
           <Match when={session.phase === "in" && path().startsWith("/settings")}>
             <Settings />

@@ -10,11 +10,14 @@ export const MailPage = lazy(() => import("./views/MailPage.tsx"));
 export const Invite = lazy(() => import("./views/Invite.tsx"));
 export const Shell = lazy(() => import("./views/Shell.tsx"));
 export const VoiceCheck = lazy(() => import("./views/VoiceCheck.tsx"));
+export const Setup = lazy(() => import("./views/Setup.tsx"));
+export const Trust = lazy(() => import("./views/Trust.tsx"));
+export const Welcome = lazy(() => import("./views/Welcome.tsx"));
 export const Settings = lazy(() => import("./views/Settings.tsx"));
 
 /** Return whether everyone can open a page, logged in or not. */
 export function isOpen(path: string): boolean {
-  return /^\/voice-check\/?$/.test(path);
+  return /^\/(voice-check|setup|trust)\/?$/.test(path);
 }
 
 /**

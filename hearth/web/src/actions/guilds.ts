@@ -36,7 +36,12 @@ export async function createGuild(name: string, names: Record<"texts" | "text" |
     { id: "3", type: ChannelType.CATEGORY, name: names.voices },
     { id: "4", type: ChannelType.VOICE, name: names.voice, parent_id: "3" },
   ];
-  const made = await request<Guild>("POST", "/guilds", { body: { name, channels, system_channel_id: "2" } });
+  return createWithChannels({ name, channels, system_channel_id: "2" });
+}
+
+/** Create a guild whose `channels` have placeholders as IDs, and wait until the client has it. */
+export async function createWithChannels(body: Record<string, unknown>): Promise<Guild> {
+  const made = await request<Guild>("POST", "/guilds", { body });
   await arrival(made.id);
   return made;
 }

@@ -10,7 +10,7 @@ import { session } from "../store/session.ts";
 import { Button } from "../ui/Button.tsx";
 import { TextField } from "../ui/Field.tsx";
 import { Flame } from "../ui/Icon.tsx";
-import { follow, navigate } from "../ui/router.ts";
+import { follow, navigate, path } from "../ui/router.ts";
 import { say } from "../ui/toast.tsx";
 import styles from "./Entry.module.css";
 import { InvitedTo, lookUp } from "./Invite.tsx";
@@ -78,7 +78,8 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
         say(reasonOf(failure), true);
       }
     }
-    navigate("/", { replace: true });
+    // The setup of a new server continues after its first account.
+    navigate(path() === "/welcome" ? "/welcome" : "/", { replace: true });
   };
   const run = async () => {
     const [name, now] = [username().trim(), step()];

@@ -1,0 +1,30 @@
+"""`hearth proxy`: print the settings that put Hearth behind a web server."""
+
+import click
+
+from hearth.core.proxy_lines import PROXIES, proxy_lines
+from hearth.edge.hosts import address_of, normal_host
+
+
+@click.command()
+@click.argument("domain")
+@click.option(
+    "--for",
+    "wanted",
+    type=click.Choice(PROXIES, case_sensitive=False),
+    help="Print the lines of this proxy only.",
+)
+@click.option(
+    "--port", type=click.IntRange(1, 65535), default=8080, help="Hearth's port. Default: 8080."
+)
+def proxy(domain: str, wanted: str | None, port: int) -> None:
+    """Print the lines for nginx, Caddy, Traefik and Apache."""
+    try:
+        host = normal_host(domain)
+    except ValueError:
+        host = None
+    if host is None or address_of(host) is not None:
+        raise click.BadParameter("Name a domain such as chat.example.org.", param_hint="DOMAIN")
+    lines = proxy_lines(host, port)
+    shown = (f"# {name}\n{lines[name]}" for name in PROXIES if wanted in (None, name))
+    click.echo("\n".join(shown), nl=False)

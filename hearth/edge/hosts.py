@@ -1,0 +1,74 @@
+"""Tells host names and IP addresses apart, and those of private networks from public ones."""
+
+from ipaddress import IPv4Address, IPv6Address, ip_address, ip_network
+
+PRIVATE_NETWORKS = tuple(
+    ip_network(each)
+    for each in (
+        "10.0.0.0/8",
+        "172.16.0.0/12",
+        "192.168.0.0/16",
+        "100.64.0.0/10",  # Many VPNs use these addresses.
+        "127.0.0.0/8",
+        "fc00::/7",
+        "::1/128",
+    )
+)
+
+PRIVATE_DOMAINS = ("local", "lan", "home", "home.arpa", "internal", "localhost")
+"""Endings that no name on the internet has."""
+
+
+def address_of(host: str) -> IPv4Address | IPv6Address | None:
+    """Return a host as an IP address, or None if it is none."""
+    try:
+        return None if "%" in host else ip_address(host)
+    except ValueError:
+        return None
+
+
+def is_name(host: str) -> bool:
+    """Return whether a text is a host name in ASCII."""
+    labels = host.split(".")
+    return (
+        len(host) <= 253
+        and not labels[-1].isdecimal()
+        and all(
+            0 < len(label) < 64 and label.isascii() and label.replace("-", "").isalnum()
+            for label in labels
+        )
+    )
+
+
+def normal_host(text: str) -> str:
+    """Return a host name or an IP address as certificates contain it. Raises ValueError."""
+    if (address := address_of(text)) is not None:
+        return str(address)
+    name = text.lower().removesuffix(".")
+    # Python's codec for other letters follows older rules than browsers, so it is not used.
+    if not is_name(name):
+        raise ValueError("no host")
+    return name
+
+
+def is_below(name: str, domain: str) -> bool:
+    """Return whether a name is this domain, or lies in it."""
+    return f".{name}".lower().endswith(f".{domain}".lower())
+
+
+def is_private(host: str) -> bool:
+    """Return whether a name or an address can exist in private networks only."""
+    address = address_of(host)
+    if address is None:
+        return any(is_below(host, domain) for domain in PRIVATE_DOMAINS)
+    return any(address in network for network in PRIVATE_NETWORKS)
+
+
+def place_of(host: str, port: int) -> str:
+    """Return HOST:PORT, with brackets around an IPv6 address."""
+    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+
+
+def origin_of(scheme: str, host: str, port: int) -> str:
+    """Return the URL of a host, without the port if it is the usual one."""
+    return f"{scheme}://{place_of(host, port)}".removesuffix(":443" if scheme == "https" else ":80")

@@ -1,0 +1,1 @@
+"""Gets certificates: from an authority by ACME, or from an authority of this server."""

@@ -1,0 +1,128 @@
+"""An authority for one home network. Name constraints keep it from vouching for other websites."""
+
+import secrets
+from collections.abc import Sequence
+from ipaddress import ip_network
+from pathlib import Path
+from typing import Self
+
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes
+from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
+
+from hearth.edge.hosts import PRIVATE_DOMAINS, PRIVATE_NETWORKS, address_of, is_below, is_private
+from hearth.edge.whole_files import replace_file
+from hearth.net.certificates import parts
+from hearth.net.tls import BadCertificate
+
+AUTHORITY_DAYS, DAYS = 20 * 365, 397
+"""Validity of the authority and of a certificate. Browsers accept none that is valid for longer."""
+
+
+class Authority:
+    """A root certificate and its key."""
+
+    def __init__(self, certificate: x509.Certificate, key: parts.Key) -> None:
+        self.certificate = certificate
+        self._key = key
+
+    @classmethod
+    def read(cls, file: Path) -> Self | None:
+        """Return the authority in a file, or None if there is none. Its key is in a `.key` file.
+
+        Raises BadCertificate and OSError.
+        """
+        if not file.exists():
+            return None
+        try:
+            certificate = x509.load_pem_x509_certificate(file.read_bytes())
+            key = parts.read_key(file.with_suffix(".key").read_bytes())
+        except (FileNotFoundError, ValueError):
+            key = certificate = None
+        if certificate is None or key is None or certificate.public_key() != key.public_key():
+            raise BadCertificate(
+                f"The authority {file} or its key is damaged. Restore both from a backup, or delete"
+                " both to create a new authority."
+            )
+        return cls(certificate, key)
+
+    @classmethod
+    def create(cls, file: Path, hosts: Sequence[str]) -> Self:
+        """Create and store an authority for all private names and addresses, and for `hosts`."""
+        permitted: list[x509.GeneralName] = [
+            *map(x509.DNSName, PRIVATE_DOMAINS),
+            *map(x509.IPAddress, PRIVATE_NETWORKS),
+        ]
+        for host in hosts:
+            if is_private(host):
+                continue
+            if address_of(host) is None:
+                permitted.append(x509.DNSName(host.removeprefix("*.")))
+            else:
+                permitted.append(x509.IPAddress(ip_network(host)))
+        # Devices confuse authorities with equal names.
+        title = f"Hearth on {hosts[0][:40]} ({secrets.token_hex(3)})"
+        name, key = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, title)]), parts.new_key()
+        certificate = (
+            parts.draft(name, name, key, AUTHORITY_DAYS)
+            .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
+            .add_extension(_usage(authority=True), critical=True)
+            # Without this, some systems would also trust it for programs and mail.
+            .add_extension(x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH]), critical=False)
+            .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), False)
+            .add_extension(x509.NameConstraints(permitted, None), critical=True)
+            .sign(key, hashes.SHA256())
+        )
+        # The certificate comes last: without it, there is no authority.
+        file.unlink(missing_ok=True)
+        replace_file(file.with_suffix(".key"), parts.key_pem(key))
+        replace_file(file, parts.certificate_pem(certificate), 0o644)
+        return cls(certificate, key)
+
+    def permits(self, host: str) -> bool:
+        """Return whether clients accept a certificate of this authority for a host."""
+        try:
+            found = self.certificate.extensions.get_extension_for_class(x509.NameConstraints)
+        except x509.ExtensionNotFound:
+            return True
+        permitted, address = found.value.permitted_subtrees or [], address_of(host)
+        if address is None:
+            return any(is_below(host, x.value) for x in permitted if isinstance(x, x509.DNSName))
+        networks = [ip_network(x.value) for x in permitted if isinstance(x, x509.IPAddress)]
+        return any(address in network for network in networks)
+
+    def issue(self, hosts: Sequence[str]) -> tuple[bytes, bytes]:
+        """Return a new certificate for a server and its key, both in PEM."""
+        key = parts.new_key()
+        subject = x509.Name([x509.NameAttribute(NameOID.ORGANIZATION_NAME, "Hearth")])
+        issuer = x509.AuthorityKeyIdentifier.from_issuer_public_key(self._key.public_key())
+        certificate = (
+            parts.draft(subject, self.certificate.subject, key, DAYS)
+            .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
+            .add_extension(_usage(authority=False), critical=True)
+            .add_extension(x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH]), critical=False)
+            .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), False)
+            .add_extension(issuer, critical=False)
+            .add_extension(parts.alternative_names(hosts), critical=False)
+            .sign(self._key, hashes.SHA256())
+        )
+        return parts.certificate_pem(certificate), parts.key_pem(key)
+
+
+def fingerprint_of(certificate: x509.Certificate) -> str:
+    """Return the SHA-256 fingerprint of a certificate as devices show it."""
+    return certificate.fingerprint(hashes.SHA256()).hex(":").upper()
+
+
+def _usage(*, authority: bool) -> x509.KeyUsage:
+    return x509.KeyUsage(
+        digital_signature=not authority,
+        content_commitment=False,
+        key_encipherment=False,
+        data_encipherment=False,
+        key_agreement=False,
+        key_cert_sign=authority,
+        crl_sign=authority,
+        encipher_only=False,
+        decipher_only=False,
+    )

@@ -1,0 +1,82 @@
+"""The answer to the open challenge of an authority, for HTTP-01 and TLS-ALPN-01 (RFC 8737)."""
+
+import hashlib
+import ssl
+from collections.abc import Generator
+from contextlib import contextmanager
+from pathlib import Path
+
+HTTP, ALPN = "http-01", "tls-alpn-01"
+
+HTTP_PREFIX = "/.well-known/acme-challenge/"
+
+PROTOCOL = "acme-tls/1"
+"""The protocol that an authority asks for in its handshake."""
+
+
+class Challenges:
+    """One challenge at a time. The handshake can reach any worker, so its answer is in a file."""
+
+    def __init__(self, data: Path) -> None:
+        self._file = data / "challenge.pem"
+        self._answers: dict[str, str] = {}
+
+    @contextmanager
+    def published(self, kind: str, host: str, token: str, answer: str) -> Generator[None]:
+        """Answer a challenge during the block. Raises OSError."""
+        try:
+            if kind == HTTP:
+                self._answers[token] = answer
+            else:
+                # The authority connects only after this, so no reader needs the file to be whole.
+                self._file.touch(0o600)
+                self._file.write_bytes(_certificate(host, answer))
+            yield
+        finally:
+            self.withdraw()
+
+    def withdraw(self) -> None:
+        """Answer no challenge, not even one that a killed process has left."""
+        self._answers.clear()
+        self._file.unlink(missing_ok=True)
+
+    def answer(self, path: str) -> str | None:
+        """Return the body for a request by HTTP, or None if the path has none."""
+        return self._answers.get(path.removeprefix(HTTP_PREFIX))
+
+    def awaits_handshake(self) -> bool:
+        """Return whether an authority may connect by TLS now."""
+        return self._file.exists()
+
+    def context_for(self, hello: bytes) -> ssl.SSLContext | None:
+        """Return the context for a ClientHello of an authority, or None for any other.
+
+        Python cannot choose a certificate by the protocol. Raises OSError.
+        """
+        if bytes([len(PROTOCOL)]) + PROTOCOL.encode() not in hello:
+            return None
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.minimum_version = ssl.TLSVersion.TLSv1_2
+        context.set_alpn_protocols([PROTOCOL])
+        context.load_cert_chain(self._file)
+        return context
+
+
+def _certificate(host: str, answer: str) -> bytes:
+    """Return the certificate that contains the hash of an answer, and its key."""
+    from cryptography import x509
+    from cryptography.hazmat.primitives import hashes
+
+    from hearth.net.certificates import parts
+
+    key = parts.new_key()
+    name = x509.Name([x509.NameAttribute(x509.NameOID.ORGANIZATION_NAME, "ACME challenge")])
+    octets = b"\x04\x20" + hashlib.sha256(answer.encode()).digest()
+    proof = x509.UnrecognizedExtension(x509.ObjectIdentifier("1.3.6.1.5.5.7.1.31"), octets)
+    certificate = (
+        parts.draft(name, name, key, 2)
+        .add_extension(parts.alternative_names([host]), critical=False)
+        .add_extension(proof, critical=True)
+        .sign(key, hashes.SHA256())
+    )
+    return parts.certificate_pem(certificate) + parts.key_pem(key)

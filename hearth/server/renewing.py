@@ -1,0 +1,155 @@
+"""Gets the certificate for `names`, renews it in time, and alerts the operators if that fails."""
+
+import asyncio
+import logging
+from collections.abc import Callable
+from contextlib import suppress
+from math import inf
+
+import msgspec
+from cryptography import x509
+
+from hearth.actions.operator.alerts import clear_alert, raise_alert
+from hearth.config import Config
+from hearth.config.derived import ISSUED
+from hearth.edge.whole_files import replace_file
+from hearth.net.certificates import parts
+from hearth.net.certificates.renewal import (
+    FAILURE,
+    FIRST_PAUSE_S,
+    Failure,
+    due_at,
+    pause_after,
+    read_failure,
+)
+from hearth.net.tls import ALERT, expiry_text
+from hearth.server.issuers import AcmeIssuer, NotIssued, OwnIssuer
+from hearth.world.world import World
+
+logger = logging.getLogger(__name__)
+
+LOOK_S = 60.0
+"""Maximum time between two looks at the clock, which can jump."""
+
+ASK_S = 6 * 3600.0
+"""Interval at which the authority is asked when to renew."""
+
+CALM_S = 3600.0
+"""Pause after a renewal. Without it, a wrong clock would order certificates without end."""
+
+
+class Renewer:
+    """Keeps the file of the certificate valid. `use` lets the listeners load it at once."""
+
+    def __init__(
+        self, config: Config, world: World, issuer: AcmeIssuer | OwnIssuer, use: Callable[[], None]
+    ) -> None:
+        self._data, self._hosts = config.server.data, config.tls.names
+        self._world, self._issuer, self._use = world, issuer, use
+        self._now, self._wall = world.clock.now, world.clock.wall
+        self._head = f"Issued by {issuer.name}\n".encode()
+        """The first line of the file. Another issuer in the settings needs a new certificate."""
+        self._certificate = self._read()
+        self._window: tuple[float, float] | None = None
+        self._ask_at = self._try_at = -inf
+        self.failure = read_failure(self._data)
+        if self.failure is not None:
+            # A restart often follows a repair, so it shortens the pause.
+            left_s = self.failure.wall + FIRST_PAUSE_S - self._wall()
+            self._try_at = self._now() + min(left_s, FIRST_PAUSE_S)
+        self.tried = asyncio.Event()
+        """Set once there is a valid certificate, or a try has failed."""
+
+    @property
+    def valid(self) -> bool:
+        """Whether clients get a certificate for all names that has not expired."""
+        found = self._certificate
+        return found is not None and found.not_valid_after_utc.timestamp() > self._wall()
+
+    async def run(self) -> None:
+        """Renew the certificate whenever that is due."""
+        while True:
+            if self.valid:
+                self.tried.set()
+                await self._ask()
+            if self._wait_s() <= 0:
+                await self._renew()
+            await self._alert()
+            self.tried.set()
+            await asyncio.sleep(min(max(self._wait_s(), 0.0), LOOK_S))
+            self._certificate = self._read()
+
+    def _wait_s(self) -> float:
+        """Return the time until the next try."""
+        found, due_s = self._certificate, 0.0
+        if found is not None:
+            begin, end = found.not_valid_before_utc, found.not_valid_after_utc
+            due = due_at(begin.timestamp(), end.timestamp(), self._window, found.serial_number)
+            due_s = due - self._wall()
+        return max(due_s, self._try_at - self._now())
+
+    def _read(self) -> x509.Certificate | None:
+        """Return the stored certificate if it is whole, and fits the settings."""
+        try:
+            pem = (self._data / ISSUED).read_bytes()
+            found, key = x509.load_pem_x509_certificate(pem), parts.read_key(pem)
+        except (OSError, ValueError):
+            return None
+        fits = pem.startswith(self._head) and {*parts.hosts_of(found)} == {*self._hosts}
+        return found if fits and found.public_key() == key.public_key() else None
+
+    async def _ask(self) -> None:
+        """Learn when the authority wants a renewal. It asks for an early one before it revokes."""
+        if self._certificate is None or self._now() < self._ask_at:
+            return
+        self._ask_at = self._now() + ASK_S
+        try:
+            self._window = await self._issuer.window(self._certificate)
+        except (NotIssued, OSError) as error:
+            logger.info("no time for the renewal reason=%s", error)
+
+    async def _renew(self) -> None:
+        try:
+            chain, key = await self._issuer.issue(self._certificate)
+            await asyncio.to_thread(replace_file, self._data / ISSUED, self._head + chain + key)
+        except NotIssued as error:
+            await self._fail(error)
+        except OSError as error:
+            text = f"The certificate cannot be stored in {self._data}: {error.strerror}."
+            await self._fail(NotIssued(text, "Free some space, and check the permissions."))
+        except Exception:
+            logger.exception("renewal failed")
+            await self._fail(NotIssued("An unexpected error occurred.", "The log has details."))
+        else:
+            self._use()
+            found = self._certificate = x509.load_pem_x509_certificate(chain)
+            life = found.not_valid_after_utc - found.not_valid_before_utc
+            self._try_at = self._now() + min(CALM_S, life.total_seconds() / 4)
+            self._window, self._ask_at, self.failure = None, -inf, None
+            with suppress(OSError):
+                (self._data / FAILURE).unlink()
+
+    async def _fail(self, error: NotIssued) -> None:
+        count = 1 if self.failure is None else self.failure.count + 1
+        pause_s = pause_after(count, validation=error.validation, wished_s=error.wait_s)
+        failure = Failure(str(error), error.remedy, count, self._wall(), pause_s)
+        with suppress(OSError):
+            await asyncio.to_thread(
+                replace_file, self._data / FAILURE, msgspec.json.encode(failure)
+            )
+        self.failure, self._try_at = failure, self._now() + pause_s
+        logger.warning("no new certificate retry_s=%d reason=%s", pause_s, error)
+
+    async def _alert(self) -> None:
+        """Tell the operators of a failure once the end is near."""
+        text = None
+        if self.failure is not None and self._certificate is None:
+            text = f"There is no certificate for {', '.join(self._hosts)}."
+        elif self.failure is not None and self._certificate is not None:
+            text = expiry_text(self._certificate.not_valid_after_utc, self._wall())
+            text = text and f"{text} Its renewal has failed."
+        if text is None or self.failure is None:
+            await clear_alert(self._world, ALERT)
+        else:
+            remedy = f"{self.failure.remedy} `hearth doctor` shows the reason."
+            await raise_alert(self._world, ALERT, text, remedy)

@@ -1,0 +1,23 @@
+// Requests of the setup page and the help page for devices. They are no operations, and also work without HTTPS.
+import type { Authority, Problem, SetupState } from "../core/setup.ts";
+
+const TIMEOUT_MS = 10_000;
+
+/** Return the state of the setup after an optional choice, or the reason why there is none. */
+export async function askSetup(body: object): Promise<SetupState | Problem> {
+  try {
+    const reply = await fetch("/setup", { method: "POST", body: JSON.stringify(body), signal: AbortSignal.timeout(TIMEOUT_MS) });
+    if (reply.ok) return (await reply.json()) as SetupState;
+    // After the setup, the server no longer knows this path.
+    const said = (await reply.json().catch(() => ({}))) as { problem?: Problem };
+    return said.problem ?? (reply.status < 500 ? "link" : "silent");
+  } catch {
+    return "silent";
+  }
+}
+
+/** Return the server's own authority, or null if it has none. */
+export async function askAuthority(): Promise<Authority | null> {
+  const reply = await fetch("/trust/facts");
+  return reply.ok ? ((await reply.json()) as Authority | null) : null;
+}

@@ -1,0 +1,45 @@
+// The facts of the setup page and of the help page for devices.
+
+export type Way = "domain" | "address" | "home" | "proxy";
+
+/** The present choice, and how far the server is with it. */
+export interface Chosen {
+  way: Way;
+  host: string;
+  state: "waiting" | "ready" | "failed";
+  /** The page on which the setup continues. */
+  url: string;
+  reason: string;
+  /** The settings of each proxy, by its name. */
+  lines: Record<string, string>;
+}
+
+export interface SetupState {
+  /** The main address of the server's machine. */
+  address: string;
+  private: boolean;
+  port: number;
+  /** Why the server cannot have the port for HTTPS. */
+  blocked: { port: number; reason: "taken" | "forbidden"; program: string; proxy: string | null } | null;
+  chosen: Chosen | null;
+}
+
+export type Problem = "link" | "request" | "silent" | "disk" | "port" | "private" | Way;
+
+/** The authority of a server in a home network. `url` is its help page. */
+export interface Authority {
+  url: string;
+  origin: string;
+  fingerprint: string;
+}
+
+export const DEVICES = ["ios", "android", "windows", "mac", "linux"] as const;
+export type Device = (typeof DEVICES)[number];
+
+/** Return the kind of a device by the name of its browser. An iPad calls itself a Mac, but has a touch screen. */
+export function deviceOf(agent: string, touches: boolean): Device {
+  if (/iPhone|iPad/.test(agent) || (/Macintosh/.test(agent) && touches)) return "ios";
+  if (/Android/.test(agent)) return "android";
+  if (/Windows/.test(agent)) return "windows";
+  return /Macintosh/.test(agent) ? "mac" : "linux";
+}

@@ -1,0 +1,73 @@
+// The parts that the pages of the setup share.
+import { createEffect, createUniqueId, For, type JSX, Show } from "solid-js";
+import { common } from "../i18n/common.ts";
+import { setup as text } from "../i18n/setup.ts";
+import { Flame, Icon } from "../ui/Icon.tsx";
+import entry from "./Entry.module.css";
+import styles from "./Setup.module.css";
+
+/** The steps: the way to the server, the account, the community, and the invite. */
+const STEPS = 4;
+
+/** One page of the setup. */
+export function Page(props: { step?: number; title: string; intro: string; onSubmit?: () => void; children?: JSX.Element }): JSX.Element {
+  createEffect(() => {
+    document.title = `${props.title} · Hearth`;
+  });
+  return (
+    <main class={entry.page}>
+      <form
+        class={`${entry.card} ${styles.card}`}
+        novalidate
+        onSubmit={(event) => {
+          event.preventDefault();
+          props.onSubmit?.();
+        }}
+      >
+        <p class={entry.brand}>
+          <Flame size={32} /> {common.brand}
+          <Show when={props.step}>{(step) => <span class={styles.step}>{text.step({ step: step(), steps: STEPS })}</span>}</Show>
+        </p>
+        <div role="status">
+          <h1>{props.title}</h1>
+          <p class="soft">{props.intro}</p>
+        </div>
+        {props.children}
+      </form>
+    </main>
+  );
+}
+
+/** A choice of a few options, each with a sentence about it. */
+export function Cards<T extends string>(props: {
+  label: string;
+  value: T;
+  options: { value: T; title: string; about: string }[];
+  onChange: (value: T) => void;
+}): JSX.Element {
+  const name = createUniqueId();
+  return (
+    <fieldset class={styles.cards}>
+      <legend>{props.label}</legend>
+      <For each={props.options}>
+        {(each) => (
+          <label>
+            <input type="radio" name={name} checked={props.value === each.value} onChange={() => props.onChange(each.value)} />
+            <b>{each.title}</b>
+            <span>{each.about}</span>
+          </label>
+        )}
+      </For>
+    </fieldset>
+  );
+}
+
+/** A warning that belongs to the page. */
+export function Note(props: { children: JSX.Element }): JSX.Element {
+  return (
+    <div class={styles.note} role="note">
+      <Icon name="warning" size={18} />
+      <p>{props.children}</p>
+    </div>
+  );
+}

@@ -1,0 +1,90 @@
+"""Walks through the setup of a new server in a browser, as its owner and the first guest do."""
+
+import contextlib
+import os
+import shutil
+import subprocess
+from collections.abc import AsyncIterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+from playwright.async_api import Browser, expect
+
+from tests.e2e.people import ARGS, CHROMIUM, Reader
+
+DOMAIN = "hearth.test"
+"""A name that leads to 127.0.0.1 for the browsers of tests, and for Pebble."""
+
+
+@contextlib.asynccontextmanager
+async def trusting(browser: Browser, root: Path, home: Path) -> AsyncIterator[Browser]:
+    """Start another browser whose user, with the folder `home`, has installed an authority."""
+    if shutil.which("certutil") is None:
+        pytest.skip("certutil is missing: packaging/test-deps.sh installs it")
+    _install(root, home / ".pki" / "nssdb")
+    made = await browser.browser_type.launch(
+        executable_path=CHROMIUM, args=ARGS, env={**os.environ, "HOME": str(home)}
+    )
+    try:
+        yield made
+    finally:
+        await made.close()
+
+
+def _install(root: Path, store: Path) -> None:
+    store.mkdir(parents=True)
+    for words in (["-N", "--empty-password"], ["-A", "-t", "C,,", "-n", "test", "-i", str(root)]):
+        subprocess.run(["certutil", "-d", f"sql:{store}", *words], check=True)
+
+
+async def visit(browser: Browser, link: str, **context: Any) -> Reader:
+    """Open a link on a device that has never seen this server."""
+    reader = Reader(
+        await (await browser.new_context(service_workers="block", **context)).new_page()
+    )
+    await reader.page.goto(link)
+    return reader
+
+
+async def choose_domain(owner: Reader) -> None:
+    """Get a certificate on the setup page, and continue at the new address."""
+    page = owner.page
+    await page.get_by_role("radio", name="A domain Recommended").check()
+    await page.get_by_role("textbox", name="Domain").fill(DOMAIN)
+    await page.get_by_role("button", name="Get certificate").click()
+    await page.get_by_role("button", name=f"Continue at {DOMAIN}").click()
+
+
+async def create_community(owner: Reader, name: str, icon: Path | None = None) -> str:
+    """Create a community after the first account, and open it. Return the link of its invite."""
+    page = owner.page
+    await expect(page.get_by_role("heading", name="Create your community")).to_be_visible()
+    await page.get_by_role("textbox", name="Name").fill(name)
+    if icon is not None:
+        await page.locator("input[type=file]").set_input_files(icon)
+        await expect(page.get_by_role("button", name="Remove")).to_be_visible()
+    await page.get_by_role("button", name="Create community").click()
+    invite = await page.get_by_label("Invite link").input_value()
+    await expect(page.get_by_alt_text("QR code")).not_to_have_js_property("naturalWidth", 0)
+    await page.get_by_role("button", name=f"Open {name}").click()
+    await owner.connected()
+    return invite
+
+
+async def two_people_talk(browser: Browser, link: str) -> tuple[Reader, Reader]:
+    """Set a server up by its link, invite a guest, and exchange messages. Return both people.
+
+    The server needs the settings of `setup_env(pebble)`, and `browser` must trust `pebble.root`.
+    """
+    owner = await visit(browser, link)
+    await choose_domain(owner)
+    await owner.log_in("olga")
+    guest = await visit(browser, await create_community(owner, "Clay and Fire"))
+    await guest.log_in("gus")
+    await guest.connected()
+    for speaker, listener, text in ((owner, guest, "Welcome!"), (guest, owner, "Glad to be here")):
+        await speaker.say(text)
+        await expect(listener.page.get_by_text(text, exact=True)).to_be_visible()
+    assert guest.page.url.startswith(f"https://{DOMAIN}")
+    return owner, guest

@@ -1,0 +1,91 @@
+"""The first three minutes in a browser: from the printed link to people who talk over HTTPS."""
+
+import socket
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+from PIL import Image
+from playwright.async_api import Browser, Error, expect
+
+from hearth.net.rest.static import DIST
+from tests import pebble as pebbles
+from tests.e2e.setting_up import create_community, trusting, two_people_talk, visit
+from tests.first_start import NewServer
+
+PROGRAM = Path("/proc/self/comm").read_text().strip()
+
+pytestmark = pytest.mark.skipif(
+    not (DIST / "index.html").exists(), reason="the web client is not built: make setup"
+)
+
+
+@contextmanager
+def started(server: NewServer) -> Iterator[NewServer]:
+    try:
+        yield server.start()
+    finally:
+        assert server.stop() == 0
+    assert "Traceback" not in server.log.read_text()
+
+
+async def test_two_people_talk_at_a_domain(browser: Browser, tmp_path: Path) -> None:
+    with (
+        pebbles.running(tmp_path / "pebble") as pebble,
+        started(NewServer(tmp_path / "data", pebble)) as server,
+    ):
+        async with trusting(browser, pebble.root, tmp_path / "home") as device:
+            owner, guest = await two_people_talk(device, server.link)
+            for name in ("photos", "plans", "Living room"):
+                await expect(guest.page.get_by_text(name, exact=True)).to_be_visible()
+            assert owner.faults + guest.faults == []
+
+
+async def test_a_taken_port_leads_to_the_lines_for_a_proxy(
+    browser: Browser, tmp_path: Path
+) -> None:
+    with (
+        started(NewServer(tmp_path / "data")) as server,
+        socket.create_server(("127.0.0.1", server.https_port)),
+    ):
+        page = (await visit(browser, server.link[:-1])).page
+        await expect(page.get_by_role("heading", name="This link no longer works")).to_be_visible()
+        await page.goto(server.link)
+        await expect(page.get_by_role("note")).to_contain_text(f"{PROGRAM} uses port")
+        await expect(page.get_by_role("radio", name="Behind a proxy")).to_be_checked()
+        await page.get_by_role("button", name="Show the settings").click()
+        await expect(page.get_by_text("Enter a domain such as")).to_be_visible()
+        await page.get_by_role("textbox", name="Domain").fill("chat.example.org")
+        await page.keyboard.press("Enter")
+        await expect(page.locator("pre")).to_contain_text("server_name chat.example.org;")
+        await page.get_by_role("radio", name="Caddy").check()
+        await expect(page.locator("pre")).to_contain_text(f"reverse_proxy 127.0.0.1:{server.port}")
+
+
+@pytest.mark.soak
+async def test_devices_at_home_learn_to_trust_the_server(browser: Browser, tmp_path: Path) -> None:
+    with started(NewServer(tmp_path / "data", host="127.0.0.2")) as server:
+        page = (await visit(browser, server.link)).page
+        await page.get_by_role("radio", name="A home network").check()
+        await page.get_by_role("button", name="Create certificate").click()
+        await page.get_by_role("button", name="Continue at 127.0.0.2").click()
+        async with page.expect_download() as coming:
+            await page.get_by_role("link", name="Download the certificate").click()
+        await (await coming.value).save_as(tmp_path / "hearth.crt")
+        help_page = page.url
+        with pytest.raises(Error, match="ERR_CERT_AUTHORITY_INVALID"):
+            await page.goto(f"https://127.0.0.2:{server.https_port}")
+        async with trusting(browser, tmp_path / "hearth.crt", tmp_path / "home") as device:
+            owner = await visit(device, help_page)
+            await owner.page.get_by_role("button", name="Continue securely").click()
+            await owner.log_in("olga")
+            Image.new("RGB", (64, 64), "teal").save(tmp_path / "icon.png")
+            invite = await create_community(owner, "Family", tmp_path / "icon.png")
+            guest = await visit(device, invite)
+            await guest.page.get_by_role("button", name="Continue securely").click()
+            await expect(guest.page.locator("img[src*='/icons/']")).to_be_visible()
+            await guest.log_in("gus")
+            await guest.connected()
+            assert guest.page.url.startswith("https://127.0.0.2:")
+            assert owner.faults + guest.faults == []
