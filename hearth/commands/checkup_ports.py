@@ -7,6 +7,7 @@ import socket
 from hearth.commands.checkup import Finding
 from hearth.commands.checkup_server import consult
 from hearth.config import Config
+from hearth.edge.ports import obstacle_at
 
 _OWN_ADDRESS = {"0.0.0.0": "127.0.0.1", "::": "::1"}  # noqa: S104 - nothing listens here
 """The address at which this machine reaches a port that is open on all addresses."""
@@ -38,13 +39,19 @@ def check_free(place: str, kind: socket.SocketKind = socket.SOCK_STREAM) -> list
             todo = f"Give Hearth the capability CAP_NET_BIND_SERVICE, or change {setting}."
             return [Finding("ports", "warning", text, todo)]
         if error.errno == errno.EADDRINUSE:
-            text = f"Another program uses {protocol} {place}."
-            todo = f"Stop it (`ss -{letter}lpn sport = :{port}` names it), or change {setting}."
+            program = _program_at(host, port) if kind == socket.SOCK_STREAM else ""
+            text = f"{program or 'Another program'} uses {protocol} {place}."
+            todo = f"Stop it (`ss -{letter}lpn sport = :{port}` shows it), or change {setting}."
         else:
             text = f"{protocol} {place} cannot be opened: {error.strerror}."
             todo = f"Set {setting} to an address of this machine."
         return [Finding("ports", "trouble", text, todo)]
     return [Finding("ports", "ok", f"{protocol} {place} is free.")]
+
+
+def _program_at(host: str, port: int) -> str:
+    obstacle = obstacle_at(host, port)
+    return f"The program {obstacle.program}" if obstacle and obstacle.program else ""
 
 
 def _bind(host: str, port: int, kind: socket.SocketKind) -> None:

@@ -14,7 +14,7 @@ def check_https(config: Config) -> list[Finding]:
     if config.tls.certificate is not None or (url is not None and url.startswith("https://")):
         return []
     text = "There is no HTTPS. Browsers offer notifications only on localhost."
-    todo = "Set a certificate in [tls], or use a proxy with TLS. See docs/install.md."
+    todo = "Set names in [tls], or use a proxy with TLS. See docs/https.md."
     return [Finding("https", "warning", text, todo)]
 
 

@@ -20,7 +20,7 @@ from hearth.commands.checkup_services import check_mail
 from hearth.config import Config
 from hearth.config.sections import Mail
 from tests.command import hearth
-from tests.harness import PASSWORD, Server, until, until_yes
+from tests.harness import PASSWORD, Server, own_port, until, until_yes
 from tests.mailbox import link_in, mailbox
 from tests.outages import kill, three_nodes
 from tests.s3_server import S3Server
@@ -33,7 +33,8 @@ Findings = dict[str, list[dict[str, Any]]]
 
 def examine(server: Server, *words: str, **env: str) -> tuple[int, Findings]:
     """Run the doctor. Return its exit code, and the findings of each check."""
-    env = {**server.env, "HEARTH_HTTP_LISTEN": f"{server.host}:{server.port}", **env}
+    own = {"HEARTH_SETUP_HOST": server.host, "HEARTH_SETUP_HTTPS_PORT": str(own_port())}
+    env = {**server.env, "HEARTH_HTTP_LISTEN": f"{server.host}:{server.port}", **own, **env}
     done = hearth("doctor", "--data", server.data, "--json", "--timeout", "50", *words, **env)
     assert done.stderr == ""
     assert SECRET not in done.stdout
@@ -70,7 +71,7 @@ async def test_a_running_server_is_examined_without_a_mail(server: Server) -> No
         assert box.tries == 0
     assert states(found, "server", "alerts", "ports", "mail", "voice") == ["ok"] * 5
     assert "operator add USER" in found["operators"][0]["todo"]
-    assert {"disk", "clock", "memory", "push"} < found.keys()
+    assert {"certificate", "disk", "clock", "memory", "push", "versions"} < found.keys()
     assert not {"database", "messages", "counters", "cluster", "files"} & found.keys()
     # The test cannot choose the memory of its machine.
     assert code == (found["memory"][0]["state"] == "trouble"), found
@@ -118,6 +119,7 @@ async def test_an_alert_reaches_operators_in_every_way(tmp_path: Path) -> None:
     assert code == 1
     assert states(found, "server", "operators") == ["warning", "ok"]
     assert states(found, "ports", "disk", "mail") == ["trouble"] * 3
+    assert found["ports"][0]["text"].startswith("The program ")
     assert "is full, so new messages are refused" in found["alerts"][0]["text"]
 
     del server.env["HEARTH_STORAGE_RESERVE_BYTES"]
