@@ -1,6 +1,6 @@
 """Fixtures for browser tests: one shared browser, and a server with two people for each test."""
 
-from collections.abc import AsyncIterator, Callable, Iterator
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from pathlib import Path
 from shutil import copytree
 
@@ -9,8 +9,10 @@ import pytest_asyncio
 from playwright.async_api import Browser, async_playwright
 
 from hearth.net.rest.static import DIST
-from tests.e2e.people import ARGS, CHROMIUM
+from tests.e2e.people import ARGS, CHROMIUM, SHELL
 from tests.harness import PASSWORD, Client, Server
+
+Launch = Callable[[Path], Awaitable[Browser]]
 
 
 @pytest.fixture(scope="session")
@@ -54,19 +56,36 @@ async def clients(server: Server) -> AsyncIterator[Callable[[str], Client]]:
 
 
 @pytest_asyncio.fixture(scope="session", loop_scope="session")
-async def chromium() -> AsyncIterator[Browser]:
-    """A headless browser. All tests share it, because its start is slow."""
+async def launch() -> AsyncIterator[Launch]:
+    """Return a function that starts a browser once. All tests share it, because that is slow."""
+    running: dict[Path, Browser] = {}
     async with async_playwright() as playwright:
-        running = await playwright.chromium.launch(executable_path=CHROMIUM, args=ARGS)
-        yield running
-        await running.close()
+
+        async def launched(program: Path) -> Browser:
+            if program not in running:
+                running[program] = await playwright.chromium.launch(
+                    executable_path=program, args=ARGS
+                )
+            return running[program]
+
+        yield launched
+        for each in running.values():
+            await each.close()
+
+
+@pytest_asyncio.fixture(scope="session", loop_scope="session")
+async def chromium(launch: Launch) -> Browser:
+    """The whole Chromium, for fixtures that keep pages over several tests."""
+    return await launch(CHROMIUM)
 
 
 @pytest_asyncio.fixture(loop_scope="session")
-async def browser(chromium: Browser) -> AsyncIterator[Browser]:
-    """The shared browser, without anything from other tests."""
-    yield chromium
-    for context in chromium.contexts:
+async def browser(launch: Launch, request: pytest.FixtureRequest) -> AsyncIterator[Browser]:
+    """A shared browser, without anything from other tests."""
+    is_whole = request.node.get_closest_marker("whole_browser") or not SHELL.exists()
+    shared = await launch(CHROMIUM if is_whole else SHELL)
+    yield shared
+    for context in shared.contexts:
         await context.close()
 
 

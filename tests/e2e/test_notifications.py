@@ -10,7 +10,10 @@ from playwright.async_api import Browser, Page, expect
 from tests.e2e.people import CHROMIUM, Reader
 from tests.harness import Client, Server, until
 
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
+pytestmark = [
+    pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
+    pytest.mark.whole_browser,
+]
 
 SENT = """async (bodies) => {
   const worker = await navigator.serviceWorker.ready;

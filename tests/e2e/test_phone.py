@@ -69,6 +69,7 @@ async def _say(page: Page, text: str) -> None:
     await page.get_by_role("button", name="Send", exact=True).tap()
 
 
+@pytest.mark.whole_browser
 async def test_hints_come_once(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
