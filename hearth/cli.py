@@ -6,6 +6,7 @@ from hearth import __version__
 from hearth.commands.admin import admin
 from hearth.commands.alerts import alert, operators
 from hearth.commands.backup import backup, restore
+from hearth.commands.backups import backups
 from hearth.commands.ban import ban
 from hearth.commands.bot import bot
 from hearth.commands.cert import cert
@@ -38,6 +39,7 @@ main.add_command(admin)
 admin.add_command(alert)
 admin.add_command(operators)
 main.add_command(doctor)
+main.add_command(backups)
 main.add_command(cluster)
 main.add_command(proxy)
 main.add_command(move)

@@ -39,6 +39,7 @@ LONGEST = (
     "tests/e2e/test_scenario.py",
     "tests/doors/test_durability.py",
     "tests/doors/test_backup.py",
+    "tests/doors/test_scheduled_backups.py",
     "tests/doors/test_cli.py",
     "tests/e2e/test_composer.py",
     "tests/e2e/test_guild.py",

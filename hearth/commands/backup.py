@@ -18,6 +18,7 @@ from hearth.store.lock import lock
 
 if TYPE_CHECKING:
     from hearth.store.bucket import Bucket
+    from hearth.store.restore import Restored
 
 
 @click.command()
@@ -71,7 +72,7 @@ def restore(operator: Operator, directory: Path, data: str | None, without_damag
 
     config = operator.config if data is None else settings(operator.file, data)
     target = config.server.data
-    with failures(config), acting_for_owner(target, directory), _emptied(target):
+    with failures(config), acting_for_owner(target, directory), emptied(target):
         done = restore_into(
             directory,
             target,
@@ -82,7 +83,12 @@ def restore(operator: Operator, directory: Path, data: str | None, without_damag
             without_damaged=without_damaged,
             opened=lambda place: _bucket(config, place),
         )
-    counts = done.counts
+    show_restored(operator, config, done)
+
+
+def show_restored(operator: Operator, config: Config, done: "Restored", *more: str) -> None:
+    """Print what a restore has put into the data directory, then the lines in `more`."""
+    counts, target = done.counts, config.server.data
     value = {"data": str(target), **msgspec.to_builtins(done)}
     lines = [
         f"{target} contains {some(counts.messages, 'message')}, {some(counts.users, 'user')}"
@@ -91,7 +97,7 @@ def restore(operator: Operator, directory: Path, data: str | None, without_damag
         *_about_files(config, done.bucket),
         *(f"Message {each} is damaged in the backup." for each in done.damaged_messages),
     ]
-    operator.show(value, *lines)
+    operator.show(value, *lines, *more)
 
 
 def _bucket(config: Config, place: str) -> "Bucket":
@@ -123,7 +129,7 @@ def _about_files(config: Config, bucket: str) -> list[str]:
 
 
 @contextmanager
-def _emptied(data: Path) -> Generator[None]:
+def emptied(data: Path) -> Generator[None]:
     """Lock an empty data directory. If the block fails, leave it as it was before."""
     was = data.exists()
     locked = (data / "lock").exists()

@@ -25,6 +25,7 @@ CHECKS: tuple[tuple[str, str], ...] = (
     ("counters", "checkup_services.check_valkey"),
     ("cluster", "checkup_services.check_nodes"),
     ("files", "checkup_services.check_bucket"),
+    ("backups", "checkup_backups.check_backups"),
     ("versions", "checkup_versions.check_versions"),
 )  # fmt: skip
 """Each check: its name, and its function in this folder, which gets the settings.

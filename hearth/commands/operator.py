@@ -31,6 +31,7 @@ _READS = frozenset(
         "create_backup",
         "list_alerts",
         "list_operators",
+        "send_backup",
         "list_users",
         "list_bots",
         "show_account",

@@ -11,6 +11,7 @@ import msgspec
 from msgspec import Meta
 
 from hearth.config import derived
+from hearth.config.backups import backups_fault
 from hearth.config.derived import Values
 from hearth.config.reach import Host
 from hearth.config.sections import SECTIONS, Config
@@ -88,6 +89,8 @@ def settle(values: Values) -> Config:
             f"Section [storage] needs {' and '.join(lacking)} with files in a bucket. You can also"
             f" set {variables} in the environment."
         )
+    if fault := backups_fault(values["backups"]):
+        raise ConfigError(fault)
     _check_cluster(values)
     if problem := derived.names_problem(values):
         raise ConfigError(problem)
@@ -117,6 +120,11 @@ def _check_cluster(values: Mapping[str, Mapping[str, Any]]) -> None:
                 f"Set {key} in section [storage] to {engine}: the nodes of a cluster share it. Or"
                 " remove section [cluster]."
             )
+
+
+def checked(source: str, section: str, key: str, text: str) -> Any:
+    """Return the value of one key, from the text of an option `source`. Raises ConfigError."""
+    return _checked(source, section, key, text, strict=False)
 
 
 def variable(section: str, key: str) -> str:
@@ -156,7 +164,9 @@ def _checked(source: str, section: str, key: str, value: Any, *, strict: bool) -
     try:
         return msgspec.convert(value, kind, strict=strict, dec_hook=_converted)
     except msgspec.ValidationError:
-        said = "" if (section, key) in SECRET else f", not {value!r}"
+        # A wrong place for backups can have a password in it.
+        hidden = (section, key) in {*SECRET, ("backups", "place")}
+        said = "" if hidden else f", not {value!r}"
         raise ConfigError(
             f"{source}: {key} in section [{section}] must be {allowed(kind)}{said}."
         ) from None
@@ -172,6 +182,10 @@ SECRET = {
     ("storage", "counters"),
     ("updates", "url"),
     ("cluster", "key"),
+    ("backups", "public_keys"),
+    ("backups", "s3_secret"),
+    ("backups", "sftp_key"),
+    ("backups", "sftp_password"),
 }
 """Settings whose values never appear in an error."""
 

@@ -9,6 +9,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta, Struct, field
 
+from hearth.config.backups import Backups
 from hearth.config.reach import Setup, Tls
 from hearth.config.values import (
     Address,
@@ -445,6 +446,7 @@ class Config(Struct, frozen=True, kw_only=True):
     limits: Limits = field(default_factory=Limits)
     registration: Registration = field(default_factory=Registration)
     storage: Storage = field(default_factory=Storage)
+    backups: Backups = field(default_factory=Backups)
     media: Media = field(default_factory=Media)
     voice: Voice = field(default_factory=Voice)
     push: Push = field(default_factory=Push)
@@ -465,6 +467,7 @@ SECTIONS: dict[str, type[Struct]] = {
     "limits": Limits,
     "registration": Registration,
     "storage": Storage,
+    "backups": Backups,
     "media": Media,
     "voice": Voice,
     "push": Push,

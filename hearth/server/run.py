@@ -35,6 +35,7 @@ from hearth.net.tls import Certificate
 from hearth.net.workers.owner import Owner, OwnerBus
 from hearth.net.workers.relay import VOICE_SOCKET
 from hearth.server import restart
+from hearth.server.backup_schedule import start_backups
 from hearth.server.crew import OWNER, Worker
 from hearth.server.https import Https, trust_of
 from hearth.server.jobs import DAY_S, every, start_consumers, start_jobs
@@ -166,6 +167,7 @@ async def serve(
         consumers = start_consumers(world)
         start_jobs(world, gateway, http, gateway.uses if owner is None else owner.uses)
         start_upgrade_jobs(config, world)
+        start_backups(config, world, metrics)
         open_previews(config, world)
         listeners = await listen(config, http, world.tasks, worker)
         world.settings.origin = config.http.public_url or (member or listeners[0]).url
@@ -220,6 +222,8 @@ async def serve(
             consumer.cancel()
         await asyncio.wait(consumers)
         await ways.close()
+        if world.backup_schedule is not None:
+            await world.backup_schedule.close()
         if world.backups is not None:
             await world.backups.close()
         # Closing the log delivers the last events, which belong to the sessions that are saved.

@@ -16,6 +16,7 @@ from hearth.core.ports.processes import Alone, Bus
 from hearth.edge.clock import Clock as SystemClock
 from hearth.edge.metrics import Metrics
 from hearth.edge.tasks import Tasks
+from hearth.server.backup_schedule import Schedule
 from hearth.server.files import count_bucket, open_files
 from hearth.server.upgrades import before_migration, require_expected_data
 from hearth.server.ways import push_contact
@@ -125,6 +126,8 @@ async def opened(
             backups=backups,
         )
         world.exports = None if isinstance(blobs, DiskBlobs) else blobs.exports(key)
+        if config.backups.place is not None:
+            world.backup_schedule = Schedule(config, world)
         stack.push_async_callback(world.read_marks.flush)
         stack.push_async_callback(write_uses, world)
         yield world

@@ -201,7 +201,7 @@ class DataBackups:
             manifest = msgspec.structs.replace(
                 manifest, damaged_messages=damaged, replaced_messages=replaced
             )
-            self._seal(copier, path, manifest)
+            seal(copier, path, manifest)
             os.sync()
             path.rename(target)
             flush(target.parent)
@@ -277,11 +277,12 @@ class DataBackups:
             bucket="" if self._bucket is None else self._bucket.place.name,
         )
 
-    def _seal(self, copier: Copier, path: Path, manifest: Manifest) -> None:
-        """Write the manifest and its hash."""
-        text = msgspec.json.format(msgspec.json.encode(manifest), indent=2) + b"\n"
-        part = copier.write([text], path / MANIFEST)
-        copier.write([f"{part.sha256}  {MANIFEST}\n".encode()], path / SEAL)
+
+def seal(copier: Copier, path: Path, manifest: Manifest) -> None:
+    """Write the manifest of the backup `path`, and its hash."""
+    text = msgspec.json.format(msgspec.json.encode(manifest), indent=2) + b"\n"
+    part = copier.write([text], path / MANIFEST)
+    copier.write([f"{part.sha256}  {MANIFEST}\n".encode()], path / SEAL)
 
 
 def table_counts(sql: sqlite3.Connection) -> tuple[int, int, int]:

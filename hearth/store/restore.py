@@ -4,7 +4,8 @@ import os
 import re
 import shutil
 import sqlite3
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator, Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 import lmdb
@@ -81,15 +82,13 @@ def restore(
     Cassandra keyspace for the messages.
     Raises Unusable, StorageFull, OSError.
     """
-    manifest = _manifest(backup)
+    manifest = read_manifest(backup)
     bucket = opened(manifest.bucket) if manifest.bucket else None
-    stage = data / RESTORING
     room = sum(part.size for part in manifest.files.values())
     room += 0 if bucket is not None else manifest.counts.blob_bytes
     if free_bytes(data) < room + reserve_bytes:
         raise disk_full(data, room + reserve_bytes)
-    stage.mkdir(mode=0o700)
-    try:
+    with staged(data) as stage:
         copier = Copier(stage, reserve_bytes=reserve_bytes)
         for name, part in manifest.files.items():
             folders((stage / name).parent)
@@ -102,12 +101,17 @@ def restore(
         else:
             left_out = _find_blobs(bucket, stage, without_damaged)
             keep_place(stage, new_owner(manifest.bucket))
-        (stage / BLOB_LIST).unlink()
-        _count(stage, manifest)
-        if metadata is not None:
-            fill_database(stage / METADATA, stage / ELSEWHERE, metadata)
-        if messages is not None:
-            move_in(stage, messages, map_size_bytes)
+        settle(stage, manifest, metadata, messages, map_size_bytes)
+    return Restored(manifest.counts, left_out, manifest.damaged_messages, manifest.bucket)
+
+
+@contextmanager
+def staged(data: Path) -> Generator[Path]:
+    """Return a new folder in `data`, whose contents move to `data` if the block succeeds."""
+    stage = data / RESTORING
+    stage.mkdir(mode=0o700)
+    try:
+        yield stage
         os.sync()
     except BaseException:
         shutil.rmtree(stage, ignore_errors=True)
@@ -118,10 +122,21 @@ def restore(
     # No server starts on the directory before this.
     stage.rmdir()
     flush(data)
-    return Restored(manifest.counts, left_out, manifest.damaged_messages, manifest.bucket)
 
 
-def _manifest(backup: Path) -> Manifest:
+def settle(
+    stage: Path, manifest: Manifest, metadata: str | None, messages: str | None, map_size_bytes: int
+) -> None:
+    """Count the restored stores, and bring them into a database and a keyspace if there are any."""
+    (stage / BLOB_LIST).unlink()
+    _count(stage, manifest)
+    if metadata is not None:
+        fill_database(stage / METADATA, stage / ELSEWHERE, metadata)
+    if messages is not None:
+        move_in(stage, messages, map_size_bytes)
+
+
+def read_manifest(backup: Path) -> Manifest:
     """Return the manifest of a backup that this version can restore. Raises Unusable."""
     path = backup / MANIFEST
     if not path.is_file() or not (backup / SEAL).is_file():
@@ -153,7 +168,7 @@ def _blobs(
     left_out: list[str] = []
     count = size = 0
     (stage / BLOBS).mkdir(mode=0o700)
-    for name, length in _listed(stage / BLOB_LIST):
+    for name, length in listed(stage / BLOB_LIST):
         place = Path(BLOBS, name[:2], name[2:4], name)
         count, size = count + 1, size + length
         if (backup / place).is_file():
@@ -177,7 +192,7 @@ def _find_blobs(bucket: Bucket, stage: Path, without_damaged: bool) -> list[str]
     left_out: list[str] = []
     listing = Listing(bucket)
     folder, there = "", dict[str, int]()
-    for name, length in _listed(stage / BLOB_LIST):
+    for name, length in listed(stage / BLOB_LIST):
         if folder != name[:2]:
             folder = name[:2]
             there = listing.sizes(folder)
@@ -192,7 +207,7 @@ def _find_blobs(bucket: Bucket, stage: Path, without_damaged: bool) -> list[str]
     return left_out
 
 
-def _listed(path: Path) -> Iterator[tuple[str, int]]:
+def listed(path: Path) -> Iterator[tuple[str, int]]:
     """Yield the hash and size of each file in a list."""
     with path.open() as lines:
         for line in lines:

@@ -45,10 +45,15 @@ async def trim_journal(world: World) -> int:
     return await world.log.trim(min(done) - KEEP_ROWS)
 
 
-async def check(world: World) -> list[str]:
-    """Return a sentence for each fault in the stored data; none if all is well."""
+async def check(world: World, *, files: bool = True) -> list[str]:
+    """Return a sentence for each fault in the stored data; none if all is well.
+
+    Without `files`, people's files are not read.
+    """
     parts = [world.directory.check, partial(world.log.check, decode)]
-    parts += [partial(_check_files, world), partial(_check_consumers, world)]
+    if files:
+        parts.append(partial(_check_files, world))
+    parts.append(partial(_check_consumers, world))
     if world.search is not None:
         parts.append(world.search.check)
     faults: list[str] = []

@@ -21,6 +21,7 @@ from hearth.core.models.guilds import Guild
 from hearth.core.models.messages import Message
 from hearth.core.models.notifying import Decision
 from hearth.core.models.users import ReadState, User
+from hearth.core.ports.backup_schedule import BackupSchedule
 from hearth.core.ports.backups import Backups
 from hearth.core.ports.blobs import Blobs
 from hearth.core.ports.clock import Clock
@@ -115,6 +116,7 @@ class World:
         self.search, self.indexing = search, Indexing()
         self.counting = Counting()
         self.backups = backups
+        self.backup_schedule: BackupSchedule | None = None
 
         self.exports: Exports | None = None
         """Finished data exports, if they are in a bucket."""

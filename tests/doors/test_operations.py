@@ -601,6 +601,7 @@ SOCKET: dict[str, dict[str, Any]] = {
     "reset_bot_token": {"user": "madebot"},
     "end_sessions": {"user": "madebot"},
     "create_backup": {"directory": "{folder}/backup"},
+    "send_backup": {},
     "delete_guild_as_operator": {"guild": "Run"},
 }
 """Operations of the operator with their bodies, in order. Only the Unix socket has them."""

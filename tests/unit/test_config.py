@@ -112,6 +112,16 @@ TEXTS = {
     "fcm_account": "/etc/hearth/firebase.json",
     "proxy": "http://proxy.lan:3128",
     "allowed_hosts": "ntfy.lan,192.168.1.5:8090,[fd00::5]",
+    "place": "sftp://ann@[fd00::5]:2222/~/hearth",
+    "public_keys": "age1" + "q" * 58,
+    "at": "04:30,16:30",
+    "keep_days": "1",
+    "keep_weeks": "2",
+    "keep_months": "3",
+    "test_days": "0",
+    "sftp_key": "/etc/hearth/sftp_ed25519",
+    "sftp_password": "correct horse",
+    "sftp_host_keys": "SHA256:" + "A" * 43,
 }
 
 REACH = {
@@ -155,6 +165,8 @@ def test_environment_overrides_every_key(section: str, key: str):
     environ = {variable(section, key): TEXTS[key]}
     if section == "tls":
         environ |= {variable("tls", other): TEXTS[other] for other in ("certificate", "key")}
+    if key == "place":
+        environ[variable("backups", "public_keys")] = TEXTS["public_keys"]
     if key == "turn":
         environ[variable("voice", "turn_secret")] = TEXTS["turn_secret"]
     if key == "files":
@@ -325,7 +337,9 @@ def test_the_example_is_valid_and_shows_the_defaults(tmp_path: Path):
     unset = [known.name for kind in SECTIONS.values() for known in fields(kind)
              if known.default is None]  # fmt: skip
     # Examples of unset keys are valid too. A cluster needs its files in a bucket.
-    load(write(tmp_path, "\n".join(active)), {"HEARTH_STORAGE_FILES": "s3://files"})
+    needed = {"HEARTH_STORAGE_FILES": "s3://files"}
+    needed["HEARTH_BACKUPS_PUBLIC_KEYS"] = TEXTS["public_keys"]
+    load(write(tmp_path, "\n".join(active)), needed)
     active = [line for line in active if line.partition(" ")[0] not in unset]
     assert load(write(tmp_path, "\n".join(active)), {}) == Config()
 

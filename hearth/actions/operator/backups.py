@@ -1,10 +1,11 @@
-"""The operation by which the operator makes backups."""
+"""The operations by which the operator makes backups."""
 
 from msgspec import Struct
 
 from hearth.actions.operator.operator_log import write_down
 from hearth.core.errors import FEATURE_DISABLED, Refused, invalid_form
 from hearth.core.operations import operation
+from hearth.core.ports.backup_schedule import Report, Trouble
 from hearth.core.ports.backups import BackupFailed, Counts
 from hearth.world.scopes import AsOperator
 
@@ -30,6 +31,25 @@ class BackupMade(Struct):
     damaged_messages: tuple[str, ...]
     replaced_messages: tuple[str, ...]
     bucket: str = ""
+
+
+class BackupSend(Struct):
+    """Whether to restore the new backup for a test, and whether to take the place over."""
+
+    test: bool = False
+    take_over: bool = False
+
+
+@operation()
+async def send_backup(here: AsOperator, body: BackupSend) -> Report:
+    """Make the scheduled backup now, after recording it in the operator log."""
+    schedule = here.world.backup_schedule
+    if schedule is None:
+        text = "The server has no place for backups."
+        remedy = "Set place and public_keys in section [backups] of its settings, and restart it."
+        return Report(backup_trouble=Trouble(text, remedy))
+    await write_down(here, "send_backup")
+    return await schedule.run(test=body.test, take_over=body.take_over)
 
 
 @operation()

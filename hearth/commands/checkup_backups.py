@@ -1,0 +1,79 @@
+"""The findings of `hearth doctor` about backups, from a look at their place."""
+
+import tempfile
+import time
+from collections.abc import Sequence
+from pathlib import Path
+
+from hearth.commands.backups import with_vault
+from hearth.commands.checkup import Finding
+from hearth.commands.operator import some
+from hearth.config import Config
+from hearth.config.backups import Backups
+from hearth.core.backup_records import Record
+from hearth.server.backup_places import same_disk
+from hearth.store.vault.age import require_public_keys
+from hearth.store.vault.failures import FAILURES, trouble_of
+
+DAY_S = 86_400
+
+OLD_S = 1.5 * DAY_S
+"""Age at which the newest backup shows that a night was missed."""
+
+_SUBJECT = "backups"
+_RUN = "Run `hearth backups run`, which says what is wrong."
+
+
+def check_backups(config: Config) -> list[Finding]:
+    """Check that the place answers, and that it has a recent and a tested backup."""
+    settings = config.backups
+    if settings.place is None:
+        text = "Hearth makes no backups by itself."
+        todo = "Run `hearth backups key FILE`, and add the lines that it prints to the settings."
+        return [Finding(_SUBJECT, "warning", text, todo)]
+    try:
+        require_public_keys(settings.public_keys)
+        with tempfile.TemporaryDirectory(prefix="hearth-backups-") as work:
+            contents = with_vault(config, Path(work), lambda vault: vault.contents())
+    except FAILURES as error:
+        trouble = trouble_of(error)
+        return [Finding(_SUBJECT, "trouble", trouble.text, trouble.remedy)]
+    found = judge(settings, contents.records, time.time())
+    if faults := contents.faults():
+        todo = "Check the disk there. To give up a backup, delete its file backups/NAME.json."
+        found.append(Finding(_SUBJECT, "trouble", " ".join(faults), todo))
+    if settings.place.startswith("/") and same_disk(Path(settings.place), config.server.data):
+        text = f"{settings.place} is on the disk of the data. If this disk fails, both are lost."
+        todo = "Name another disk, a bucket or an SFTP server in place in section [backups]."
+        found.append(Finding(_SUBJECT, "warning", text, todo))
+    return found
+
+
+def judge(settings: Backups, records: Sequence[Record], wall: float) -> list[Finding]:
+    """Judge the age of the newest backup and of the newest test."""
+    if not records:
+        return [Finding(_SUBJECT, "trouble", f"{settings.place} has no backup yet.", _RUN)]
+    newest = records[-1]
+    text = f"{settings.place} has {some(len(records), 'backup')}. The newest is {newest.name}"
+    if (age_s := wall - newest.made_at.timestamp()) > OLD_S:
+        text += f", which is {some(round(age_s / DAY_S), 'day')} old."
+        found = [Finding(_SUBJECT, "trouble" if settings.at else "warning", text, _RUN)]
+    else:
+        found = [Finding(_SUBJECT, "ok", f"{text}.")]
+    if newest.damaged:
+        text = f"Files or messages were damaged on the server before the backup: {newest.damaged}."
+        found.append(Finding(_SUBJECT, "warning", text, "`hearth admin check` names them."))
+    return [*found, _tests(settings, records, wall)]
+
+
+def _tests(settings: Backups, records: Sequence[Record], wall: float) -> Finding:
+    todo = "Run: hearth backups test"
+    last = next((each for each in reversed(records) if each.tested_at is not None), None)
+    if last is None:
+        return Finding(_SUBJECT, "warning", "No backup was restored for a test yet.", todo)
+    if last.faults:
+        text = f"The test restore of {last.name} failed. {' '.join(last.faults)}"
+        return Finding(_SUBJECT, "trouble", text, f"Remove the cause. {todo}")
+    if 0 < settings.test_days < (wall - last.made_at.timestamp() - OLD_S) / DAY_S:
+        return Finding(_SUBJECT, "warning", f"No backup since {last.name} was tested.", todo)
+    return Finding(_SUBJECT, "ok", f"{last.name} was restored for a test, without a fault.")

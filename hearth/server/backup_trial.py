@@ -1,0 +1,83 @@
+"""The test restore: fetches a backup into a scratch folder, opens it as a server, and checks it."""
+
+import asyncio
+import shutil
+from collections.abc import Callable, Sequence
+from pathlib import Path
+
+from msgspec import Struct
+
+from hearth.config import Config, Server, Storage
+from hearth.config.sections import Updates
+from hearth.core.ports.backups import Counts
+from hearth.core.ports.failures import Unusable
+from hearth.server.stores import opened
+from hearth.store.copying import Copier, folders
+from hearth.store.restore import settle
+from hearth.store.vault.failures import Damaged, VaultFailed
+from hearth.store.vault.fetching import fetch_files, fetch_stores
+from hearth.store.vault.vault import Vault
+from hearth.world.upkeep import check
+from hearth.world.world import World
+
+
+class Trial(Struct):
+    """The contents of the restored backup, if it could be opened, and a sentence for each fault.
+
+    `damaged_files` has the hashes of those that are damaged or missing at the place.
+    """
+
+    counts: Counts | None = None
+    faults: list[str] = []
+    damaged_files: list[str] = []
+
+
+async def try_restore(
+    vault: Vault,
+    name: str,
+    scratch: Path,
+    storage: Storage,
+    keys: Sequence[str],
+    file_keys: Callable[[str], Sequence[str]],
+) -> Trial:
+    """Restore a backup into the new folder `scratch`, check it, and delete the folder.
+
+    `keys` open the archive, and `file_keys` returns those for a file's hash. Each file is fetched,
+    decrypted and compared, but not kept, so the disk needs no room for all of them. Raises one of
+    `FAILURES` if the test cannot be finished.
+    """
+    trial = Trial()
+    folders(scratch)
+    copier = Copier(scratch, reserve_bytes=storage.reserve_bytes)
+    # No database, keyspace or bucket of the real server is named here.
+    own = Storage(map_size_bytes=storage.map_size_bytes, reserve_bytes=storage.reserve_bytes)
+    try:
+        manifest = await fetch_stores(vault, name, scratch, keys, copier)
+        trial.counts = manifest.counts
+        sound, damaged = await fetch_files(vault, scratch, manifest, file_keys, copier, keep=False)
+        trial.damaged_files = damaged
+        trial.faults += [f"File {each} is damaged or missing at the place." for each in damaged]
+        await asyncio.to_thread(settle, scratch, manifest, None, None, own.map_size_bytes)
+        config = Config(server=Server(data=scratch), storage=own, updates=Updates(snapshot=False))
+        async with opened(config) as world:
+            trial.faults += await check(world, files=False)
+            trial.faults += await _forgotten(world, sound.union(damaged, manifest.lost))
+    except Damaged as error:
+        trial.faults.append(error.trouble.text)
+    except VaultFailed:
+        raise
+    except Unusable as error:
+        trial.faults.append(str(error))
+    finally:
+        await asyncio.to_thread(shutil.rmtree, scratch, ignore_errors=True)
+    return trial
+
+
+async def _forgotten(world: World, listed: set[str]) -> list[str]:
+    """Name the files that the restored data refers to, and that the backup does not know."""
+    forgotten: list[str] = []
+    after = b""
+    while held := await world.directory.held_blobs(after, 500):
+        after = held[-1]
+        forgotten += [hash for hash in map(bytes.hex, held) if hash not in listed]
+    return [f"File {each} is not in the backup, and something refers to it." for each in forgotten]

@@ -1,0 +1,1 @@
+"""Encrypted backups at a place: a folder, a bucket or an SFTP server."""

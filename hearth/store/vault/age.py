@@ -1,0 +1,197 @@
+"""Encrypts and decrypts files in the format of `age`, and makes and reads its keys."""
+
+import hashlib
+import hmac
+import os
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import nullcontext
+from importlib import import_module
+from pathlib import Path
+from typing import Any, BinaryIO
+
+from hearth.core.ports.backups import Part
+from hearth.store.copying import Copier, pieces
+from hearth.store.free_space import NO_ROOM, disk_full
+from hearth.store.vault.failures import VaultFailed
+
+_rage: Any = import_module("pyrage")  # It has no type annotations.
+
+PRIVATE = "AGE-SECRET-KEY-"
+"""The start of a private key."""
+
+_LETTERS = "qpzry9x8gf2tvdw0s3jn54khce6mua7l"
+_GENERATOR = (0x3B6A57B2, 0x26508E6D, 0x1EA119FA, 0x3D4233DD, 0x2A1462B3)
+"""The alphabet and the checksum of Bech32 (BIP 173), in which age writes keys."""
+
+_KEY_FILE_BYTES = 64 << 10
+
+
+class Unreadable(Exception):
+    """A file is damaged, or none of the keys opens it."""
+
+
+def new_private_key() -> str:
+    """Return a random private key."""
+    return str(_rage.x25519.Identity.generate())
+
+
+def public_key_of(private_key: str) -> str:
+    """Return the public half of a key."""
+    return str(_rage.x25519.Identity.from_str(private_key).to_public())
+
+
+def require_public_keys(public_keys: Iterable[str]) -> None:
+    """Raise `VaultFailed` if the checksum of a key is wrong."""
+    for key in public_keys:
+        try:
+            _rage.x25519.Recipient.from_str(key)
+        except _rage.RecipientError:
+            raise VaultFailed(
+                f"The public key {key} has a typing error.",
+                "Copy it again into public_keys in section [backups].",
+            ) from None
+
+
+def private_keys_in(file: BinaryIO, name: str) -> list[str]:
+    """Return the keys in a file of `hearth backups key` or `age-keygen`. Raises `VaultFailed`."""
+    words = file.read(_KEY_FILE_BYTES).decode("utf-8-sig", "replace").split()
+    keys = [word for word in words if word.startswith(PRIVATE)]
+    remedy = f"Name the file of `hearth backups key`, with a line that begins with {PRIVATE}1."
+    try:
+        for key in keys:
+            public_key_of(key)
+    except _rage.IdentityError:
+        raise VaultFailed(f"The private key in {name} has a typing error.", remedy) from None
+    if not keys:
+        raise VaultFailed(f"There is no private key in {name}.", remedy)
+    return keys
+
+
+class FileKeys:
+    """Names and second keys for people's files, made from the server's secret and a file's hash.
+
+    The server can therefore open a file at the place only while it knows the hash, which it forgets
+    with the file. The place learns no hashes, so it cannot look for known files.
+    """
+
+    def __init__(self, secret: bytes, public_keys: Sequence[str]) -> None:
+        self._secret = secret
+        self.public_keys = tuple(sorted(set(public_keys)))
+        self.server = self._derive("server").hex()
+        """The name of the server that has this secret."""
+
+    def name(self, hash: str) -> str:
+        """Return the name of a file at the place. It changes with the public keys."""
+        return self._derive("name", hash, *self.public_keys)[:16].hex()
+
+    def private_key(self, hash: str) -> str:
+        """Return the key that opens this one file."""
+        return _bech32(PRIVATE.lower(), self._derive("key", hash)).upper()
+
+    def _derive(self, *words: str) -> bytes:
+        return hmac.digest(self._secret, " ".join(("backups", *words)).encode(), "sha256")
+
+
+def _bech32(prefix: str, key: bytes) -> str:
+    """Return a key of 32 bytes as text. `pyrage` takes keys in no other form."""
+    bits = int.from_bytes(key) << 4
+    values = [bits >> shift & 31 for shift in range(255, -1, -5)]
+    head = [*(ord(each) >> 5 for each in prefix), 0, *(ord(each) & 31 for each in prefix)]
+    check = 1
+    for value in (*head, *values, *[0] * 6):
+        top, check = check >> 25, (check & 0x1FFFFFF) << 5 ^ value
+        for bit, term in enumerate(_GENERATOR):
+            check ^= term if top >> bit & 1 else 0
+    values += [(check ^ 1) >> shift & 31 for shift in range(25, -1, -5)]
+    return f"{prefix}1{''.join(_LETTERS[value] for value in values)}"
+
+
+def encrypt(
+    plain: Iterable[bytes], target: Path, public_keys: Sequence[str], copier: Copier
+) -> tuple[Part, Part]:
+    """Write the new file `target`. Return size and hash of the plain bytes, and of the file."""
+    recipients = [_rage.x25519.Recipient.from_str(key) for key in public_keys]
+    with _created(target) as file:
+        stream = _Stream(iter(plain), file, copier)
+        try:
+            _rage.encrypt_io(stream, stream, recipients)
+        finally:
+            stream.finish(target)
+    return stream.parts()
+
+
+def decrypt(source: Path, target: Path | None, private_keys: Sequence[str], copier: Copier) -> Part:
+    """Write the new file `target`, if there is one. Return size and hash of the plain bytes.
+
+    Raises `Unreadable`.
+    """
+    identities = [_rage.x25519.Identity.from_str(key) for key in private_keys]
+    with nullcontext() if target is None else _created(target) as file:
+        stream = _Stream(pieces(source), file, copier)
+        try:
+            _rage.decrypt_io(stream, stream, identities)
+        except (_rage.DecryptError, OSError) as error:
+            raise Unreadable from error
+        finally:
+            stream.finish(target or source)
+    return stream.parts()[1]
+
+
+def _created(path: Path) -> BinaryIO:
+    """Return a new file without a buffer, readable by its owner only."""
+    return os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb", buffering=0)
+
+
+class _Stream:
+    """The source and the target of `pyrage`, which hashes both.
+
+    The library turns the errors of both into text, and drops that of its last write. So they are
+    kept here, and `finish` raises them.
+    """
+
+    def __init__(self, source: Iterator[bytes], target: BinaryIO | None, copier: Copier) -> None:
+        self._source, self._target, self._copier = source, target, copier
+        self._left = memoryview(b"")
+        self._read, self._written = hashlib.sha256(), hashlib.sha256()
+        self._read_bytes = self._written_bytes = 0
+        self._error: BaseException | None = None
+
+    def read(self, count: int) -> bytes:
+        try:
+            while not self._left and (piece := next(self._source, None)) is not None:
+                self._read.update(piece)
+                self._read_bytes += len(piece)
+                self._left = memoryview(piece)
+        except BaseException as error:  # noqa: BLE001 - `finish` raises it
+            self._error = error
+        some, self._left = self._left[:count], self._left[count:]
+        return bytes(some)
+
+    def write(self, piece: bytes) -> int:
+        try:
+            if self._target is not None:
+                self._copier.breathe(len(piece))
+                piece = piece[: self._target.write(piece)]
+        except BaseException as error:
+            self._error = self._error or error
+            raise
+        self._written.update(piece)
+        self._written_bytes += len(piece)
+        return len(piece)
+
+    def flush(self) -> None:
+        """Do nothing, because the target has no buffer."""
+
+    def finish(self, path: Path) -> None:
+        """Raise the first error of reading or writing."""
+        if isinstance(self._error, OSError) and self._error.errno in NO_ROOM:
+            raise disk_full(path.parent) from self._error
+        if self._error is not None:
+            raise self._error
+
+    def parts(self) -> tuple[Part, Part]:
+        """Return size and hash of the source and of the target."""
+        return (
+            Part(self._read_bytes, self._read.hexdigest()),
+            Part(self._written_bytes, self._written.hexdigest()),
+        )

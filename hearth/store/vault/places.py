@@ -1,0 +1,186 @@
+"""The interface of a place for backups, and the places that are a folder or a bucket."""
+
+import asyncio
+import errno
+import os
+import secrets
+from collections.abc import AsyncIterator, Generator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import Protocol
+
+from hearth.core.ports.failures import StorageAway
+from hearth.store.bucket import Bucket
+from hearth.store.copying import PIECE_BYTES, Copier, flush, pieces
+from hearth.store.free_space import NO_ROOM, disk_full, free_bytes
+from hearth.store.vault.failures import VaultFailed
+
+
+class Place(Protocol):
+    """Keeps objects by keys such as `files/ab/cd.age`. All methods can raise `VaultFailed`."""
+
+    name: str
+
+    def require_room(self, count: int) -> None:
+        """Raise `StorageFull` if the place is known to have no room for `count` more bytes."""
+        ...
+
+    async def put(self, key: str, source: Path) -> None:
+        """Store a file durably, in place of an earlier object. `key` never has a part of it."""
+        ...
+
+    async def get(self, key: str, target: Path) -> bool:
+        """Write an object into the new file `target`. Return whether there is one."""
+        ...
+
+    async def sizes(self, folder: str) -> dict[str, int]:
+        """Return the size of each object in `folder` and in the folders within it, by key."""
+        ...
+
+    async def delete(self, key: str) -> None:
+        """Delete an object, if there is one."""
+        ...
+
+
+def draft_of(key: str) -> str:
+    """Return the key that an object has while it is written."""
+    return f"{key}.{secrets.token_hex(4)}.part"
+
+
+class FolderPlace:
+    """A folder of this machine. `reserve_bytes` stay free on its disk."""
+
+    def __init__(self, folder: Path, reserve_bytes: int = 0) -> None:
+        self.name = str(folder)
+        self._folder = folder
+        self._reserve_bytes = reserve_bytes
+
+    def require_room(self, count: int) -> None:
+        if free_bytes(self._folder) < count + self._reserve_bytes:
+            raise disk_full(self._folder, count + self._reserve_bytes)
+
+    async def put(self, key: str, source: Path) -> None:
+        with self._explained():
+            await asyncio.to_thread(self._put, key, source)
+
+    async def get(self, key: str, target: Path) -> bool:
+        with self._explained():
+            if not (self._folder / key).exists():
+                return False
+        await asyncio.to_thread(Copier(target.parent).copy, self._folder / key, target)
+        return True
+
+    async def sizes(self, folder: str) -> dict[str, int]:
+        with self._explained():
+            return await asyncio.to_thread(self._sizes, folder, deeper=True)
+
+    async def delete(self, key: str) -> None:
+        with self._explained():
+            await asyncio.to_thread((self._folder / key).unlink, missing_ok=True)
+
+    def _put(self, key: str, source: Path) -> None:
+        draft = self._folder / draft_of(key)
+        _create(draft.parent)
+        try:
+            Copier(draft.parent, reserve_bytes=self._reserve_bytes).copy(source, draft)
+            with draft.open("rb+") as file:
+                os.fsync(file.fileno())
+            draft.replace(self._folder / key)
+        except BaseException:
+            draft.unlink(missing_ok=True)
+            raise
+        _flush(draft.parent)
+
+    def _sizes(self, folder: str, *, deeper: bool) -> dict[str, int]:
+        found: dict[str, int] = {}
+        with suppress(FileNotFoundError), os.scandir(self._folder / folder) as entries:
+            for entry in entries:
+                key = f"{folder}/{entry.name}"
+                if not entry.is_dir():
+                    with suppress(FileNotFoundError):  # Deleted meanwhile.
+                        found[key] = entry.stat().st_size
+                elif deeper:
+                    found |= self._sizes(key, deeper=False)
+        return found
+
+    @contextmanager
+    def _explained(self) -> Generator[None]:
+        try:
+            yield
+        except OSError as error:
+            remedy = "Check the disk, and that the user of the server may write to the folder."
+            if error.errno == errno.EROFS:
+                remedy = "Mount it for writing. Under systemd, add it to ReadWritePaths."
+            elif error.errno in NO_ROOM:
+                remedy = "Free space there, or keep fewer backups."
+            raise VaultFailed(f"{self.name} cannot be used: {error.strerror}.", remedy) from error
+
+
+def _create(folder: Path) -> None:
+    """Create a folder and its parents durably, readable by their owner only."""
+    if not folder.is_dir():
+        _create(folder.parent)
+        folder.mkdir(mode=0o700, exist_ok=True)
+        _flush(folder.parent)
+
+
+def _flush(folder: Path) -> None:
+    try:
+        flush(folder)
+    except OSError as error:
+        if error.errno != errno.EINVAL:  # Some network shares cannot flush a folder.
+            raise
+
+
+class BucketPlace:
+    """A bucket. The section `section` of the settings has its keys."""
+
+    def __init__(self, bucket: Bucket, section: str = "backups") -> None:
+        self.name = bucket.place.name
+        self._bucket = bucket
+        self._section = section
+
+    def require_room(self, count: int) -> None:
+        """Do nothing: a bucket tells no free space."""
+
+    async def put(self, key: str, source: Path) -> None:
+        async def chunks() -> AsyncIterator[bytes]:
+            for piece in pieces(source):
+                yield piece
+
+        with self._explained():
+            await self._bucket.put(key, chunks(), (await asyncio.to_thread(source.stat)).st_size)
+
+    async def get(self, key: str, target: Path) -> bool:
+        with self._explained():
+            item = await self._bucket.item(key)
+            if item is None:
+                return False
+            with target.open("xb") as file:
+                for at in range(0, item.size, PIECE_BYTES):
+                    file.write(await self._bucket.read(key, at, min(at + PIECE_BYTES, item.size)))
+        return True
+
+    async def sizes(self, folder: str) -> dict[str, int]:
+        with self._explained():
+            pages = self._bucket.pages(folder)
+            return {item.key: item.size async for page in pages for item in page}
+
+    async def delete(self, key: str) -> None:
+        with self._explained():
+            await self._bucket.delete(key)
+
+    @contextmanager
+    def _explained(self) -> Generator[None]:
+        try:
+            yield
+        except StorageAway as error:
+            fault = self._bucket.fault
+            if fault is None:  # Another request has succeeded since.
+                raise
+            todo = fault.todo
+            if self._section == "backups":
+                todo = todo.replace("[storage]", "[backups]").replace(
+                    "change files", "change place"
+                )
+            raise VaultFailed(fault.text, todo) from error

@@ -1,0 +1,272 @@
+"""A place for backups on an SFTP server, whose host key must be known.
+
+Hearth reads no SSH settings of the machine and uses no agent, so commands and the server agree.
+"""
+
+import asyncio
+import os
+import posixpath
+import stat
+from collections.abc import AsyncGenerator, Callable, Generator
+from contextlib import asynccontextmanager, contextmanager, suppress
+from pathlib import Path
+from typing import Self, cast
+
+import asyncssh
+from msgspec import Struct
+
+from hearth.store.vault.failures import VaultFailed
+from hearth.store.vault.places import draft_of
+
+ANSWER_S = 120.0
+"""Timeout for connecting, and for each request or piece of a file."""
+
+PIECE_BYTES = 512 << 10
+"""Bytes of a file that are under way at a time."""
+
+_HOST_KEYS = "ssh-ed25519,ecdsa-sha2-nistp256,ecdsa-sha2-nistp384,ecdsa-sha2-nistp521,rsa-sha2-512"
+"""Kinds of host keys in the order of OpenSSH, so that both show the same fingerprint."""
+
+
+class Login(Struct, frozen=True):
+    """An SFTP folder and how to log in. `host_keys` are fingerprints."""
+
+    name: str
+    user: str
+    host: str
+    port: int
+    folder: str
+    key: Path | None
+    password: str | None
+    host_keys: tuple[str, ...]
+
+    @classmethod
+    def at(
+        cls, place: str, key: Path | None, password: str | None, host_keys: tuple[str, ...]
+    ) -> Self:
+        """Return the login for `sftp://USER@HOST:PORT/PATH`."""
+        address, _, path = place.removeprefix("sftp://").partition("/")
+        user, _, host = address.rpartition("@")
+        port = "22"
+        if ":" in host and not host.endswith("]"):
+            host, _, port = host.rpartition(":")
+        folder = f".{path[1:]}" if path.partition("/")[0] == "~" else f"/{path}"
+        folder = posixpath.normpath(folder)
+        return cls(place, user, host.strip("[]"), int(port), folder, key, password, host_keys)
+
+
+class _Client(asyncssh.SSHClient):
+    """Accepts the host keys of the settings, and remembers the one that the server showed."""
+
+    def __init__(self, login: Login) -> None:
+        self._login = login
+        self.shown = ""
+
+    def validate_host_public_key(
+        self, host: str, addr: str, port: int, key: asyncssh.SSHKey
+    ) -> bool:
+        self.shown = key.get_fingerprint("sha256")
+        return self.shown in self._login.host_keys
+
+
+@asynccontextmanager
+async def connected(login: Login) -> AsyncGenerator["SftpPlace"]:
+    """Return the place during the block. Raises `VaultFailed`."""
+    connection = await _connect(login)
+    try:
+        with _explained(login):
+            async with asyncio.timeout(ANSWER_S):
+                client = await connection.start_sftp_client(path_errors="surrogateescape")
+        yield SftpPlace(login, client)
+    finally:
+        connection.close()
+        with suppress(TimeoutError):
+            await asyncio.wait_for(connection.wait_closed(), 5)
+        connection.abort()
+
+
+async def _connect(login: Login) -> asyncssh.SSHClientConnection:
+    client = _Client(login)
+    keys = [] if login.key is None else [_private_key(login.key)]
+    # The library needs a name for the local user, and a container may have none.
+    os.environ.setdefault("LOGNAME", "hearth")
+    with _explained(login):
+        try:
+            return await asyncssh.connect(
+                login.host,
+                login.port,
+                client_factory=lambda: client,
+                username=login.user,
+                client_keys=keys or None,
+                password=login.password,
+                known_hosts=asyncssh.import_known_hosts(""),  # `client` decides.
+                server_host_key_algs=f"{_HOST_KEYS},rsa-sha2-256",
+                x509_trusted_certs=None,
+                config=None,
+                agent_path=None,
+                gss_host=None,
+                connect_timeout=ANSWER_S,
+                keepalive_interval=ANSWER_S,
+            )
+        except asyncssh.HostKeyNotVerifiable as error:
+            raise VaultFailed(
+                f"{login.host} shows the host key {client.shown}, which is not in sftp_host_keys.",
+                "Compare it with the fingerprint that the owner of this machine gives you. If both"
+                " are equal, add it to sftp_host_keys in section [backups].",
+            ) from error
+        except asyncssh.PermissionDenied as error:
+            raise VaultFailed(
+                f"{login.host} does not let the user {login.user} log in.",
+                "Check the user in place, and sftp_key or sftp_password in section [backups].",
+            ) from error
+
+
+def _private_key(path: Path) -> asyncssh.SSHKey:
+    remedy = "Name a private SSH key without a passphrase in sftp_key in section [backups]."
+    try:
+        return asyncssh.import_private_key(path.read_bytes())
+    except OSError as error:
+        raise VaultFailed(f"{path} cannot be read: {error.strerror}.", remedy) from error
+    except ValueError as error:
+        raise VaultFailed(f"{path} is no private SSH key, or has a passphrase.", remedy) from error
+
+
+@contextmanager
+def _explained(login: Login) -> Generator[None]:
+    """Turn the errors of the library and the network into `VaultFailed`."""
+    try:
+        yield
+    except (asyncssh.Error, OSError) as error:
+        if isinstance(error, OSError) and error.filename:  # A file of this machine.
+            raise
+        remedy = "Check that the SFTP server runs, and place in section [backups]."
+        if isinstance(error, TimeoutError):
+            reason = "it does not answer in time"
+        elif isinstance(error, OSError):
+            number = error.errno or 0
+            reason = os.strerror(number) if number > 0 else error.strerror or str(error)
+        elif isinstance(error, asyncssh.SFTPConnectionLost | asyncssh.SFTPNoConnection):
+            reason = "the connection was lost"
+        else:
+            reason = error.reason[:200]
+            if isinstance(error, asyncssh.SFTPError):
+                remedy = "Check the free space there, and that the user may write to the folder."
+        raise VaultFailed(f"{login.name} cannot be used: {reason}.", remedy) from error
+
+
+class SftpPlace:
+    """A folder of an SFTP server."""
+
+    def __init__(self, login: Login, client: asyncssh.SFTPClient) -> None:
+        self.name = login.name
+        self._login = login
+        self._client = client
+        self._folders: set[str] = {"", ".", "/"}
+        """Folders that are known to exist."""
+
+    def require_room(self, count: int) -> None:
+        """Do nothing: with quotas, the free space that a server tells says little."""
+
+    async def put(self, key: str, source: Path) -> None:
+        draft = self._path(draft_of(key))
+        try:
+            async with self._asking() as go_on:
+                await self._create(posixpath.dirname(draft))
+                target = await self._client.open(draft, "wb", _mode(0o600))
+                with source.open("rb") as file:
+                    while piece := file.read(PIECE_BYTES):
+                        await target.write(piece)
+                        go_on()
+                with suppress(asyncssh.SFTPOpUnsupported):
+                    await target.fsync()
+                await target.close()
+                await self._rename(draft, self._path(key))
+        except VaultFailed:
+            with suppress(asyncssh.Error, OSError):  # Otherwise, the next backup deletes it.
+                await asyncio.wait_for(self._client.remove(draft), 5)
+            raise
+
+    async def get(self, key: str, target: Path) -> bool:
+        async with self._asking() as go_on:
+            try:
+                source = await self._client.open(self._path(key), "rb")
+            except asyncssh.SFTPNoSuchFile:
+                return False
+            size = (await source.stat()).size or 0
+            _append(target, b"")
+            for at in range(0, size, PIECE_BYTES):
+                piece = cast(bytes, await source.read(min(PIECE_BYTES, size - at), at))
+                _append(target, piece)
+                go_on()
+            await source.close()
+        return True
+
+    async def sizes(self, folder: str) -> dict[str, int]:
+        found, inner = await self._entries(folder)
+        for each in inner:
+            found |= (await self._entries(each))[0]
+        return found
+
+    async def delete(self, key: str) -> None:
+        async with self._asking():
+            with suppress(asyncssh.SFTPNoSuchFile):
+                await self._client.remove(self._path(key))
+
+    async def _entries(self, folder: str) -> tuple[dict[str, int], list[str]]:
+        """Return the sizes of the files of a folder, and the folders within it."""
+        sizes: dict[str, int] = {}
+        folders: list[str] = []
+        async with self._asking() as go_on:
+            with suppress(asyncssh.SFTPNoSuchFile):
+                async for entry in self._client.scandir(self._path(folder)):
+                    go_on()
+                    key = f"{folder}/{entry.filename!s}"
+                    if not stat.S_ISDIR(entry.attrs.permissions or 0):
+                        sizes[key] = entry.attrs.size or 0
+                    elif entry.filename not in (".", ".."):
+                        folders.append(key)
+                self._folders.add(self._path(folder))
+        return sizes, folders
+
+    async def _create(self, folder: str) -> None:
+        if folder not in self._folders and not await self._client.isdir(folder):
+            await self._create(posixpath.dirname(folder))
+            try:
+                await self._client.mkdir(folder, _mode(0o700))
+            except asyncssh.SFTPError:
+                if not await self._client.isdir(folder):  # Another upload can be faster.
+                    raise
+        self._folders.add(folder)
+
+    async def _rename(self, draft: str, path: str) -> None:
+        try:
+            await self._client.posix_rename(draft, path)
+        except asyncssh.SFTPOpUnsupported as error:
+            raise VaultFailed(
+                f"{self._login.host} cannot replace a file in one step (posix-rename).",
+                "Use an SFTP server that can, such as that of OpenSSH, or another kind of place.",
+            ) from error
+
+    def _path(self, key: str) -> str:
+        return posixpath.join(self._login.folder, key)
+
+    @asynccontextmanager
+    async def _asking(self) -> AsyncGenerator[Callable[[], None]]:
+        """Limit the time of the block. The function that it gets starts this time anew."""
+        now = asyncio.get_running_loop().time
+        with _explained(self._login):
+            async with asyncio.timeout(ANSWER_S) as limit:
+                yield lambda: limit.reschedule(now() + ANSWER_S)
+
+
+def _mode(permissions: int) -> asyncssh.SFTPAttrs:
+    return asyncssh.SFTPAttrs(permissions=permissions)
+
+
+def _append(path: Path, piece: bytes) -> None:
+    """Add to a local file. An error names the file, so that it is not taken for the server's."""
+    try:
+        with path.open("ab") as file:
+            file.write(piece)
+    except OSError as error:
+        raise OSError(error.errno, error.strerror, str(path)) from error
