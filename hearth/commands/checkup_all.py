@@ -27,6 +27,7 @@ CHECKS: tuple[tuple[str, str], ...] = (
     ("files", "checkup_services.check_bucket"),
     ("backups", "checkup_backups.check_backups"),
     ("versions", "checkup_versions.check_versions"),
+    ("sso", "checkup_sso.check_sso"),
 )  # fmt: skip
 """Each check: its name, and its function in this folder, which gets the settings.
 

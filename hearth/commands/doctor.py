@@ -214,6 +214,20 @@ def mail(address: str, config: Path | None, data: str | None) -> None:
         click.echo("Set public_url in [http], so that links in mails open on other machines.")
 
 
+@doctor.command()
+@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--data", help="Data directory of the server. Default: ./data.")
+@click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
+def sso(config: Path | None, data: str | None, as_json: bool) -> None:
+    """Check the providers for single sign-on. Exits with 1 if something is wrong."""
+    from hearth.commands.checkup_sso import check_sso
+
+    chosen = settings(config, data)
+    if not chosen.sso:
+        raise click.ClickException("There is no provider. Add a section [sso.ID] to the settings.")
+    _report(check_sso(chosen), as_json)
+
+
 @doctor.command("files")
 @click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
 @click.option("--data", help="Data directory of the server. Default: ./data.")

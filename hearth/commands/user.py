@@ -3,7 +3,9 @@
 import os
 import shutil
 import sys
+from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
 import click
 
@@ -84,10 +86,33 @@ def create_token(operator: Operator, name: str) -> None:
 
 @user.command("reset")
 @click.argument("name", metavar="USER")
+@click.option("--remove-passkeys", is_flag=True, help="Delete the person's passkeys.")
+@click.option("--remove-sso", is_flag=True, help="Unlink the person's accounts at providers.")
+@click.option("--remove-second-factor", is_flag=True, help="Turn off two-factor login.")
+@click.option("--remove-all", is_flag=True, help="All three, the password and the e-mail address.")
 @by_operator
-def reset_user(operator: Operator, name: str) -> None:
-    """Print a link that sets a new password. It works once, within a day."""
-    made = operator.call("create_reset_link", {"user": name})
+def reset_user(
+    operator: Operator,
+    name: str,
+    remove_passkeys: bool,
+    remove_sso: bool,
+    remove_second_factor: bool,
+    remove_all: bool,
+) -> None:
+    """Print a link that sets a new password. It works once, within a day.
+
+    Each option takes effect at once, and ends all sessions of the account.
+    """
+    remove = {
+        "passkeys": remove_passkeys or remove_all,
+        "identities": remove_sso or remove_all,
+        "second_factor": remove_second_factor or remove_all,
+        "password": remove_all,
+    }
+    if any(remove.values()):
+        made = operator.call("recover_user", {"user": name, "remove": remove})
+    else:
+        made = operator.call("create_reset_link", {"user": name})
     operator.show(made, made["link"])
 
 
@@ -167,6 +192,7 @@ def show_user(operator: Operator, name: str) -> None:
         f" created {value['created_at']}",
         f"{some(value['sessions'], 'session')}, {factor}",
         *([mail] if value["email"] else []),
+        *_ways_in(value.get("ways_in")),
         *(f"bot {each}" for each in value["bots"]),
         *(
             f"{'owns' if each['owner'] else 'is in'} {each['name']} ({each['id']})"
@@ -174,6 +200,20 @@ def show_user(operator: Operator, name: str) -> None:
         ),
     ]
     operator.lines(value, lines)
+
+
+def _ways_in(ways: dict[str, Any] | None) -> Iterator[str]:
+    """Yield a line for each way to log in that is not an ordinary password."""
+    if ways is None:
+        return
+    if not ways["password"]:
+        yield "no password"
+    for each in ways["passkeys"]:
+        void = "" if each["usable"] else f", only for {each['domain']}"
+        yield f"passkey {each['name']}, last used {each['last_used'] or 'never'}{void}"
+    for each in ways["identities"]:
+        void = "" if each["provider"] else ", no longer a provider"
+        yield f"linked to {each['subject']} at {each['issuer']}{void}"
 
 
 @user.command("sessions")

@@ -12,6 +12,10 @@ from msgspec.structs import FieldInfo
 
 from hearth.config.load import allowed, meta, variable
 from hearth.config.sections import SECTIONS
+from hearth.config.sso import Sso
+
+_ALL = {**SECTIONS, "sso.ID": Sso}
+"""Every kind of section."""
 
 _LINK = re.compile(r"\[([^\]]+)\]\(([^)#]+)[^)]*\)")
 
@@ -51,7 +55,7 @@ _UNITS = {1 << 10: "KiB", 1 << 20: "MiB", 1 << 30: "GiB", 1 << 40: "TiB"}
 def keys() -> dict[str, dict[str, str]]:
     """Return the docstring of every key, by section and key, read from the source."""
     found: dict[str, dict[str, str]] = {}
-    for section, kind in SECTIONS.items():
+    for section, kind in _ALL.items():
         body = cast(ast.ClassDef, ast.parse(inspect.getsource(kind)).body[0]).body
         found[section] = {}
         for statement, after in pairwise(body):
@@ -74,8 +78,9 @@ def example() -> str:
         "# HEARTH_SECTION_KEY, for example HEARTH_LIMITS_SCALE=2.",
     ]
     for section, texts in keys().items():
-        lines += ["", *_comment(" ".join(_about(section))), f"[{section}]"]
-        for known in msgspec.structs.fields(SECTIONS[section]):
+        head = f"[{section}]" if section in SECTIONS else f"#[{section.replace('ID', 'club')}]"
+        lines += ["", *_comment(" ".join(_about(section))), head]
+        for known in msgspec.structs.fields(_ALL[section]):
             lines += ["", *_comment(texts[known.name]), f"#{known.name} = {_shown(known)}"]
     return "\n".join(lines) + "\n"
 
@@ -83,10 +88,11 @@ def example() -> str:
 def page() -> str:
     """Return `docs/configure.md`: every key with its explanation, values and default."""
     parts = [_INTRODUCTION]
-    parts += [f"| [`[{each}]`](#{each}) | {_about(each)[0]} |\n" for each in SECTIONS]
+    anchors = {each: each.replace(".", "").lower() for each in _ALL}
+    parts += [f"| [`[{each}]`](#{anchors[each]}) | {_about(each)[0]} |\n" for each in _ALL]
     for section, texts in keys().items():
         parts.append(f"\n## [{section}]\n\n" + "\n\n".join(map(_wrapped, _about(section))) + "\n")
-        for known in msgspec.structs.fields(SECTIONS[section]):
+        for known in msgspec.structs.fields(_ALL[section]):
             parts.append(f"\n### `{known.name}`\n\n{_wrapped(texts[known.name])}\n\n")
             parts += [f"- {each}\n" for each in _facts(section, known)]
     return "".join(parts)
@@ -107,7 +113,7 @@ def _facts(section: str, known: FieldInfo) -> list[str]:
 
 def _about(section: str) -> list[str]:
     """Return the paragraphs that introduce a section."""
-    return [" ".join(each.split()) for each in (SECTIONS[section].__doc__ or "").split("\n\n")]
+    return [" ".join(each.split()) for each in (_ALL[section].__doc__ or "").split("\n\n")]
 
 
 def _comment(text: str) -> list[str]:

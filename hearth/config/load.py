@@ -2,6 +2,7 @@
 
 import codecs
 import os
+import re
 import tomllib
 from collections.abc import Mapping
 from pathlib import Path
@@ -15,6 +16,7 @@ from hearth.config.backups import backups_fault
 from hearth.config.derived import Values
 from hearth.config.reach import Host
 from hearth.config.sections import SECTIONS, Config
+from hearth.config.sso import PROVIDER_ID, Sso
 from hearth.config.values import Ip, Network, NodePlace
 
 
@@ -42,8 +44,11 @@ def gather(
 ) -> Values:
     """Return the settings that are set, without defaults. The arguments are those of `load`."""
     values: Values = {section: {} for section in SECTIONS}
+    tables = {} if file is None else _read(file)
+    environ = os.environ if environ is None else environ
+    values["sso"] = _providers(str(file), tables.pop("sso", {}), environ)
     if file is not None:
-        for section, table in _read(file).items():
+        for section, table in tables.items():
             if section not in SECTIONS:
                 for home, kind in SECTIONS.items():
                     if not isinstance(table, dict) and section in kind.__struct_fields__:
@@ -53,7 +58,7 @@ def gather(
                 raise ConfigError(f"{file}: {section} must be a section, [{section}].")
             for key, value in cast(dict[str, Any], table).items():
                 values[section][key] = _checked(str(file), section, key, value, strict=True)
-    for name, text in sorted((os.environ if environ is None else environ).items()):
+    for name, text in sorted(environ.items()):
         section, _, key = name.removeprefix("HEARTH_").lower().partition("_")
         if name.startswith("HEARTH_") and section in SECTIONS and key:
             values[section][key] = _checked(name, section, key, text, strict=False)
@@ -95,7 +100,37 @@ def settle(values: Values) -> Config:
     if problem := derived.names_problem(values):
         raise ConfigError(problem)
     derived.derive_from_names(values)
-    return Config(**{name: kind(**values[name]) for name, kind in SECTIONS.items()})  # pyright: ignore[reportArgumentType]
+    sections = {name: kind(**values[name]) for name, kind in SECTIONS.items()}
+    return Config(**sections, sso=values["sso"])  # pyright: ignore[reportArgumentType]
+
+
+def _providers(file: str, tables: object, environ: Mapping[str, str]) -> dict[str, Sso]:
+    """Return the sections `[sso.ID]` of a file, and of the variables `HEARTH_SSO_ID_KEY`."""
+    try:
+        sections = msgspec.convert(tables, dict[str, dict[str, Any]])
+    except msgspec.ValidationError:
+        raise ConfigError(
+            f"{file}: each provider needs a section with an ID, such as [sso.club]."
+        ) from None
+    given = [(file, id, *each) for id, table in sections.items() for each in table.items()]
+    for name, text in sorted(environ.items()):
+        if name.startswith("HEARTH_SSO_"):
+            id, _, key = name.removeprefix("HEARTH_SSO_").lower().partition("_")
+            given.append((name, id, key, text))
+    values: dict[str, dict[str, Any]] = {id: {} for id in sections}
+    for source, id, key, value in given:
+        if not re.fullmatch(PROVIDER_ID, id):
+            raise ConfigError(
+                f"{source}: the ID of a provider must be up to 32 lowercase letters and digits."
+            )
+        values.setdefault(id, {})[key] = _checked(source, f"sso.{id}", key, value, strict=True)
+    issuers: dict[str, str] = {}
+    for id, table in values.items():
+        if not table.keys() >= {"issuer", "client_id"}:
+            raise ConfigError(f"Section [sso.{id}] needs both issuer and client_id.")
+        if (other := issuers.setdefault(table["issuer"].rstrip("/"), id)) != id:
+            raise ConfigError(f"Sections [sso.{other}] and [sso.{id}] have the same issuer.")
+    return {id: Sso(**table) for id, table in values.items()}
 
 
 def _check_cluster(values: Mapping[str, Mapping[str, Any]]) -> None:
@@ -129,7 +164,7 @@ def checked(source: str, section: str, key: str, text: str) -> Any:
 
 def variable(section: str, key: str) -> str:
     """Return the environment variable that overrides a key."""
-    return f"HEARTH_{section}_{key}".upper()
+    return f"HEARTH_{section}_{key}".upper().replace(".", "_")
 
 
 def _read(file: Path) -> dict[str, Any]:
@@ -152,7 +187,9 @@ def _read(file: Path) -> dict[str, Any]:
 
 def _checked(source: str, section: str, key: str, value: Any, *, strict: bool) -> Any:
     """Return `value` as the type of its key. Without `strict`, text can stand for a number."""
-    known = {known.name: known for known in msgspec.structs.fields(SECTIONS[section])}
+    family = section.partition(".")[0]
+    struct = Sso if family == "sso" else SECTIONS[section]
+    known = {known.name: known for known in msgspec.structs.fields(struct)}
     if key not in known:
         moved = [name for name, kind in SECTIONS.items() if key in kind.__struct_fields__]
         hint = f"; section [{moved[0]}] has" if moved else ""
@@ -165,7 +202,7 @@ def _checked(source: str, section: str, key: str, value: Any, *, strict: bool) -
         return msgspec.convert(value, kind, strict=strict, dec_hook=_converted)
     except msgspec.ValidationError:
         # A wrong place for backups can have a password in it.
-        hidden = (section, key) in {*SECRET, ("backups", "place")}
+        hidden = (family, key) in {*SECRET, ("backups", "place")}
         said = "" if hidden else f", not {value!r}"
         raise ConfigError(
             f"{source}: {key} in section [{section}] must be {allowed(kind)}{said}."
@@ -186,6 +223,7 @@ SECRET = {
     ("backups", "s3_secret"),
     ("backups", "sftp_key"),
     ("backups", "sftp_password"),
+    ("sso", "client_secret"),
 }
 """Settings whose values never appear in an error."""
 

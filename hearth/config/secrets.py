@@ -11,7 +11,7 @@ SHORTEST = 8
 
 def secrets_of(config: Config) -> list[str]:
     """Return the passwords, keys and tokens in the settings, the longest first."""
-    found: set[str] = set()
+    found = {each.client_secret or "" for each in config.sso.values()}
     for section, key in SECRET:
         value = getattr(getattr(config, section, None), key, None)
         if isinstance(value, str):

@@ -11,6 +11,7 @@ from msgspec import Meta, Struct, field
 
 from hearth.config.backups import Backups
 from hearth.config.reach import Setup, Tls
+from hearth.config.sso import Sso
 from hearth.config.values import (
     Address,
     BucketEndpoint,
@@ -455,6 +456,8 @@ class Config(Struct, frozen=True, kw_only=True):
     mail: Mail = field(default_factory=Mail)
     updates: Updates = field(default_factory=Updates)
     cluster: Cluster = field(default_factory=Cluster)
+    sso: dict[str, Sso] = {}
+    """The sections `[sso.ID]`, by ID. They are not in `SECTIONS`, because there can be several."""
 
 
 SECTIONS: dict[str, type[Struct]] = {

@@ -49,6 +49,7 @@ from hearth.core.models.settings import (
     PinAck,
     Setting,
 )
+from hearth.core.models.sign_in import Identity, Passkey, UsedChallenge
 from hearth.core.models.social import Note, Relationship
 from hearth.core.models.stickers import Sticker
 from hearth.core.models.users import Application, Credential, ReadState, Token, User
@@ -68,6 +69,9 @@ Noun = (
     | SecondFactor
     | RecoveryCode
     | OneTimeLink
+    | Passkey
+    | UsedChallenge
+    | Identity
     | Application
     | ReadState
     | Mention

@@ -45,6 +45,7 @@ from hearth.server.metrics import count_stores, count_worker
 from hearth.server.patience import OWNER_S, entered
 from hearth.server.previews import open_previews
 from hearth.server.shelf import check_shelf, keep_counters, restore_sessions, save_sessions
+from hearth.server.sso import providers_of
 from hearth.server.stores import opened
 from hearth.server.upgrades import start_upgrade_jobs
 from hearth.server.voice import open_voice, place_voice
@@ -135,6 +136,7 @@ async def serve(
             await check_shelf(config)
         keep_counters(config, world, metrics)
         open_mail(config, world)
+        world.providers.update(providers_of(config, world.clock))
         gateway = Gateway(world, scale=config.limits.scale)
         count, refusal = Everywhere(world).count, log_refusal(world)
         owner = None

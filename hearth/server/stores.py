@@ -138,6 +138,7 @@ def settings_of(config: Config, key: bytes) -> Settings:
     return Settings(
         scale=config.limits.scale,
         key=key,
+        name=config.server.name,
         registration=config.registration.mode,
         data=config.server.data,
         reserve_bytes=config.storage.reserve_bytes,

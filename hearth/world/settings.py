@@ -13,6 +13,8 @@ class Settings(Struct, kw_only=True):
 
     key: bytes = field(default_factory=lambda: secrets.token_bytes(32))
     """Secret key of the server. A random one makes sealed data unreadable after a restart."""
+    name: str = "Hearth"
+    """The name of the server, as people see it."""
     scale: float = 1.0
     """Factor for all rate limits."""
     registration: str = "invite"

@@ -39,6 +39,7 @@ from hearth.core.ports.message_log import (
 )
 from hearth.core.ports.pictures import Pictures
 from hearth.core.ports.processes import Alone, Bus, Placement
+from hearth.core.ports.sign_in import Provider
 from hearth.core.ports.voice import Health, IceServer, Route
 from hearth.core.ports.ways import Way
 from hearth.core.search import Search
@@ -137,6 +138,9 @@ class World:
         """Add link previews to a message in the background, unless the operator turned them off."""
         self.ways: dict[str, Way] = {}
         """The ways to notify people who are away, by the name that devices are registered with."""
+
+        self.providers: dict[str, Provider] = {}
+        """The providers of single sign-on, by their ID in the settings."""
 
         self.mail = Mailing()
         """Mail that leaves this server."""

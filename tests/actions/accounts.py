@@ -8,13 +8,14 @@ import msgspec
 import pytest
 
 from hearth.actions.people.accounts import make_link
-from hearth.core.errors import Error, Refused
+from hearth.core.errors import INVALID_FORM, Error, Refused
 from hearth.core.operations import ANONYMOUS, OPERATIONS, OPERATOR
 from hearth.core.totp import PERIOD_S, code_at
 from hearth.core.wire import decode
 from hearth.world.gate import call
 from hearth.world.world import World
 from tests.actions.house import House
+from tests.authenticator import Authenticator
 
 PASSWORD = "correct horse"
 SECRET = b"12345678901234567890"
@@ -76,3 +77,25 @@ async def operate(house: House, name: str, body: Any) -> Any:
     operation = OPERATIONS[name]
     form = decode(operation.body, msgspec.json.encode(body))
     return (await call(house.entry, operation, OPERATOR, {}, form)).value
+
+
+async def problem(house: House, token: str | None, name: str, body: Any, **params: Any) -> str:
+    """Run a call that must be refused for one field, and return the code of that field's error."""
+    errors = (await refused(house, INVALID_FORM, token, name, body, **params)).more["errors"]
+    (field,) = errors.values()
+    return field["_errors"][0]["code"]
+
+
+async def add_passkey(
+    house: House, token: str, password: str = PASSWORD, device: Authenticator | None = None
+) -> tuple[Authenticator, int]:
+    """Create a passkey, and return its device and its ID."""
+    device = device or Authenticator()
+    asked = await do(house, token, "create_passkey", {"password": password})
+    made = await do(house, token, "create_passkey", {"name": "Phone", **device.create(asked)})
+    return device, int(made["id"])
+
+
+async def answer(house: House, device: Authenticator) -> dict[str, str]:
+    """Return the body that logs in with a passkey."""
+    return device.get(await do(house, None, "start_passkey_login"))

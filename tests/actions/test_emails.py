@@ -10,7 +10,18 @@ from hearth.actions.people.emails import CONFIRM_HOURS
 from hearth.actions.people.letters import MOST_TO_ADDRESS, deliver
 from hearth.core.errors import FEATURE_DISABLED, INVALID_FORM, INVALID_LINK, INVALID_MFA_CODE
 from hearth.net.outside.mail import MailAccount, Smtp
-from tests.actions.accounts import PASSWORD, code, code_of, do, enable, join, log_in, refused
+from tests.actions.accounts import (
+    PASSWORD,
+    add_passkey,
+    code,
+    code_of,
+    do,
+    enable,
+    join,
+    log_in,
+    operate,
+    refused,
+)
 from tests.actions.house import House
 from tests.harness import until, until_yes
 from tests.mailbox import Mailbox, link_in, mailbox, text_of
@@ -67,6 +78,26 @@ async def test_an_address_is_confirmed_by_its_link(house: House, box: Mailbox) -
     assert (me["email"], me["verified"]) == (ADDRESS, True)
     stored = repr(await house.owner.directory.mail_address(int(me["id"])))
     assert ADDRESS not in stored
+
+
+async def test_a_new_passkey_and_its_log_in_are_reported(house: House, box: Mailbox) -> None:
+    device, _ = await add_passkey(house, await confirmed(house, box))
+    await deliver(house.owner)
+    assert link_in(await box.next("new way to log in")).endswith("/settings/security")
+    body = device.get(await do(house, None, "start_passkey_login"))
+    await do(house, None, "login_with_passkey", body, **FIREFOX)
+    await until_yes(lambda: deliver(house.owner))
+    assert "Firefox" in text_of(await box.next("New log-in"))
+
+
+async def test_the_operator_takes_an_account_back(house: House, box: Mailbox) -> None:
+    await confirmed(house, box)
+    mailed = await forgotten(house, box, "dan")
+    await operate(house, "recover_user", {"user": "dan", "remove": {"password": True}})
+    await refused(house, INVALID_FORM, None, "login", {"login": "dan", "password": PASSWORD})
+    body = {"token": mailed, "password": PASSWORD}
+    await refused(house, INVALID_LINK, None, "reset_password", body)
+    assert (await operate(house, "show_account", {"user": "dan"})).email is None
 
 
 async def test_a_new_address_needs_the_password(house: House, box: Mailbox) -> None:

@@ -111,6 +111,9 @@ async def test_saving_a_record_again_replaces_it(world: SqlDirectory) -> None:
         replace(worlds.letter, tries=3),
         replace(worlds.digest, sent_at_ms=12),
         replace(worlds.known_device, seen_at_ms=13),
+        replace(worlds.passkey, used_at_ms=None),
+        replace(worlds.used_challenge, expires_at_ms=14),
+        replace(worlds.identity, subject="a-2"),
         replace(worlds.device, name="Phone"),
         replace(worlds.device_use, fault=None),
     ]
@@ -163,7 +166,7 @@ async def test_deleting_a_guild_deletes_its_records(world: SqlDirectory) -> None
     await world.commit([], [worlds.guild])
     left = [worlds.ann, worlds.bob, worlds.bot, worlds.credential, worlds.token, worlds.application]
     left += [worlds.token_use, worlds.account, worlds.second_factor, worlds.recovery_code]
-    left += [worlds.reset_link]
+    left += [worlds.reset_link, *worlds.SIGN_IN]
     left += [worlds.look, worlds.dm, worlds.ann_recipient, worlds.bob_recipient]
     left += [worlds.friend, worlds.note, worlds.setting, worlds.notification_settings]
     left += [
@@ -183,6 +186,7 @@ async def test_deleting_a_guild_deletes_its_records(world: SqlDirectory) -> None
         "relationships", "notes", "settings", "notification_settings", "dismissed_mentions",
         "saved_messages", "scheduled_messages", "harvests", "notification_decisions",
         "assets", "mail_addresses", "letters", "digests", "known_devices",
+        "passkeys", "used_challenges", "identities",
         "devices", "device_uses",
     }  # fmt: skip
 
@@ -194,6 +198,7 @@ async def test_deleting_a_user_deletes_their_records(world: SqlDirectory) -> Non
     assert await world.tokens_of(ANN) == []
     assert await world.account(ANN) is await world.second_factor(ANN) is None
     assert await world.recovery_codes(ANN) == await world.links("reset") == []
+    assert await world.passkeys(ANN) == await world.identities(ANN) == []
     assert await world.token_uses(ANN) == {}
     assert await world.mail_address(ANN) is await world.digest(ANN) is None
     assert await world.due_letters(1 << 60, 10) == await world.known_devices(ANN) == []

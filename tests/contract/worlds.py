@@ -39,6 +39,7 @@ from hearth.core.models.settings import (
     PinAck,
     Setting,
 )
+from hearth.core.models.sign_in import Identity, Passkey, UsedChallenge
 from hearth.core.models.social import Note, Relationship
 from hearth.core.models.stickers import Sticker, StickerItem
 from hearth.core.models.users import Application, Credential, ReadState, Token, User
@@ -346,6 +347,20 @@ digest = Digest(user_id=ANN, sent_at_ms=10, message_id=991)
 known_device = KnownDevice(user_id=ANN, hash=b"\x04\xfc", seen_at_ms=11)
 MAIL = [mail_address, letter, digest, known_device]
 
+passkey = Passkey(
+    id=971,
+    user_id=ANN,
+    credential_id=b"\x05\xfb",
+    public_key=b"\x06\xfa",
+    sign_count=(1 << 32) - 1,
+    domain="chat.example.org",
+    name="Ann's phone",
+    used_at_ms=12,
+)
+used_challenge = UsedChallenge(user_id=ANN, challenge=b"\x07\xf9", expires_at_ms=13)
+identity = Identity(id=972, user_id=ANN, issuer="https://login.example.org", subject="a-1")
+SIGN_IN = [passkey, used_challenge, identity]
+
 device = StoredDevice(
     id=998,
     user_id=ANN,
@@ -368,6 +383,7 @@ WORLD: list[Struct] = [
     harvest,
     ban_sweep,
     *MAIL,
+    *SIGN_IN,
     *ASSETS,
     stored_file,
     upload,
@@ -474,6 +490,8 @@ async def everything(directory: Directory) -> list[Struct]:
         found.append(Decisions(user_id=ANN, data=msgspec.msgpack.encode(last)))
     found += [await directory.mail_address(ANN), await directory.digest(ANN)]
     found += [*await directory.due_letters(8, 10), *await directory.known_devices(ANN)]
+    found += [*await directory.passkeys(ANN), *await directory.identities(ANN)]
+    found += await directory.used_challenges(ANN)
     found += [*await directory.devices(ANN), *(await directory.device_uses(ANN)).values()]
     return [noun for noun in found if noun is not None]
 

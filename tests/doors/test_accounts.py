@@ -53,7 +53,10 @@ async def test_the_first_start_logs_a_link_for_the_first_account(fresh: Server) 
     (link,) = re.findall(rf"{fresh.url}/#claim=([\w-]+)", fresh.log.read_text())
     client = anybody(fresh)
     body = {"username": "ann", "password": PASSWORD}
-    assert (await client.get("/auth/registration")).body == {"mode": "invite", "mail": False}
+    assert (await client.get("/auth/registration")).body.items() >= {
+        "mode": "invite",
+        "mail": False,
+    }.items()
     assert (await client.post("/auth/register", body)).code == 20024
     made = await client.post("/auth/register", {**body, "claim": link})
     assert made.status == 200

@@ -331,6 +331,12 @@ async def no_upload(house: House) -> dict[str, Any]:
     return {"upload_filename": "x"}
 
 
+async def no_way_in(house: House) -> dict[str, Any]:
+    return {"passkey_id": 1, "identity_id": 1}
+
+
+NO_PASSKEY = {"ticket": "x", "credential": "{}"}
+NO_VISIT = {"ticket": "x", "provider": "x", "code": "x", "state": "x"}
 IMAGE = data_uri(still())
 SEND, READ = P.SEND_MESSAGES, P.READ_MESSAGE_HISTORY
 STAGE = P.MANAGE_CHANNELS | P.MUTE_MEMBERS | P.MOVE_MEMBERS | P.CONNECT
@@ -344,6 +350,24 @@ REST: dict[str, Row] = {
     "login_with_backup_code": Row(
         dict.fromkeys(ROLES, 60011), body={"ticket": "x", "code": "123456"}
     ),
+    "start_passkey_login": Row(dict.fromkeys(ROLES, 200)),
+    "start_passkey_autofill": Row(dict.fromkeys(ROLES, 200)),
+    "login_with_passkey": Row(dict.fromkeys(ROLES, 50035), body=NO_PASSKEY),
+    "list_passkeys": Row(people(200)),
+    "create_passkey": Row(people(50035), body={}),
+    "update_passkey": Row(people(404), body={"name": "x"}, prepare=no_way_in),
+    "delete_passkey": Row(people(404), body={"password": "x"}, prepare=no_way_in),
+    "start_sso_login": Row(dict.fromkeys(ROLES, 50035), body={"provider": "x"}),
+    "login_with_sso": Row(dict.fromkeys(ROLES, 50035), body=NO_VISIT),
+    "register_with_sso": Row(dict.fromkeys(ROLES, 50035), body={"ticket": "x", "username": "xy"}),
+    "start_my_sso": Row(people(50035), body={"provider": "x", "purpose": "proof"}),
+    "link_identity": Row(people(50035), body=NO_VISIT),
+    "unlink_identity": Row(people(404), body={"password": "x"}, prepare=no_way_in),
+    "get_ways_in": Row(people(200)),
+    "start_passkey_proof": Row(people(200)),
+    "prove_with_passkey": Row(people(50035), body=NO_PASSKEY),
+    "prove_with_sso": Row(people(50035), body=NO_VISIT),
+    "draw_totp_secret": Row(people(200), body={"secret": "A" * 32}),
     "forgot_password": Row(dict.fromkeys(ROLES, 40006), body={"login": "victim"}),
     "verify_email": Row(dict.fromkeys(ROLES, 50020), body={"token": "x"}),
     "resend_verification": Row(people(40006)),
@@ -553,6 +577,7 @@ SOCKET: dict[str, dict[str, Any]] = {
     "create_claim_link": {},
     "report_push": {"user": "victim"},
     "create_reset_link": {"user": "victim"},
+    "recover_user": {"user": "made", "remove": {"passkeys": True}},
     "suspend_user": {"user": "made"},
     "restore_user": {"user": "made"},
     "export_user": {"user": "made"},
@@ -641,6 +666,9 @@ INTERNAL = {
     "forget_channel_settings",
     "show_user",
     "take_code",
+    "use_passkey",
+    "save_identity",
+    "remove_ways_in",
     "learn_locale",
     "tell_reminders",
     "settle_reminders",

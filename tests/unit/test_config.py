@@ -1,5 +1,6 @@
 """Settings: their sources, error messages and documentation."""
 
+import re
 import subprocess
 import sys
 from collections.abc import Callable
@@ -10,6 +11,7 @@ from msgspec.structs import fields
 
 from hearth.config import SECTIONS, Config, ConfigError, load, variable
 from hearth.config.docs import example, keys, page
+from hearth.config.sso import Sso
 
 ROOT = Path(__file__).resolve().parents[2]
 ALL = [(section, known.name) for section, kind in SECTIONS.items() for known in fields(kind)]
@@ -30,7 +32,7 @@ def test_defaults():
 
 
 def test_sections_are_the_fields_of_config():
-    assert [known.name for known in fields(Config)] == list(SECTIONS)
+    assert [known.name for known in fields(Config)] == [*SECTIONS, "sso"]
     assert [type(getattr(Config(), name)) for name in SECTIONS] == list(SECTIONS.values())
 
 
@@ -309,7 +311,9 @@ def test_errors_name_the_environment_variable_or_option():
 
 
 def test_every_key_has_a_docstring():
-    assert [(section, key) for section, docs in keys().items() for key in docs] == ALL
+    of_providers = [("sso.ID", known.name) for known in fields(Sso)]
+    found = [(section, key) for section, docs in keys().items() for key in docs]
+    assert found == [*ALL, *of_providers]
 
 
 @pytest.mark.parametrize(
@@ -333,13 +337,14 @@ def test_setting_descriptions_in_the_example_are_current(
 def test_the_example_is_valid_and_shows_the_defaults(tmp_path: Path):
     assert load(ROOT / "config.example.toml", {}) == Config()
     lines = example().splitlines()
-    active = [line[1:] if line[:1] == "#" and line[1:2].islower() else line for line in lines]
+    active = [line[1:] if re.match(r"#\[?[a-z]", line) else line for line in lines]
     unset = [known.name for kind in SECTIONS.values() for known in fields(kind)
              if known.default is None]  # fmt: skip
     # Examples of unset keys are valid too. A cluster needs its files in a bucket.
     needed = {"HEARTH_STORAGE_FILES": "s3://files"}
     needed["HEARTH_BACKUPS_PUBLIC_KEYS"] = TEXTS["public_keys"]
     load(write(tmp_path, "\n".join(active)), needed)
+    active = active[: active.index("[sso.club]")]  # A provider has no defaults.
     active = [line for line in active if line.partition(" ")[0] not in unset]
     assert load(write(tmp_path, "\n".join(active)), {}) == Config()
 

@@ -25,7 +25,7 @@ def static(tmp_path: Path) -> Static:
 @pytest.mark.parametrize(
     "path",
     ["/", "/login", "/register", "/channels/@me", "/channels/1/2/3", "/claim/x", "/invite/x",
-     "/reset/x", "/settings", "/settings/account"],
+     "/reset/x", "/login/sso/club", "/settings", "/settings/account"],
 )  # fmt: skip
 def test_all_views_get_the_same_page(static: Static, path: str) -> None:
     answer = static.answer(path, {})

@@ -17,6 +17,7 @@ from hearth.actions.messages.private import listed
 from hearth.actions.messages.reading import readable
 from hearth.actions.messages.scheduled import shown
 from hearth.actions.people.users import my_user
+from hearth.actions.people.ways_in import ways_in
 from hearth.core.file_names import download_name
 from hearth.core.ids import created_ms
 from hearth.core.models.attachments import Attachment
@@ -43,7 +44,7 @@ MESSAGES = "messages.jsonl"
 README = """\
 Your data, as this server keeps it.
 
-account.json        your account and profile, where you are logged in, and your bots
+account.json        your account and profile, how and where you log in, and your bots
 relationships.json  friends, requests, and blocked people
 notes.json          your notes about others
 settings.json       your client's settings; clients' own forms are in base64
@@ -98,6 +99,7 @@ async def _kept(world: World, user_id: int) -> dict[str, Any]:
         "account": {
             "user": await my_user(world, user_id),
             "created_at": timestamp(created_ms(user_id)),
+            "ways_in": await ways_in(world, user_id),
             "sessions": [
                 {
                     "os": each.os,

@@ -13,9 +13,11 @@ from hearth.actions.messages.reading import readable
 from hearth.actions.operator.admin import GuildNamed, UserNamed, find_guild_id, find_user
 from hearth.actions.people.emails import plain_address
 from hearth.actions.people.sessions import id_hash
+from hearth.actions.people.ways_in import ways_in
 from hearth.core.errors import UNKNOWN_GUILD, Refused
 from hearth.core.ids import MAX_ID, created_ms
 from hearth.core.models.accounts import ACTIVE, DELETED, DISABLED, SUSPENDED
+from hearth.core.models.sign_in import WaysInObject
 from hearth.core.operations import operation
 from hearth.core.ports.overview import GuildLine, Totals
 from hearth.core.ports.voice import Health
@@ -102,6 +104,7 @@ class UserShown(AccountShown):
     bots: list[str]
     email: str | None = None
     verified: bool = False
+    ways_in: WaysInObject | None = None
 
 
 class SessionShown(Struct):
@@ -249,6 +252,7 @@ async def show_account(here: AsOperator, body: UserNamed) -> UserShown:
         bots=[world.user(each).username for each in bots],
         email=plain_address(world, address),
         verified=address is not None and address.verified_at_ms is not None,
+        ways_in=None if user.bot else await ways_in(world, user.id),
     )
 
 

@@ -18,6 +18,7 @@ from hearth.actions.people.emails import confirmed_address, mail_off
 from hearth.actions.people.ended_sessions import ended
 from hearth.actions.people.letters import address_hash, may_post, post_about
 from hearth.actions.people.login_letters import tell_of_password, watch_login
+from hearth.actions.people.passkey_rules import site_of
 from hearth.core import names
 from hearth.core.commits import Noun
 from hearth.core.errors import (
@@ -37,6 +38,7 @@ from hearth.core.models.accounts import (
     Forgot,
     NewPassword,
     OneTimeLink,
+    ProviderObject,
     Register,
     Registered,
     Registration,
@@ -115,8 +117,20 @@ def _hash(code: str) -> bytes:
 
 @operation("GET", "/auth/registration")
 async def get_registration(here: Open) -> Registration:
-    """Return who may create an account, so that clients offer only what this server accepts."""
-    return Registration(mode=here.world.settings.registration, mail=here.world.mail.on)
+    """Return who may create an account and how people log in, so that clients offer only that."""
+    world = here.world
+    site = site_of(world.settings.origin)
+    return Registration(
+        mode=world.settings.registration,
+        mail=world.mail.on,
+        passkey_origin=None if site is None else site.origin,
+        providers=[
+            ProviderObject(
+                id=id, name=each.name, mode=each.new_accounts or world.settings.registration
+            )
+            for id, each in world.providers.items()
+        ],
+    )
 
 
 @operation("POST", "/auth/register")
@@ -124,41 +138,62 @@ async def register(here: Open, body: Register) -> Registered:
     """Create an account with an invite or claim link, or without one if registration is open."""
     world = here.world
     code = body.invite or None
-    _be_patient(here)
-    link = None
-    if body.claim:
-        link = await find_link(world, body.claim, "claim")
-    elif world.settings.registration == "closed" or (
-        world.settings.registration == "invite" and code is None
-    ):
+    be_patient(here)
+    link = await find_link(world, body.claim, "claim") if body.claim else None
+    await check_admission(world, "open" if link else world.settings.registration, code)
+    user = await new_user(world, body.username, body.global_name, password_problem(body.password))
+    nouns: list[Noun] = [await make_credential(user.id, body.password)]
+    if link is not None:
+        nouns.append(Account(user_id=user.id, operator=True, claim=link.hash))
+    return await welcome(here, user, nouns, code, [] if link is None else [link])
+
+
+async def check_admission(world: World, mode: str, invite: str | None) -> None:
+    """Refuse a new account that the mode of registration forbids, or whose invite is invalid."""
+    if mode == "closed" or (mode == "invite" and invite is None):
         raise Refused(REGISTRATION_CLOSED)
-    if code is not None:
-        await _check_invite(world, code)
-    name = names.normal(body.username[:MAX_TYPED_NAME])
+    if invite is not None:
+        await _check_invite(world, invite)
+
+
+async def new_user(
+    world: World, username: str, global_name: object, other: Problem | None = None
+) -> User:
+    """Return a user who is not saved yet. Refuse an invalid name, and an `other` problem too."""
+    name = names.normal(username[:MAX_TYPED_NAME])
     wrong = names.problem(name) or await _taken(world, name)
-    problems = [each for each in (wrong, password_problem(body.password)) if each is not None]
+    problems = [each for each in (wrong, other) if each is not None]
     if problems:
         raise invalid_form(*problems)
-    user = User(
+    return User(
         id=world.make_id(),
         username=name,
-        global_name=_shown(body.global_name),
+        global_name=_shown(global_name),
         skeleton=names.skeleton(name),
     )
-    nouns: list[Noun] = [user, await make_credential(user.id, body.password)]
+
+
+async def welcome(
+    here: Open,
+    user: User,
+    beside: Sequence[Noun],
+    invite: str | None,
+    used: Sequence[OneTimeLink] = (),
+) -> Registered:
+    """Save a new account, accept its invite, and return its first token."""
+    world = here.world
+    nouns: list[Noun] = [user, *beside]
     if locale := locale_in(spoken(here)):
         data = msgspec.json.encode(UserSettingsPatch(locale=locale))
         nouns.append(Setting(user_id=user.id, kind=LEGACY, data=data))
-    if link is not None:
-        nouns.append(Account(user_id=user.id, operator=True, claim=link.hash))
-    await save_account(world, nouns, [] if link is None else [link])
-    if code is not None:
-        await _join(world, user, code)
+    await save_account(world, nouns, used)
+    if invite is not None:
+        await _join(world, user, invite)
     watch_login(here, user)
     return Registered(token=await give_token(world, user, here))
 
 
-def _be_patient(here: Open, what: str = "register") -> None:
+def be_patient(here: Open, what: str = "register") -> None:
     """Refuse an address that creates too many accounts, or tries too many links or names."""
     world, address = here.world, said(here, "address")
     if not address:
@@ -245,7 +280,7 @@ async def forgot_password(here: Open, body: Forgot) -> None:
     """
     if not here.world.mail.on:
         raise mail_off("login")
-    _be_patient(here, "forgot")
+    be_patient(here, "forgot")
     here.world.tasks.start(
         _send_resets(here.world, body.login.strip(), spoken(here)), name="forgot-mail"
     )
@@ -282,7 +317,7 @@ async def reset_password(here: Open, body: Reset) -> ResetObject:
     reply asks for it.
     """
     world = here.world
-    _be_patient(here)
+    be_patient(here)
     link = await find_link(world, body.token, "reset", FORGOT)
     user_id = link.user_id or 0
     (user,) = await world.directory.users([user_id]) or (None,)

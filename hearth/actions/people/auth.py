@@ -16,6 +16,7 @@ from msgspec.structs import replace
 
 from hearth.actions.people.emails import user_at
 from hearth.actions.people.login_letters import watch_login
+from hearth.actions.people.tickets import is_proof
 from hearth.core.clients import client_of
 from hearth.core.counts import Key
 from hearth.core.errors import (
@@ -223,8 +224,10 @@ async def attempt(here: Scope, name: str, user_id: int | None) -> Attempt:
     return Attempt(here, name, own)
 
 
-async def prove(here: Scope, password: str | None, *, at: str = "password") -> Credential:
-    """Return the caller's credential if the password is right; else raise 50035 at the field."""
+async def prove(here: Scope, password: str | None, *, at: str = "password") -> None:
+    """Raise 50035 at the field unless this is the caller's password, or a proof in its place."""
+    if password and is_proof(here, password):
+        return
     me = here.who.user_id
     tried = await attempt(here, f"@{me}", me)
     credential = await here.world.directory.credential(me)
@@ -235,7 +238,6 @@ async def prove(here: Scope, password: str | None, *, at: str = "password") -> C
     ):
         raise invalid_form(((at,), "PASSWORD_DOES_NOT_MATCH", "Password does not match."))
     tried.succeed()
-    return credential
 
 
 # Operations
@@ -260,9 +262,26 @@ async def login(here: Open, body: Login) -> LoginObject:
         raise invalid_login()
     if known != normal_password(known):
         credential = await _renewed(world, credential, known)
+    return await _admit(here, user, credential, tried, undelete=body.undelete)
+
+
+async def admit(here: Scope, user_id: int, tried: Attempt, *, undelete: bool) -> LoginObject:
+    """Go on with the login of a person whom a passkey or a provider has identified."""
+    directory = here.world.directory
+    users, credential = await directory.users([user_id]), await directory.credential(user_id)
+    if not users or credential is None:  # The account is being deleted.
+        raise Refused(ACCOUNT_DISABLED)
+    return await _admit(here, users[0], credential, tried, undelete=undelete)
+
+
+async def _admit(
+    here: Scope, user: User, credential: Credential, tried: Attempt, *, undelete: bool
+) -> LoginObject:
+    """Return a token, or a ticket for the second factor. Every way to log in ends here."""
+    world = here.world
     account = await world.directory.account(user.id)
     state = ACTIVE if account is None else account.disabled
-    if state != ACTIVE and not (state == DISABLED and body.undelete):
+    if state != ACTIVE and not (state == DISABLED and undelete):
         raise Refused(ACCOUNT_DISABLED)
     factor = await world.directory.second_factor(user.id)
     tried.succeed()
@@ -274,7 +293,7 @@ async def login(here: Open, body: Login) -> LoginObject:
             backup=True,
             sms=False,
             webauthn=None,
-            ticket=_ticket(world, credential, undelete=body.undelete),
+            ticket=_ticket(world, credential, undelete=undelete),
         )
     await _enable(world, account)
     watch_login(here, user)
@@ -342,7 +361,7 @@ async def _settings(world: World, user_id: int) -> LoginSettings:
 
 
 def _ticket(world: World, credential: Credential, *, undelete: bool) -> str:
-    """Return a sealed ticket that proves the password. It expires, also if the password changes."""
+    """Return a sealed ticket that proves the first step. A new password voids it."""
     until = int(world.clock.wall()) + TICKET_S
     mark = hashlib.sha256(credential.password_hash.encode()).hexdigest()[:16]
     plain = f"{credential.user_id} {until} {int(undelete)} {mark}".encode()

@@ -1,4 +1,4 @@
-"""Letters that warn a person: a log-in from a new device, and a new password."""
+"""Letters that warn a person: a log-in from a new device, a new password, a new way to log in."""
 
 import logging
 from datetime import UTC, datetime
@@ -99,3 +99,14 @@ async def tell_of_password(here: Scope, user: User) -> None:
     texts = await texts_for(world, user.id, spoken(here))
     url = f"{world.settings.origin}/forgot"
     await post_about(world, user, to, texts, texts.password_changed, url, hours=WARNING_HOURS)
+
+
+async def tell_of_way_in(here: Scope, user: User) -> None:
+    """Tell a person by mail that their account has a new passkey or a new link to a provider."""
+    world = here.world
+    to = await confirmed_address(world, user.id) if world.mail.on else None
+    if to is None or not may_post(world, user.id, "way in", to):
+        return
+    texts = await texts_for(world, user.id, spoken(here))
+    url = f"{world.settings.origin}/settings/security"
+    await post_about(world, user, to, texts, texts.way_added, url, hours=WARNING_HOURS)

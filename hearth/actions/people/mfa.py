@@ -1,6 +1,9 @@
 """The second factor: an authenticator and backup codes (discord-userdoccers)."""
 
+import asyncio
 import secrets
+from base64 import b32encode
+from urllib.parse import quote
 
 from msgspec.structs import replace
 
@@ -18,6 +21,8 @@ from hearth.core.errors import (
 )
 from hearth.core.events.guilds import GuildUpdate
 from hearth.core.events.users import UserUpdate
+from hearth.core.letters import one_line
+from hearth.core.limits import Rate
 from hearth.core.models.accounts import (
     BackupCodeObject,
     BackupCodes,
@@ -33,6 +38,7 @@ from hearth.core.models.accounts import (
     TotpEnabled,
 )
 from hearth.core.models.audit import AuditAction
+from hearth.core.models.sign_in import TotpQr, TotpQrAsked
 from hearth.core.operations import operation
 from hearth.core.patch import changes
 from hearth.core.seal import seal
@@ -45,6 +51,34 @@ LETTERS = "abcdefghjkmnpqrstuvwxyz23456789"
 """Letters and digits that are not easily confused on paper."""
 
 
+@operation("POST", "/users/@me/mfa/totp/qr", rate=Rate(10, per=60))
+async def draw_totp_secret(here: AsPerson, body: TotpQrAsked) -> TotpQr:
+    """Return the QR code that gives a secret to an authenticator. Nothing is stored."""
+    world, me = here.world, here.who.user_id
+    await world.load_users([me])
+    secret = b32encode(_secret(body.secret)).decode().rstrip("=")
+    # Authenticators read a colon as the end of the server's name.
+    server = quote(one_line(world.settings.name.replace(":", " "), 40), safe="")
+    url = (
+        f"otpauth://totp/{server}:{quote(world.user(me).username)}?secret={secret}&issuer={server}"
+    )
+    return TotpQr(url=url, image=await asyncio.to_thread(_qr_code, url))
+
+
+def _qr_code(text: str) -> str:
+    import segno  # Most servers never need this module.
+
+    return segno.make_qr(text, error="m").svg_data_uri(light="#fff", omitsize=True)
+
+
+def _secret(text: str) -> bytes:
+    secret = secret_of(text)
+    if secret is None:
+        said = "The secret must be 10 to 64 bytes in Base32."
+        raise invalid_form((("secret",), "INVALID_SECRET", said))
+    return secret
+
+
 @operation("POST", "/users/@me/mfa/totp/enable", commits=True)
 async def enable_totp(here: AsPerson, body: TotpEnable) -> TotpEnabled:
     """Enable an authenticator as second factor, and return backup codes.
@@ -55,10 +89,7 @@ async def enable_totp(here: AsPerson, body: TotpEnable) -> TotpEnabled:
     await prove(here, body.password)
     if await world.directory.second_factor(me) is not None:
         raise Refused(MFA_ENABLED_ALREADY)
-    secret = secret_of(body.secret) if body.secret else None
-    if secret is None:
-        said = "The secret must be 10 to 64 bytes in Base32."
-        raise invalid_form((("secret",), "INVALID_SECRET", said))
+    secret = _secret(body.secret or "")
     tried = await attempt(here, f"mfa {me}", me)
     step = step_of(secret, bare_code(body.code), world.clock.wall()) if body.code else None
     if step is None:

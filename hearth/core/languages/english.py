@@ -39,6 +39,16 @@ ENGLISH: Final = Texts(
         ),
         button="Set a new password",
     ),
+    way_added=AccountMail(
+        subject="Your account has a new way to log in",
+        text=(
+            "A passkey or an account at another service was added to your account {user} on"
+            " {server}.",
+            "If this was not you, remove it now and change your password. A new password alone"
+            " does not remove it.",
+        ),
+        button="Check your account",
+    ),
     login=AccountMail(
         subject="New log-in to your account",
         text=(

@@ -40,6 +40,16 @@ GERMAN: Final = Texts(
         ),
         button="Neues Passwort festlegen",
     ),
+    way_added=AccountMail(
+        subject="Dein Konto hat eine neue Anmeldemethode",
+        text=(
+            "Deinem Konto {user} auf {server} wurde ein Passkey oder ein Konto bei einem anderen"
+            " Dienst hinzugefügt.",
+            "Wenn du das nicht warst, entferne den Eintrag jetzt und ändere dein Passwort. Ein"
+            " neues Passwort allein entfernt ihn nicht.",
+        ),
+        button="Konto prüfen",
+    ),
     login=AccountMail(
         subject="Neue Anmeldung bei deinem Konto",
         text=(

@@ -79,6 +79,7 @@ class Texts(Struct, frozen=True, gc=False, kw_only=True):
     confirm: AccountMail
     address_changed: AccountMail
     password_changed: AccountMail
+    way_added: AccountMail
     login: AccountMail
     alert: AccountMail
     device: str

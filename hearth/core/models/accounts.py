@@ -18,7 +18,7 @@ Password = Annotated[str, Meta(min_length=PASSWORD_LENGTH[0], max_length=PASSWOR
 """A new password."""
 
 GivenPassword = Annotated[str, Meta(min_length=1, max_length=1024)]
-"""The current password, as somebody types it to prove their identity."""
+"""The current password, as somebody types it to prove their identity, or a proof in its place."""
 
 
 def normal_password(text: str) -> str:
@@ -111,14 +111,25 @@ class Register(Struct, kw_only=True):
     claim: Annotated[str, Meta(max_length=128)] | UnsetType | None = UNSET
 
 
+class ProviderObject(Struct, gc=False, kw_only=True):
+    """A provider of single sign-on, and the mode of registration for its people."""
+
+    id: str
+    name: str
+    mode: str
+
+
 class Registration(Struct, gc=False, kw_only=True):
     """The mode of registration: `open` to everybody, with an `invite`, or `closed`.
 
-    `mail` says whether this server sends e-mail, and so can reset passwords.
+    `mail` says whether this server sends e-mail, and so can reset passwords. Passkeys work on pages
+    of `passkey_origin` only.
     """
 
     mode: str
     mail: bool = False
+    passkey_origin: str | None = None
+    providers: list[ProviderObject] = []
 
 
 class Registered(Struct, gc=False, kw_only=True):

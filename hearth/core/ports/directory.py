@@ -19,6 +19,7 @@ from hearth.core.ports.overview import Overview
 from hearth.core.ports.people import People
 from hearth.core.ports.saved import Saved
 from hearth.core.ports.scheduled import Scheduled
+from hearth.core.ports.sign_in import SignIn
 from hearth.core.ports.unread import Unread
 
 
@@ -33,6 +34,7 @@ class Directory(
     People,
     Saved,
     Scheduled,
+    SignIn,
     Unread,
     Protocol,
 ):

@@ -14,7 +14,7 @@ DIST = Path(__file__).resolve().parent.parent.parent / "web" / "dist"
 """The folder of the built client."""
 
 VIEWS = re.compile(
-    r"^/(?:$|(?:channels|claim|invite|reset|settings|friends)(?:/|$)|(?:login|register|forgot|voice-check)$"
+    r"^/(?:$|(?:channels|claim|invite|reset|settings|friends|login/sso)(?:/|$)|(?:login|register|forgot|voice-check)$"
     r"|(?:setup|trust|welcome)$)"
 )
 """The paths of the client's views. All of them return its only page."""

@@ -31,6 +31,7 @@ from hearth.store.directory.private import PrivateQueries
 from hearth.store.directory.reads import ReadQueries
 from hearth.store.directory.saved import SavedQueries
 from hearth.store.directory.scheduled import ScheduledQueries
+from hearth.store.directory.sign_in import SignInQueries
 from hearth.store.directory.social import SocialQueries
 from hearth.store.directory.stickers import StickerQueries
 from hearth.store.directory.users import UserQueries
@@ -62,6 +63,7 @@ class SqlDirectory(
     ReadQueries,
     SavedQueries,
     ScheduledQueries,
+    SignInQueries,
     SocialQueries,
     StickerQueries,
     UserQueries,

@@ -34,6 +34,7 @@ from hearth.store.directory.reads import MENTIONS, READ_STATES
 from hearth.store.directory.roles import ROLES
 from hearth.store.directory.saved import SAVED_MESSAGES
 from hearth.store.directory.scheduled import SCHEDULED_MESSAGES
+from hearth.store.directory.sign_in import IDENTITIES, PASSKEYS, USED_CHALLENGES
 from hearth.store.directory.social import (
     DISMISSED_MENTIONS,
     NOTES,
@@ -58,6 +59,9 @@ TABLES: tuple[Table[Any], ...] = (
     SECOND_FACTORS,
     RECOVERY_CODES,
     LINKS,
+    PASSKEYS,
+    USED_CHALLENGES,
+    IDENTITIES,
     APPLICATIONS,
     GUILDS,
     CHANNELS,

@@ -27,6 +27,8 @@ _SUBJECTS = {
     "users": "accounts",
     "credentials": "passwords",
     "second_factors": "authenticators",
+    "passkeys": "passkeys",
+    "identities": "links to providers",
     "tokens": "log-ins and tokens",
     "guilds": "communities",
     "channels": "channels",

@@ -8,7 +8,7 @@ import { duration } from "./core/duration.ts";
 import { entry as text } from "./i18n/entry.ts";
 import { refusals } from "./i18n/refusals.ts";
 import { watchUpdates } from "./parts/update.ts";
-import { Entry, entryOf, Invite, isOpen, MailPage, Settings, Setup, Shell, Trust, VoiceCheck, Welcome, withoutSecret } from "./routes.ts";
+import { Entry, entryOf, Invite, isOpen, MailPage, Settings, Setup, Shell, Sso, Trust, VoiceCheck, Welcome, withoutSecret } from "./routes.ts";
 import { applyPrefs, places } from "./store/prefs.ts";
 import { session } from "./store/session.ts";
 import { whenSettled } from "./store/settled.ts";
@@ -58,7 +58,7 @@ function App(): JSX.Element {
   });
   const forms = () => {
     const now = entry();
-    const open = session.phase === "out" || arriving() || ["claim", "reset", "forgot", "verify"].includes(now?.kind ?? "");
+    const open = session.phase === "out" || arriving() || ["claim", "reset", "forgot", "verify", "sso"].includes(now?.kind ?? "");
     return open ? now : null;
   };
   const invited = () => (session.phase === "in" && !arriving() && entry()?.kind === "invite" ? entry()?.code : undefined);
@@ -77,7 +77,7 @@ function App(): JSX.Element {
           </Match>
           <Match when={forms()?.kind} keyed>
             {(kind) =>
-              kind === "forgot" || kind === "verify" ? <MailPage code={forms()?.code ?? ""} /> : <Entry kind={kind} code={forms()?.code ?? ""} />
+              kind === "sso" ? <Sso provider={forms()?.code ?? ""} /> : kind === "forgot" || kind === "verify" ? <MailPage code={forms()?.code ?? ""} /> : <Entry kind={kind} code={forms()?.code ?? ""} />
             }
           </Match>
           <Match when={invited()} keyed>

@@ -2,11 +2,12 @@
 import { lazy } from "solid-js";
 import type { Kind as Form } from "./views/Entry.tsx";
 
-/** A page for people who are not logged in: a form of Entry, or a page of MailPage. */
-export type Kind = Form | "forgot" | "verify";
+/** A page for people who are not logged in: a form of Entry, a page of MailPage, or the way back from a provider. */
+export type Kind = Form | "forgot" | "verify" | "sso";
 
 export const Entry = lazy(() => import("./views/Entry.tsx"));
 export const MailPage = lazy(() => import("./views/MailPage.tsx"));
+export const Sso = lazy(() => import("./views/Sso.tsx"));
 export const Invite = lazy(() => import("./views/Invite.tsx"));
 export const Shell = lazy(() => import("./views/Shell.tsx"));
 export const VoiceCheck = lazy(() => import("./views/VoiceCheck.tsx"));
@@ -27,6 +28,8 @@ export function isOpen(path: string): boolean {
 export function entryOf(path: string, hash: string): { kind: Kind; code: string } | null {
   const link = /^(claim|invite|reset|verify)=([\w-]+)$/.exec(hash);
   if (link) return { kind: link[1] as Kind, code: link[2] as string };
+  const back = /^\/login\/sso\/(\w+)$/.exec(path);
+  if (back) return { kind: "sso", code: back[1] as string };
   const page = /^\/(?:(login|register|forgot)|invite\/([\w-]+))\/?$/.exec(path);
   return page && { kind: (page[1] ?? "invite") as Kind, code: page[2] ?? "" };
 }

@@ -27,3 +27,8 @@ export async function enableTotp(password: string, secret: string, code: string)
 export async function disableTotp(code: string): Promise<void> {
   taken(await request<Reply>("POST", "/users/@me/mfa/totp/disable", { body: { code } }), false);
 }
+
+/** Return the link that gives a secret to an authenticator app, and its QR code as a data URI. */
+export function drawSecret(secret: string): Promise<{ url: string; image: string }> {
+  return request("POST", "/users/@me/mfa/totp/qr", { body: { secret } });
+}

@@ -109,7 +109,7 @@ export interface Ticket {
   backup: boolean;
 }
 
-interface LoggedIn {
+export interface LoggedIn {
   token?: string;
   mfa?: boolean;
   ticket?: string;
@@ -118,7 +118,11 @@ interface LoggedIn {
 
 /** Log in with username and password. Return a ticket if the account also needs a code. */
 export async function logIn(login: string, password: string): Promise<Ticket | null> {
-  const reply = await request<LoggedIn>("POST", "/auth/login", { body: { login, password, undelete: true } });
+  return enter(await request("POST", "/auth/login", { body: { login, password, undelete: true } }));
+}
+
+/** Begin the session of a log-in's reply. Return a ticket instead if the account also needs a code. */
+export function enter(reply: LoggedIn): Ticket | null {
   if (reply.token) {
     start(reply.token);
     return null;
@@ -139,6 +143,16 @@ export interface Registration {
   mode: "open" | "invite" | "closed";
   /** Whether the server sends e-mail. */
   mail: boolean;
+  /** The address of the pages on which passkeys work. */
+  passkey_origin: string | null;
+  providers: Provider[];
+}
+
+/** A provider of single sign-on. `mode` says which of its people may create an account. */
+export interface Provider {
+  id: string;
+  name: string;
+  mode: Registration["mode"];
 }
 
 /** Return what this server offers to people who are not logged in. */
@@ -162,11 +176,11 @@ export async function resetPassword(link: string, password: string, code: string
   return !!reply.token;
 }
 
-/** Log out, and delete drafts and unsent messages of this browser. */
-export async function logOut(): Promise<void> {
+/** Log out, and delete drafts and unsent messages of this browser. `ended` means that the server has ended the session. */
+export async function logOut(ended = false): Promise<void> {
   if (wanted()) await (await import("./push.ts")).turnOff();
   try {
-    await request("POST", "/auth/logout", { body: {} });
+    if (!ended) await request("POST", "/auth/logout", { body: {} });
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
   }

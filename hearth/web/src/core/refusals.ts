@@ -6,6 +6,11 @@ export function wordsOf(code: number, message: string): string {
   return (refusals.code as Record<number, string>)[code] ?? message;
 }
 
+/** Add sentences for errors of form fields, which only a later part of the client needs. */
+export function addFieldWords(words: Record<string, string>): void {
+  Object.assign(refusals.field, words);
+}
+
 /** Return the sentence for an error of a form field, such as "Use 8 to 128 characters." */
 export function fieldWords(code: string, message: string): string {
   const [first = "", second = ""] = message.match(/\d+/g) ?? [];

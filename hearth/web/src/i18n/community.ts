@@ -14,6 +14,14 @@ export const community = texts("community", {
     about: "Description",
     aboutHint: "Shown to people who open an invite.",
   },
+  transfer: {
+    title: "Transfer ownership",
+    intro: "Make another member the owner. You stay a member, with the permissions of your roles only.",
+    member: "New owner",
+    question: "Transfer {community} to {name}?",
+    warning: "Only {name} can undo this.",
+    action: "Transfer",
+  },
   roles: {
     title: "Roles",
     find: "Find a role",

@@ -6,7 +6,6 @@ export const mail = texts("mail", {
     title: "E-mail",
     intro: "For a new password, warnings about your account, and messages that you missed. Only you can see it.",
     label: "E-mail address",
-    password: "Current password",
     save: "Save address",
     remove: "Remove address",
     sent: "We sent you an e-mail.",

@@ -1,16 +1,22 @@
-// The own account: name, picture, password and two-factor authentication.
+// The own account: its profile and data, and the ways to log in.
 import { createSignal, type JSX, lazy, Show, Suspense } from "solid-js";
 import { changeAccount, type Profile } from "../actions/session.ts";
+import { loadWaysIn } from "../actions/signIn.ts";
 import { Refusal, reasonOf } from "../core/refusal.ts";
 import { settings } from "../i18n/settings.ts";
+import { signIn } from "../i18n/signIn.ts";
 import { draftOf } from "../parts/drafts.ts";
 import { Face } from "../parts/Face.tsx";
+import { createProof, ProofField } from "../parts/Proof.tsx";
 import { me, myId } from "../store/session.ts";
+import { waysIn } from "../store/waysIn.ts";
 import { Button } from "../ui/Button.tsx";
 import { TextArea, TextField } from "../ui/Field.tsx";
 import { Picture } from "../ui/Picture.tsx";
 import { attempt, say } from "../ui/toast.tsx";
+import { DataExport, Deletion } from "./OwnData.tsx";
 import styles from "./Settings.module.css";
+import { Passkeys, Providers } from "./WaysIn.tsx";
 
 const Email = lazy(() => import("./Email.tsx"));
 const Mfa = lazy(() => import("./Mfa.tsx"));
@@ -40,14 +46,14 @@ export function Account(): JSX.Element {
   const pronouns = draftOf("account.pronouns", () => me().pronouns ?? "");
   const bio = draftOf("account.bio", () => me().bio ?? "");
   const fields = [name, username, pronouns, bio];
-  const [password, setPassword] = createSignal("");
+  const password = createProof();
   const [save, errors] = useSaving();
   const submit = async () => {
     const change = { global_name: name().trim() || null, pronouns: pronouns().trim(), bio: bio().trim() };
     const done = await save(username.changed() ? { ...change, username: username().trim(), password: password() } : change, settings.saved);
     if (!done) return;
     for (const field of fields) field.clear();
-    setPassword("");
+    password.set("");
   };
   return (
     <div class={styles.section}>
@@ -69,7 +75,7 @@ export function Account(): JSX.Element {
         <TextField label={text.name} hint={text.nameHint} maxlength="32" error={errors().global_name} value={name()} onInput={(event) => name.set(event.currentTarget.value)} />
         <TextField label={text.username} hint={text.usernameHint} autocapitalize="none" spellcheck={false} maxlength="32" error={errors().username} value={username()} onInput={(event) => username.set(event.currentTarget.value)} />
         <Show when={username.changed()}>
-          <TextField label={text.password} type="password" autocomplete="current-password" hint={text.passwordHint} error={errors().password} value={password()} onInput={(event) => setPassword(event.currentTarget.value)} />
+          <ProofField proof={password} hint={text.passwordHint} error={errors().password} />
         </Show>
         <TextField label={text.pronouns} maxlength="40" error={errors().pronouns} value={pronouns()} onInput={(event) => pronouns.set(event.currentTarget.value)} />
         <TextArea label={text.about} maxlength="190" error={errors().bio} value={bio()} onInput={(event) => bio.set(event.currentTarget.value)} />
@@ -82,19 +88,23 @@ export function Account(): JSX.Element {
       <Suspense>
         <Email />
       </Suspense>
+      <DataExport />
+      <Deletion />
     </div>
   );
 }
 
 export function Security(): JSX.Element {
   const text = settings.security;
-  const [old, setOld] = createSignal("");
+  const old = createProof();
+  const hasPassword = () => waysIn()?.password ?? true;
   const [next, setNext] = createSignal("");
   const [save, errors] = useSaving();
   const submit = async () => {
     if (!(await save({ password: old(), new_password: next() }, text.changed))) return;
-    setOld("");
+    old.set("");
     setNext("");
+    loadWaysIn().catch(() => {});
   };
   return (
     <div class={styles.section}>
@@ -107,16 +117,27 @@ export function Security(): JSX.Element {
         }}
       >
         <h2>{text.password}</h2>
+        <Show when={!hasPassword()}>
+          <p class="soft">{signIn.password.none}</p>
+        </Show>
         {/* Password managers need the username beside the password. */}
         <input class="unseen" type="text" autocomplete="username" value={me().username} readonly tabindex="-1" aria-hidden="true" />
-        <TextField label={text.current} type="password" autocomplete="current-password" required error={errors().password} value={old()} onInput={(event) => setOld(event.currentTarget.value)} />
+        <ProofField proof={old} error={errors().password} />
         <TextField label={text.fresh} type="password" autocomplete="new-password" minlength="8" required hint={text.freshHint} error={errors().new_password} value={next()} onInput={(event) => setNext(event.currentTarget.value)} />
         <div>
           <Button type="submit" disabled={!old() || next().length < 8}>
-            {text.change}
+            {hasPassword() ? text.change : signIn.password.set}
           </Button>
         </div>
       </form>
+      <Show when={waysIn()}>
+        {(ways) => (
+          <>
+            <Passkeys ways={ways()} />
+            <Providers ways={ways()} />
+          </>
+        )}
+      </Show>
       <Suspense>
         <Mfa />
       </Suspense>

@@ -1,12 +1,12 @@
-// Devices that are logged in to the own account. Logging one out takes the password.
+// Devices that are logged in to the own account. Logging one out takes the password or a proof.
 import { createResource, createSignal, type JSX, Show } from "solid-js";
 import { endSessions, listSessions } from "../actions/session.ts";
 import { ago } from "../core/time.ts";
 import type { AuthSession } from "../core/types.ts";
 import { settings } from "../i18n/settings.ts";
+import { createProof, ProofField } from "../parts/Proof.tsx";
 import { session } from "../store/session.ts";
 import { Button } from "../ui/Button.tsx";
-import { TextField } from "../ui/Field.tsx";
 import { deviceIcon, Icon } from "../ui/Icon.tsx";
 import { Rows } from "../ui/Rows.tsx";
 import { attempt } from "../ui/toast.tsx";
@@ -21,13 +21,13 @@ function nameOf({ client_info: { platform, os } }: AuthSession): string {
 export function Devices(): JSX.Element {
   const [list, { refetch }] = createResource(listSessions);
   const [ending, setEnding] = createSignal<string[] | null>(null);
-  const [password, setPassword] = createSignal("");
+  const password = createProof();
   const others = () => (list.latest ?? []).filter((one) => one.id_hash !== session.authSessionHash).map((one) => one.id_hash);
   const end = () =>
     attempt(() => endSessions(ending() ?? [], password())).then((done) => {
       if (!done) return;
       setEnding(null);
-      setPassword("");
+      password.set("");
       void refetch();
     });
   return (
@@ -70,17 +70,9 @@ export function Devices(): JSX.Element {
               void end();
             }}
           >
-            <TextField
-              label={text.password}
-              type="password"
-              autocomplete="current-password"
-              required
-              ref={(element: HTMLInputElement) => queueMicrotask(() => element.focus())}
-              value={password()}
-              onInput={(event) => setPassword(event.currentTarget.value)}
-            />
+            <ProofField proof={password} focus />
             <div class={styles.actions}>
-              <Button type="submit" kind="bad">
+              <Button type="submit" kind="bad" disabled={!password()}>
                 {text.logOutSome({ count: some().length })}
               </Button>
               <Button kind="quiet" onClick={() => setEnding(null)}>

@@ -5,6 +5,7 @@ import { changeAccount, registration } from "../actions/session.ts";
 import { Refusal } from "../core/refusal.ts";
 import { mail } from "../i18n/mail.ts";
 import { draftOf } from "../parts/drafts.ts";
+import { createProof, ProofField } from "../parts/Proof.tsx";
 import { me } from "../store/session.ts";
 import { Button } from "../ui/Button.tsx";
 import { TextField } from "../ui/Field.tsx";
@@ -17,7 +18,7 @@ export default function Email(): JSX.Element {
   const [on, setOn] = createSignal(false);
   registration().then((found) => setOn(found.mail), () => {});
   const address = draftOf("account.email", () => me().email ?? "");
-  const [password, setPassword] = createSignal("");
+  const password = createProof();
   const [errors, setErrors] = createSignal<Record<string, string>>({});
   const submit = async () => {
     setErrors({});
@@ -31,7 +32,7 @@ export default function Email(): JSX.Element {
       return;
     }
     address.clear();
-    setPassword("");
+    password.set("");
     say(email ? text.sent : text.removed);
   };
   const hint = () => (address.changed() || !me().email ? undefined : me().verified ? text.confirmed : text.waiting);
@@ -58,7 +59,7 @@ export default function Email(): JSX.Element {
             </Show>
           }
         >
-          <TextField label={text.password} type="password" autocomplete="current-password" error={errors().password} value={password()} onInput={(event) => setPassword(event.currentTarget.value)} />
+          <ProofField proof={password} error={errors().password} />
           <div>
             <Button type="submit" kind="primary" disabled={!password()}>
               {address().trim() ? text.save : text.remove}

@@ -1,19 +1,20 @@
 // The way in: log in or create an account, freely or by a claim, invite or reset link.
 import { createEffect, createSignal, type JSX, Match, Show, Switch } from "solid-js";
-import { acceptInvite } from "../actions/guilds.ts";
 import { logIn, logInWithCode, register, type Registration, registration, resetPassword, type Ticket } from "../actions/session.ts";
+import { logInWithPasskey } from "../actions/signIn.ts";
 import { problems } from "../core/account.ts";
-import { Refusal, reasonOf } from "../core/refusal.ts";
+import { passkeysWork } from "../core/passkeys.ts";
+import { Refusal } from "../core/refusal.ts";
 import { common } from "../i18n/common.ts";
 import { entry as text } from "../i18n/entry.ts";
 import { session } from "../store/session.ts";
 import { Button } from "../ui/Button.tsx";
 import { TextField } from "../ui/Field.tsx";
 import { Flame } from "../ui/Icon.tsx";
-import { follow, navigate, path } from "../ui/router.ts";
-import { say } from "../ui/toast.tsx";
+import { follow, navigate } from "../ui/router.ts";
 import styles from "./Entry.module.css";
-import { InvitedTo, lookUp } from "./Invite.tsx";
+import { arrive, InvitedTo, lookUp } from "./Invite.tsx";
+import { OtherWays } from "./OtherWays.tsx";
 
 export type Kind = "login" | "register" | "claim" | "invite" | "reset";
 
@@ -69,18 +70,14 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
     document.title = `${title()} · Hearth`;
   });
 
-  const arrive = async () => {
-    if (invited()) {
-      try {
-        const joined = await acceptInvite(props.code);
-        return navigate(`/channels/${joined.guild.id}/${joined.channel.id}`, { replace: true });
-      } catch (failure) {
-        say(reasonOf(failure), true);
-      }
-    }
-    // The setup of a new server continues after its first account.
-    navigate(path() === "/welcome" ? "/welcome" : "/", { replace: true });
+  const inviteCode = () => (invited() ? props.code : undefined);
+  const providers = () => {
+    const all = expired() ? [] : (server()?.providers ?? []);
+    if (step() === "closed") return all.filter((one) => one.mode === "open");
+    return step() === "log" || step() === "create" ? all : [];
   };
+  const withPasskey = () => step() === "log" && !expired() && passkeysWork(server()?.passkey_origin);
+
   const run = async () => {
     const [name, now] = [username().trim(), step()];
     if (now === "second") return logInWithCode((ticket() as Ticket).ticket, code());
@@ -94,11 +91,15 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
     const fresh = { create: true, claim: true }[step() as string] ?? false;
     const wrong: Record<string, string> = fresh ? problems(username(), password()) : {};
     setErrors(wrong);
-    if (Object.keys(wrong).length) return;
+    if (!Object.keys(wrong).length) await send(run);
+  };
+  const send = async (work: () => Promise<unknown>) => {
+    setError("");
+    setErrors({});
     setBusy(true);
     try {
-      await run();
-      if (session.phase !== "out" && !guarded()) await arrive();
+      await work();
+      if (session.phase !== "out" && !guarded()) await arrive(inviteCode());
     } catch (failure) {
       if (!(failure instanceof Refusal)) throw failure;
       const { login: _, ...fields } = failure.fields;
@@ -187,6 +188,13 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
             {action()}
           </Button>
         </Show>
+        <OtherWays
+          providers={providers()}
+          invite={inviteCode()}
+          busy={busy()}
+          run={(work) => void send(work)}
+          onPasskey={withPasskey() ? () => void send(() => logInWithPasskey().then(setTicket)) : undefined}
+        />
         <Switch>
           <Match when={step() === "second"}>
             <Button kind="quiet" onClick={() => setTicket(null)}>
@@ -203,7 +211,7 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
               <Show when={mode() === "open"}>
                 <span>{text.log.noAccount({ link: <a href="/register" onClick={follow}>{text.log.create}</a> })}</span>
               </Show>
-              <Show when={mode() === "invite"}>
+              <Show when={mode() === "invite" && !providers().some((one) => one.mode === "open")}>
                 <span>{text.log.byInvite}</span>
               </Show>
               <Show when={server()?.mail} fallback={<span>{text.log.forgot}</span>}>

@@ -18,6 +18,7 @@ import { draftOf } from "../parts/drafts.ts";
 import { Face } from "../parts/Face.tsx";
 import { copy } from "../ui/clipboard.ts";
 import styles from "./Settings.module.css";
+import { Transfer } from "./Transfer.tsx";
 
 const Roles = lazy(() => import("./Roles.tsx"));
 const Emojis = lazy(() => import("./Emojis.tsx"));
@@ -30,6 +31,7 @@ export default function GuildSettings(props: { guildId: Id; tab: string }): JSX.
       <Switch>
         <Match when={props.tab === "overview"}>
           <Overview guildId={props.guildId} />
+          <Transfer guildId={props.guildId} />
         </Match>
         <Match when={props.tab === "roles"}>
           <Suspense>

@@ -11,7 +11,8 @@ import { userName } from "../store/users.ts";
 import { Avatar } from "../ui/Avatar.tsx";
 import { Button } from "../ui/Button.tsx";
 import { Flame } from "../ui/Icon.tsx";
-import { navigate } from "../ui/router.ts";
+import { navigate, path } from "../ui/router.ts";
+import { say } from "../ui/toast.tsx";
 import styles from "./Entry.module.css";
 
 const text = entry.invite;
@@ -38,6 +39,20 @@ export function lookUp(code: Accessor<string | null>): Accessor<LookedUp | undef
     );
   });
   return invite;
+}
+
+/** Open the client after a log-in: in the community of an invite, if there is one. */
+export async function arrive(invite?: string): Promise<void> {
+  if (invite) {
+    try {
+      const joined = await acceptInvite(invite);
+      return navigate(`/channels/${joined.guild.id}/${joined.channel.id}`, { replace: true });
+    } catch (failure) {
+      say(reasonOf(failure), true);
+    }
+  }
+  // The setup of a new server continues after its first account.
+  navigate(path() === "/welcome" ? "/welcome" : "/", { replace: true });
 }
 
 /** The community's picture and description, who sent the invite, and the number of members. */

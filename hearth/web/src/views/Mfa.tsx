@@ -1,26 +1,36 @@
 // Two-factor authentication: an authenticator app, and recovery codes.
-import { createSignal, For, type JSX, Show } from "solid-js";
-import { disableTotp, enableTotp } from "../actions/mfa.ts";
+import { createEffect, createSignal, For, type JSX, Show } from "solid-js";
+import { disableTotp, drawSecret, enableTotp } from "../actions/mfa.ts";
 import { base32 } from "../core/base32.ts";
 import { Refusal } from "../core/refusal.ts";
 import { settings } from "../i18n/settings.ts";
+import { signIn } from "../i18n/signIn.ts";
+import { draftOf } from "../parts/drafts.ts";
+import { createProof, ProofField } from "../parts/Proof.tsx";
 import { me } from "../store/session.ts";
 import { Button } from "../ui/Button.tsx";
 import { copy } from "../ui/clipboard.ts";
 import { TextField } from "../ui/Field.tsx";
-import { say } from "../ui/toast.tsx";
+import { attempt, say } from "../ui/toast.tsx";
 import styles from "./Settings.module.css";
 
 const text = settings.second;
 
 export default function Mfa(): JSX.Element {
-  const [secret, setSecret] = createSignal("");
-  const [password, setPassword] = createSignal("");
+  // As a draft, the secret is still the same after a proof at a provider.
+  const secret = draftOf("security.secret", () => "");
+  const setSecret = secret.set;
+  const [drawn, setDrawn] = createSignal<{ url: string; image: string }>();
+  createEffect(() => {
+    const now = secret();
+    setDrawn();
+    if (now) void attempt(() => drawSecret(now).then((found) => now === secret() && setDrawn(found)));
+  });
+  const password = createProof();
   const [code, setCode] = createSignal("");
   const [codes, setCodes] = createSignal<string[]>([]);
   const [errors, setErrors] = createSignal<Record<string, string>>({});
   const spaced = () => secret().replace(/(.{4})/g, "$1 ").trim();
-  const link = () => `otpauth://totp/Hearth:${encodeURIComponent(me().username)}?secret=${secret()}&issuer=Hearth`;
   const submit = async () => {
     setErrors({});
     try {
@@ -29,7 +39,7 @@ export default function Mfa(): JSX.Element {
         setCodes([]);
         say(text.turnedOff);
       } else setCodes(await enableTotp(password(), secret(), code()));
-      setPassword("");
+      password.set("");
       setCode("");
       setSecret("");
     } catch (error) {
@@ -86,11 +96,17 @@ export default function Mfa(): JSX.Element {
             </>
           }
         >
-          <p>{text.key({ link: <a href={link()}>{text.open}</a> })}</p>
-          <p>
-            <code>{spaced()}</code>
-          </p>
-          <TextField label={text.password} type="password" autocomplete="current-password" error={errors().password} value={password()} onInput={(event) => setPassword(event.currentTarget.value)} />
+          <div class={styles.qr}>
+            <span>
+              <Show when={drawn()}>{(one) => <img src={one().image} alt={signIn.qr} />}</Show>
+            </span>
+            <div>
+              <p>{signIn.scan}</p>
+              <p class="soft">{text.key({ link: <a href={drawn()?.url}>{text.open}</a> })}</p>
+              <code>{spaced()}</code>
+            </div>
+          </div>
+          <ProofField proof={password} error={errors().password} />
           {codeField()}
           <div class={styles.actions}>
             <Button type="submit" kind="primary" disabled={!password() || !code()}>

@@ -1,0 +1,270 @@
+"""A provider of OpenID Connect: discovery, the code flow with PKCE, and checks of ID tokens."""
+
+import asyncio
+import hashlib
+import re
+from base64 import b64encode
+from collections.abc import Iterable, Mapping
+from ipaddress import ip_address
+from typing import Any
+from urllib.parse import quote
+
+import msgspec
+from aiohttp import ClientConnectorCertificateError, ClientError, ClientTimeout
+from msgspec import Struct
+from yarl import URL
+
+from hearth.core.models.sign_in import base64url
+from hearth.core.ports.clock import Clock
+from hearth.core.ports.sign_in import Person, ProviderFailed, Visit
+from hearth.net.outside.addresses import Outside, Refused
+
+ALGORITHMS = "RS256", "ES256"
+"""The signatures that ID tokens may have."""
+
+TIMEOUT = ClientTimeout(total=6.0)
+"""Time for a provider to answer one request. Clients wait for three of them."""
+
+ANSWER_BYTES = 1 << 20
+"""Maximum length of an answer."""
+
+DISCOVERY_S = 300
+"""Time for which the addresses of a provider are kept."""
+
+LEEWAY_S = 60
+"""Maximum difference between the clocks of a provider and this server."""
+
+
+class Discovery(Struct, kw_only=True):
+    """The parts of a provider's description that Hearth reads."""
+
+    issuer: str
+    authorization_endpoint: str
+    token_endpoint: str
+    jwks_uri: str
+    id_token_signing_alg_values_supported: list[str] | None = None
+    token_endpoint_auth_methods_supported: list[str] | None = None
+    code_challenge_methods_supported: list[str] | None = None
+
+
+class Claims(Struct, kw_only=True):
+    """The parts of an ID token that Hearth reads."""
+
+    iss: str
+    sub: str
+    aud: str | list[str]
+    exp: float
+    nonce: str = ""
+    azp: str | None = None
+    nbf: float | None = None
+    auth_time: float | None = None
+    preferred_username: Any = None
+    name: Any = None
+
+
+class Oidc:
+    """The `Provider` port. `hosts` are internal hosts that it may use beside the issuer's own."""
+
+    def __init__(
+        self,
+        *,
+        name: str,
+        issuer: str,
+        client_id: str,
+        client_secret: str | None,
+        new_accounts: str | None,
+        clock: Clock,
+        hosts: Iterable[str] = (),
+        proxy: str | None = None,
+    ) -> None:
+        self.name = name
+        self.issuer = issuer.rstrip("/")
+        self.new_accounts = new_accounts
+        self._client_id = client_id
+        self._client_secret = client_secret
+        self._clock = clock
+        own = URL(issuer)
+        self._outside = Outside([f"{own.host_subcomponent}:{own.port}", *hosts], proxy=proxy)
+        self._known: tuple[float, Discovery] | None = None
+
+    async def login_url(self, visit: Visit) -> str:
+        """Return the address where a visit begins."""
+        query = {
+            "response_type": "code",
+            "client_id": self._client_id,
+            "redirect_uri": visit.redirect_uri,
+            "scope": "openid profile",
+            "state": visit.state,
+            "nonce": visit.nonce,
+            "code_challenge": base64url(hashlib.sha256(visit.verifier.encode()).digest()),
+            "code_challenge_method": "S256",
+        }
+        if visit.max_age_s is not None:
+            query["max_age"] = str(visit.max_age_s)
+        return str(URL((await self.discover()).authorization_endpoint).update_query(query))
+
+    async def person(self, visit: Visit, code: str) -> Person:
+        """Return the person who came back from a visit with `code`."""
+        status, tokens = await self.exchange(visit, code)
+        token = tokens.get("id_token")
+        if status != 200 or not isinstance(token, str):
+            raise ProviderFailed(f"The provider gave no ID token: {problem_in(status, tokens)}.")
+        # Keys are read for each log-in, so a provider can replace them at any moment.
+        claims = await asyncio.to_thread(_signed, token, await self.keys())
+        self._check(claims, visit, (await self.discover()).issuer)
+        return Person(
+            subject=claims.sub, username=_text(claims.preferred_username), name=_text(claims.name)
+        )
+
+    def _check(self, claims: Claims, visit: Visit, issuer: str) -> None:
+        """Raise `ProviderFailed` unless an ID token was made for this visit to this server."""
+        wall = self._clock.wall()
+        audience = [claims.aud] if isinstance(claims.aud, str) else claims.aud
+        party = claims.azp or (audience[0] if len(audience) == 1 else None)
+        if claims.iss != issuer:
+            raise ProviderFailed("The ID token names another issuer.")
+        if self._client_id not in audience or party != self._client_id:
+            raise ProviderFailed("The ID token is for another client.")
+        if claims.nonce != visit.nonce:
+            raise ProviderFailed("The ID token belongs to another log-in.")
+        if not (claims.nbf or 0) - LEEWAY_S <= wall < claims.exp + LEEWAY_S:
+            raise ProviderFailed("The ID token is not valid now. Check the clocks of both servers.")
+        if not 1 <= len(claims.sub) <= 255 or not claims.sub.isprintable():
+            raise ProviderFailed("The ID token has an invalid subject.")
+        # Some providers ignore `max_age` and name no time. Their own session is the proof then.
+        if visit.max_age_s is None or claims.auth_time is None:
+            return
+        if claims.auth_time < visit.began_s - visit.max_age_s - LEEWAY_S:
+            raise ProviderFailed("The provider did not ask the person to log in again.")
+
+    async def discover(self) -> Discovery:
+        """Return the description of the provider. Raises `ProviderFailed`."""
+        now = self._clock.now()
+        if self._known is not None and now < self._known[0]:
+            return self._known[1]
+        url = f"{self.issuer}/.well-known/openid-configuration"
+        try:
+            found = msgspec.convert(await self._get(url), Discovery)
+        except msgspec.ValidationError as error:
+            raise ProviderFailed(f"{url} describes no provider: {error}.") from None
+        if found.issuer.rstrip("/") != self.issuer:
+            raise ProviderFailed(f"The provider calls itself {found.issuer[:200]!r}.")
+        for each in (found.authorization_endpoint, found.token_endpoint, found.jwks_uri):
+            if not is_protected(each):
+                raise ProviderFailed(f"The provider's address {each[:200]!r} has no HTTPS.")
+        self._known = now + DISCOVERY_S, found
+        return found
+
+    async def keys(self) -> dict[str, Any]:
+        """Return the provider's public keys, as a JWK set. Raises `ProviderFailed`."""
+        return await self._get((await self.discover()).jwks_uri)
+
+    async def exchange(self, visit: Visit, code: str) -> tuple[int, dict[str, Any]]:
+        """Return the status and the answer of the token endpoint. Raises `ProviderFailed`."""
+        found = await self.discover()
+        form = {
+            "grant_type": "authorization_code",
+            "code": code,
+            "redirect_uri": visit.redirect_uri,
+            "code_verifier": visit.verifier,
+        }
+        headers: dict[str, str] = {}
+        methods = found.token_endpoint_auth_methods_supported or ["client_secret_basic"]
+        if self._client_secret is None:
+            form["client_id"] = self._client_id
+        elif "client_secret_basic" in methods:
+            pair = f"{quote(self._client_id, safe='')}:{quote(self._client_secret, safe='')}"
+            headers["Authorization"] = f"Basic {b64encode(pair.encode()).decode()}"
+        else:
+            form |= {"client_id": self._client_id, "client_secret": self._client_secret}
+        return await self._ask("POST", found.token_endpoint, headers, form)
+
+    async def _get(self, url: str) -> dict[str, Any]:
+        status, answer = await self._ask("GET", url, {}, None)
+        if status != 200:
+            raise ProviderFailed(f"{url} answers with status {status}.")
+        return answer
+
+    async def _ask(
+        self, method: str, url: str, headers: Mapping[str, str], form: Mapping[str, str] | None
+    ) -> tuple[int, dict[str, Any]]:
+        """Return the status of a request, and its JSON object; an empty one for other content."""
+        headers = {**headers, "Accept": "application/json"}
+        body = bytearray()
+        try:
+            async with (
+                self._outside.session(timeout=TIMEOUT) as http,
+                http.request(method, url, headers=headers, data=form, allow_redirects=False) as got,
+            ):
+                async for piece in got.content.iter_any():
+                    body += piece
+                    if len(body) > ANSWER_BYTES:
+                        raise ProviderFailed(f"The answer of {url} is too long.")
+        except Refused as error:
+            raise ProviderFailed(f"{error} Add the host to allowed_hosts in [outside].") from None
+        except ClientConnectorCertificateError:
+            raise ProviderFailed(f"This machine does not trust the certificate of {url}.") from None
+        except (ClientError, OSError, TimeoutError, ValueError) as error:
+            raise ProviderFailed(f"{url} does not answer ({type(error).__name__}).") from None
+        try:
+            return got.status, msgspec.json.decode(body, type=dict[str, Any])
+        except (ValueError, RecursionError, msgspec.DecodeError):
+            return got.status, {}
+
+
+def is_protected(address: str) -> bool:
+    """Return whether nobody between can read requests to an address: HTTPS, or this machine."""
+    try:
+        url = URL(address)
+        host = url.raw_host
+        if not host or not address.isprintable() or url.scheme not in ("http", "https"):
+            return False
+        return url.scheme == "https" or host == "localhost" or ip_address(host).is_loopback
+    except ValueError:
+        return False
+
+
+def problem_in(status: int, answer: Mapping[str, Any]) -> str:
+    """Return the name of the error in an answer of the token endpoint, or its status."""
+    error = answer.get("error")
+    named = isinstance(error, str) and re.fullmatch(r"[a-z_]{1,40}", error)
+    return str(error) if named else f"status {status}"
+
+
+def _signed(token: str, keys: Mapping[str, Any]) -> Claims:
+    """Return the claims of an ID token if one of the keys has signed it. Blocks its thread."""
+    from joserfc import jwk, jws
+
+    registry = jws.JWSRegistry(algorithms=ALGORITHMS, strict_check_header=False)
+    registry.max_header_length = ANSWER_BYTES  # Some providers put their certificates there.
+    for each in signing_keys(keys):
+        try:
+            signed = jws.deserialize_compact(token, jwk.import_key(each), registry=registry)
+        except Exception:  # noqa: BLE001, S112  (another key may fit, whatever is wrong with this one)
+            continue
+        try:
+            return msgspec.json.decode(signed.payload, type=Claims)
+        except (ValueError, msgspec.DecodeError) as error:
+            raise ProviderFailed(f"The ID token is malformed: {error}.") from None
+    raise ProviderFailed(
+        f"The ID token is not signed with a key of the provider and {' or '.join(ALGORITHMS)}."
+    )
+
+
+def signing_keys(keys: Mapping[str, Any]) -> list[dict[str, Any]]:
+    """Return the keys of a JWK set that can check signatures of `ALGORITHMS`."""
+    try:
+        listed = msgspec.convert(keys.get("keys"), list[dict[str, Any]])
+    except msgspec.ValidationError:
+        return []
+    return [
+        each
+        for each in listed
+        if each.get("kty") in ("RSA", "EC")
+        and each.get("use", "sig") == "sig"
+        and each.get("alg", ALGORITHMS[0]) in ALGORITHMS
+    ]
+
+
+def _text(value: object) -> str:
+    return value[:200] if isinstance(value, str) else ""

@@ -1,0 +1,15 @@
+// Files of the API that need the token, so that a plain link cannot load them.
+import { Refusal } from "../core/refusal.ts";
+import { refusals } from "../i18n/refusals.ts";
+import { refusalOf } from "./client.ts";
+
+/** Return the file at a path of this server. Throws `Refusal`. */
+export async function download(path: string, token: string): Promise<Blob> {
+  try {
+    const reply = await fetch(path, { headers: { Authorization: token } });
+    if (!reply.ok) throw refusalOf(reply.status, await reply.json());
+    return await reply.blob();
+  } catch (error) {
+    throw error instanceof Refusal ? error : new Refusal(0, 0, refusals.silent);
+  }
+}

@@ -1,0 +1,23 @@
+// The export of the own data, and the deletion of the own account.
+import { texts } from "./index.ts";
+
+export const ownData = texts("ownData", {
+  export: {
+    title: "Your data",
+    intro: "Get a zip file with your profile, settings, messages and files. You can request one a day.",
+    request: "Request export",
+    waiting: "The server is collecting your data. You can leave this page and come back.",
+    ready: "Your export is ready. You can download it until {date}.",
+    failed: "The export failed. Try again, or tell the person who runs this server.",
+    download: "Download",
+  },
+  deletion: {
+    title: "Delete account",
+    intro: "Deletes your profile, settings, friends and bots. Your messages stay, without your name.",
+    owner: "First transfer or delete the communities that you own: {communities}.",
+    question: "Delete your account?",
+    warning: "Nobody can undo this. If you want to keep your data, download an export first.",
+    action: "Delete for good",
+    done: "Your account is deleted.",
+  },
+});

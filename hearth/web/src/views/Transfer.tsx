@@ -1,0 +1,38 @@
+// Gives a community to another member. Its owner must do that before they can leave or delete their account.
+import { type JSX, Show } from "solid-js";
+import { changeGuild } from "../actions/guilds.ts";
+import type { Id } from "../core/types.ts";
+import { community } from "../i18n/community.ts";
+import { confirm } from "../parts/dialogs.ts";
+import { MemberField } from "../parts/MemberField.tsx";
+import { guilds, nameIn } from "../store/guilds.ts";
+import { myId } from "../store/session.ts";
+import styles from "./Settings.module.css";
+
+const text = community.transfer;
+
+export function Transfer(props: { guildId: Id }): JSX.Element {
+  const ask = (id: Id) => {
+    if (id === myId()) return;
+    const name = nameIn(props.guildId, id);
+    const title = guilds[props.guildId]?.name ?? "";
+    confirm({
+      title: text.question({ community: title, name }),
+      text: text.warning({ name }),
+      action: text.action,
+      typed: title,
+      run: () => changeGuild(props.guildId, { owner_id: id }),
+    });
+  };
+  return (
+    <Show when={guilds[props.guildId]?.owner_id === myId()}>
+      <div class={styles.section}>
+        <section class={styles.part}>
+          <h2>{text.title}</h2>
+          <p class="soft">{text.intro}</p>
+          <MemberField label={text.member} guildId={props.guildId} onChoose={ask} />
+        </section>
+      </div>
+    </Show>
+  );
+}

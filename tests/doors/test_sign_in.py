@@ -1,0 +1,70 @@
+"""Passkeys and single sign-on on a server with several workers, and the operator's commands."""
+
+import asyncio
+from pathlib import Path
+from typing import Any
+
+from tests.authenticator import Authenticator
+from tests.command import hearth
+from tests.harness import Client, Server, own_port
+from tests.provider import Provider, provider
+
+MINE, FINISH = "/users/@me/mfa/webauthn/credentials", "/auth/conditional/finish"
+
+
+async def post(server: Server, path: str, body: Any = None, token: str = "") -> Any:
+    """Send a request on a connection of its own, which any worker can take."""
+    client = Client(server, 0, token, name="dan")
+    try:
+        answer = await client.post(path, body or {})
+    finally:
+        await client.close()
+    return answer.body
+
+
+async def visit(server: Server, club: Provider, path: str, token: str = "", **more: str) -> Any:
+    return await club.visit(await post(server, path, {"provider": "club", **more}, token), "d-1")
+
+
+async def test_log_ins_go_on_in_other_processes(tmp_path: Path) -> None:
+    with provider() as club:
+        port = own_port()
+        settings = club.settings(new_accounts="open")
+        server = Server(tmp_path / "data", port=port, HEARTH_SERVER_WORKERS="2", **settings).start()
+        try:
+            back = await visit(server, club, "/auth/sso/start")
+            newcomer = (await post(server, "/auth/sso/finish", back))["newcomer"]
+            body = {"ticket": newcomer["ticket"], "username": "dan"}
+            token = (await post(server, "/auth/sso/register", body))["token"]
+            back = await visit(server, club, "/users/@me/sso/start", token, purpose="proof")
+            proof = (await post(server, "/users/@me/proofs/sso", back, token))["proof"]
+            device = Authenticator(f"http://localhost:{port}")
+            asked = await post(server, MINE, {"password": proof}, token)
+            await post(server, MINE, {"name": "Phone", **device.create(asked)}, token)
+            used, waiting = [
+                device.get(await post(server, "/auth/passwordless/start")) for _ in "ab"
+            ]
+            assert "token" in await post(server, FINISH, used)
+            back = await visit(server, club, "/auth/sso/start")
+
+            assert server.stop() == 0
+            server.start()
+            assert "ticket" in (await post(server, FINISH, used))["errors"]
+            assert "token" in await post(server, FINISH, waiting)
+            assert "token" in (await post(server, "/auth/sso/finish", back))["login"]
+
+            async def user(*words: str) -> str:
+                words = ("admin", "--data", str(server.data), "user", *words)
+                done = await asyncio.to_thread(hearth, *words)
+                assert done.returncode == 0, done.stderr
+                return done.stdout
+
+            shown = await user("show", "dan")
+            for line in ("no password", "passkey Phone", f"linked to d-1 at {club.issuer}"):
+                assert line in shown
+            assert "#reset=" in await user("reset", "dan", "--remove-all")
+            ways = server.operate("show_account", {"user": "dan"})["ways_in"]
+            assert ways == {"password": False, "passkeys": [], "identities": []}
+        finally:
+            assert server.stop() == 0
+    assert "Traceback" not in server.log.read_text()
