@@ -19,6 +19,7 @@ ls /usr/lib/postgresql/*/bin/initdb >/dev/null 2>&1 || missing="$missing postgre
 command -v redis-server >/dev/null 2>&1 || missing="$missing redis-server"
 command -v caddy >/dev/null 2>&1 || missing="$missing caddy"
 command -v pebble >/dev/null 2>&1 || missing="$missing pebble"
+[ -z "${HEARTH_SOAK:-}" ] || [ -x /usr/sbin/apache2 ] || missing="$missing apache2-bin"
 command -v certutil >/dev/null 2>&1 || missing="$missing libnss3-tools"
 command -v minisign >/dev/null 2>&1 || missing="$missing minisign"
 command -v age >/dev/null 2>&1 || missing="$missing age"

@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import os
 import ssl
 from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager
@@ -84,7 +85,7 @@ class AcmeIssuer:
                     return issued
         said = "; ".join(dict.fromkeys(map(str, errors.values())))
         raise NotIssued(
-            f"{self._host} could not verify this server: {said}.",
+            f"The authority {self._host} could not verify this server: {said}.",
             f"Check that {', '.join(hosts)} leads to this machine, also by IPv6 if it has such an"
             " address. Open TCP port 443 or 80 in the firewall and the router.",
             validation=True,
@@ -113,11 +114,11 @@ class AcmeIssuer:
             remedy = "Check names and acme_directory in section [tls]."
             if error.kind in ("rateLimited", "serverInternal") or error.wait_s:
                 remedy = "Wait: Hearth tries again when the authority allows it."
-            text = f"{self._host} refused: {str(error).rstrip('.')}."
+            text = f"The authority {self._host} refused: {str(error).rstrip('.')}."
             raise NotIssued(text, remedy, wait_s=error.wait_s) from None
         except (aiohttp.ClientError, TimeoutError) as error:
             raise NotIssued(
-                f"{self._host} cannot be reached: {str(error) or 'no answer in time'}.",
+                f"The authority {self._host} cannot be reached: {_reason(error)}.",
                 "Check that this machine can connect to the internet, and that its clock is right.",
             ) from None
 
@@ -136,3 +137,14 @@ class AcmeIssuer:
             key = parts.new_key()
             replace_file(file, parts.key_pem(key))
             return key, trust
+
+
+def _reason(error: Exception) -> str:
+    """Return why a connection failed, in a few words."""
+    if isinstance(error, aiohttp.ClientSSLError):
+        return "its certificate is not trusted"
+    if isinstance(error, aiohttp.ClientConnectorDNSError):
+        return "its name was not found"
+    if isinstance(error, OSError) and error.errno:
+        return os.strerror(error.errno).lower()
+    return "no answer in time" if isinstance(error, TimeoutError) else "the connection broke"

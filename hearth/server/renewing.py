@@ -69,15 +69,23 @@ class Renewer:
     async def run(self) -> None:
         """Renew the certificate whenever that is due."""
         while True:
-            if self.valid:
-                self.tried.set()
-                await self._ask()
-            if self._wait_s() <= 0:
-                await self._renew()
-            await self._alert()
+            try:
+                await self._look()
+                pause_s = min(max(self._wait_s(), 0.0), LOOK_S)
+            except Exception:
+                logger.exception("look at the certificate failed")
+                pause_s = LOOK_S
             self.tried.set()
-            await asyncio.sleep(min(max(self._wait_s(), 0.0), LOOK_S))
-            self._certificate = self._read()
+            await asyncio.sleep(pause_s)
+
+    async def _look(self) -> None:
+        self._certificate = self._read()
+        if self.valid:
+            self.tried.set()
+            await self._ask()
+        if self._wait_s() <= 0:
+            await self._renew()
+        await self._alert()
 
     def _wait_s(self) -> float:
         """Return the time until the next try."""
@@ -132,7 +140,7 @@ class Renewer:
     async def _fail(self, error: NotIssued) -> None:
         count = 1 if self.failure is None else self.failure.count + 1
         pause_s = pause_after(count, validation=error.validation, wished_s=error.wait_s)
-        failure = Failure(str(error), error.remedy, count, self._wall(), pause_s)
+        failure = Failure(str(error), error.remedy, count, self._wall(), pause_s, error.validation)
         with suppress(OSError):
             await asyncio.to_thread(
                 replace_file, self._data / FAILURE, msgspec.json.encode(failure)

@@ -157,6 +157,7 @@ async def serve(
             count, at_once(refusal), at_once(metrics.text) if owner is None else owner.report
         )
         rest, http = doors(config, world, gateway, metrics, whole, worker)
+        rest.setup = None if setup is None else setup.answer
         count_worker(metrics, world, gateway, http)
         count_stores(metrics, world, rest)
         ways = open_ways(config, world)

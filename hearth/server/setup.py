@@ -55,7 +55,7 @@ class Chosen(Struct):
 
     way: Way
     host: str
-    state: Literal["waiting", "ready", "failed"]
+    state: Literal["waiting", "ready", "unverified", "failed"]
     url: str = ""
     """The page on which the setup continues, without the code."""
     reason: str = ""
@@ -86,6 +86,8 @@ class Setup:
         self._address = str(config.setup.host or own_ipv4())
         self._next: Chosen | None = None
         """The choice that the next run applies."""
+        self._opened = asyncio.Event()
+        """A page that waits for its choice asks as soon as a port is open, which is earlier."""
 
     async def open(
         self, rest: Rest, https: Https, listeners: Sequence[Listener], again: Callable[[], None]
@@ -93,11 +95,13 @@ class Setup:
         """Offer the page, unless somebody has an account. `again` begins the next run."""
         self._rest, self._world, self._https, self._again = rest, rest.world, https, again
         if await self._has_ended():
+            rest.setup = None
+            self._opened.set()
             return
         port = self._config.setup.port
         taken = {each.place for each in (*listeners, *https.ports.listeners) if each.place}
         self._choices = Choices(self._config, {port, *(each for _, each in taken)})
-        rest.setup = self.answer
+        self._opened.set()
         reached: list[str] = []
         for host in dict.fromkeys((self._address, LOOPBACK)):
             has_it = any((each, port) in taken for each in (host, "::", "0.0.0.0"))  # noqa: S104
@@ -131,6 +135,7 @@ class Setup:
 
     async def answer(self, request: web.BaseRequest) -> web.Response:
         """Answer a request of the page."""
+        await self._opened.wait()
         try:
             asked = msgspec.json.decode(await request.read(), type=Request)
         except (ValueError, RecursionError, web.RequestPayloadError):
@@ -176,8 +181,10 @@ class Setup:
             return Chosen(way, host, "ready", url, lines=proxy_lines(host, self._config.setup.port))
         if renewer.valid:
             return Chosen(way, host, "ready", url)
-        if renewer.failure is not None:
-            return Chosen(way, host, "failed", reason=renewer.failure.text)
+        if (failure := renewer.failure) is not None:
+            if failure.validation:
+                return Chosen(way, host, "unverified", reason=failure.text)
+            return Chosen(way, host, "failed", reason=f"{failure.text} {failure.remedy}")
         return Chosen(way, host, "waiting")
 
 

@@ -64,8 +64,8 @@ class Choices:
             "http": {"listen": listen},
             "tls": {"names": [host], "issuer": issuer, "redirect": redirect},
         }
-        if way == "address" and host != (own := setup.host or own_ipv4()):
-            # A router forwards this address, so the media server cannot find it by itself.
+        if address_of(host) is not None and host != (own := setup.host or own_ipv4()):
+            # The address is forwarded to this machine, so the media server cannot find it.
             values["voice"] = {"addresses": [host, own]}
         return values
 

@@ -30,6 +30,8 @@ class Failure(Struct, frozen=True):
     """The number of failures in a row."""
     wall: float
     pause_s: float
+    validation: bool = False
+    """Whether the authority could not verify this server."""
 
 
 def read_failure(data: Path) -> Failure | None:

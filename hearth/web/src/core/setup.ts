@@ -6,7 +6,8 @@ export type Way = "domain" | "address" | "home" | "proxy";
 export interface Chosen {
   way: Way;
   host: string;
-  state: "waiting" | "ready" | "failed";
+  /** `unverified` means that the authority could not reach this server. */
+  state: "waiting" | "ready" | "unverified" | "failed";
   /** The page on which the setup continues. */
   url: string;
   reason: string;

@@ -131,8 +131,8 @@ function Progress(props: { chosen: Chosen; state: SetupState; onBack: () => void
           <div class={styles.progress} role="progressbar" aria-label={text.waiting} />
         </Page>
       </Match>
-      <Match when={props.chosen.state === "failed"}>
-        <Page step={1} title={text.failed(host())} intro={text.failedIntro(host())}>
+      <Match when={props.chosen.state !== "ready"}>
+        <Page step={1} title={text.failed(host())} intro={props.chosen.state === "failed" ? text.failedIntro : text.unverified(host())}>
           <Note>{props.chosen.reason}</Note>
           <Button kind="primary" wide onClick={props.onBack}>
             {text.again}

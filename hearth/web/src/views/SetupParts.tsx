@@ -6,8 +6,8 @@ import { Flame, Icon } from "../ui/Icon.tsx";
 import entry from "./Entry.module.css";
 import styles from "./Setup.module.css";
 
-/** The steps: the way to the server, the account, the community, and the invite. */
-const STEPS = 4;
+/** The steps: the server with its first account, the community, and the invite. */
+const STEPS = 3;
 
 /** One page of the setup. */
 export function Page(props: { step?: number; title: string; intro: string; onSubmit?: () => void; children?: JSX.Element }): JSX.Element {

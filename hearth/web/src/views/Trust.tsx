@@ -45,7 +45,7 @@ function Steps(props: { authority: Authority }): JSX.Element {
         <div class="small">
           <p>{text.others({ url: <b>{props.authority.url}</b> })}</p>
           <p class="soft">{text.compare}</p>
-          <code>{props.authority.fingerprint}</code>
+          <code>{props.authority.fingerprint.replace(/((?:\w\w:){7}\w\w):/g, "$1 ")}</code>
         </div>
       </div>
     </Page>

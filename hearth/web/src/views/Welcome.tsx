@@ -44,7 +44,7 @@ export default function Welcome(): JSX.Element {
   });
   return (
     <Show when={!invited()} fallback={<Invite name={name().trim()} invited={invited() as Invited} />}>
-      <Page step={3} title={text.title} intro={text.intro} onSubmit={() => void send()}>
+      <Page step={2} title={text.title} intro={text.intro} onSubmit={() => void send()}>
         <TextField
           label={dialogs.name}
           placeholder={dialogs.add.example}
@@ -71,7 +71,7 @@ export default function Welcome(): JSX.Element {
 
 function Invite(props: { name: string; invited: Invited }): JSX.Element {
   return (
-    <Page step={4} title={text.invite} intro={text.inviteIntro}>
+    <Page step={3} title={text.invite} intro={text.inviteIntro}>
       <img class={styles.qr} src={`/qr/invite/${props.invited.code}.svg`} alt={text.qr} />
       <div class={styles.link}>
         <TextField label={text.link} readonly value={props.invited.link} onFocus={(event) => event.currentTarget.select()} />
