@@ -37,7 +37,7 @@ its default. Hearth reads its settings once, at the start: restart it after a ch
 
 Settings come from four places. Later ones win:
 
-1. the defaults
+1. the defaults, and the choice of the [setup page](#setup)
 2. the file named by `--config`
 3. environment variables: `HEARTH_SECTION_KEY`, for example `HEARTH_HTTP_LISTEN`
 4. the options `--data` and `--listen`
