@@ -21,6 +21,9 @@ from tests.harness import PASSWORD, Server
 CREATE = {"serve", "admin user create", "admin claim", "admin cert", "admin restore"}
 """Commands for a first start. No other command can create a data directory."""
 
+WITHOUT_DATA = {"proxy"}
+"""Commands that never look at a data directory."""
+
 
 def leaves(command: click.Command, path: tuple[str, ...] = ()) -> Iterator[tuple[str, ...]]:
     """Return every command that is not a group."""
@@ -49,7 +52,7 @@ def words(path: tuple[str, ...], folder: Path) -> list[str]:
     return given
 
 
-@pytest.mark.parametrize("name", sorted(COMMANDS.keys() - CREATE))
+@pytest.mark.parametrize("name", sorted(COMMANDS.keys() - CREATE - WITHOUT_DATA))
 def test_other_commands_create_no_data_directory(name: str, tmp_path: Path) -> None:
     data = tmp_path / "typo"
     done = hearth(*COMMANDS[name], *words(COMMANDS[name], tmp_path), HEARTH_SERVER_DATA=str(data))
