@@ -12,6 +12,7 @@ from tests import forks
 
 if TYPE_CHECKING:
     from tests.s3_server import S3Server
+    from tests.weed import Weed
 
 forks.use()
 # Every server of a test inherits this, whichever way it starts. A test of previews turns them on.
@@ -63,6 +64,8 @@ LONGEST = (
     "tests/doors/test_new_version.py",
     "tests/doors/test_cli_nouns.py",
     "tests/doors/test_bucket.py",
+    "tests/e2e/test_bucket.py",
+    "tests/doors/test_bucket_direct.py",
     "tests/doors/test_cli_data.py",
     "tests/conformance/test_permission_worlds.py",
     "tests/conformance/voice",
@@ -77,6 +80,18 @@ def s3(tmp_path_factory: pytest.TempPathFactory) -> Iterator["S3Server"]:
     from tests.s3_server import S3Server
 
     running = S3Server(tmp_path_factory.mktemp("s3"))
+    yield running
+    running.kill()
+
+
+@pytest.fixture(scope="session")
+def weed(tmp_path_factory: pytest.TempPathFactory) -> Iterator["Weed"]:
+    """Start an S3 server that has CORS, for all tests of this process that need one."""
+    from tests.weed import PROGRAM, Weed
+
+    if not PROGRAM.exists():
+        pytest.skip("SeaweedFS is not installed: packaging/test-deps.sh")
+    running = Weed(tmp_path_factory.mktemp("weed"))
     yield running
     running.kill()
 

@@ -9,10 +9,12 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from hearth.commands.checkup import Finding
+from hearth.commands.checkup_direct import check_direct
 from hearth.config import Config
 from hearth.core.ports.failures import StorageAway
 from hearth.server.files import DISK, place_of
 from hearth.store.bucket import Bucket, Place
+from hearth.store.file_move import running_move
 from hearth.store.file_place import MARK, Owned, known_place
 
 CLOCK_S = 60.0
@@ -30,12 +32,27 @@ class _Step(NamedTuple):
 
 def check_files(config: Config) -> list[Finding]:
     """Write, list, read and delete a small object in the bucket, and compare the clocks."""
-    if config.storage.files == DISK:
+    storage = config.storage
+    if storage.files == DISK:
         text = f"Files are in {config.server.data / 'blobs'}, not in a bucket."
-        return [Finding("place", "ok", text)]
-    place = place_of(config.storage, config.storage.files)
+        return [Finding("place", "ok", text), *_move(config)]
+    place = place_of(storage, storage.files)
     places = [replace(place, endpoint=each) for each in place.endpoints]
-    return [finding for each in places for finding in asyncio.run(_try(each, config))]
+    found = [finding for each in places for finding in asyncio.run(_try(each, config))]
+    works = all(each.state != "trouble" for each in found)
+    if works and (storage.direct_downloads or storage.direct_uploads):
+        found += asyncio.run(check_direct(place, config))
+    return [*found, *_move(config)]
+
+
+def _move(config: Config) -> list[Finding]:
+    move = running_move(config.server.data)
+    if move is None:
+        return []
+    text = f"The move of files from {move.source} to {move.target} is not finished."
+    return [
+        Finding("move", "warning", text, "Let the server run, and keep both places until then.")
+    ]
 
 
 async def _try(place: Place, config: Config) -> list[Finding]:

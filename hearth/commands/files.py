@@ -2,8 +2,7 @@
 
 import os
 import sys
-import time
-from contextlib import suppress
+from contextlib import AsyncExitStack, ExitStack, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -15,7 +14,7 @@ from hearth.commands.settings import failures, require_data, settings
 from hearth.config import Config, ConfigError, load
 
 if TYPE_CHECKING:
-    from hearth.store.moving import Copied, Side
+    from hearth.store.moving import Copied
 
 DISK = "disk"
 
@@ -33,37 +32,43 @@ def files() -> None:
 def copy(to: str, config: Path | None, data: str | None, without_damaged: bool) -> None:
     """Copy all files to another place, and compare every copy with its hash.
 
-    The server can run meanwhile. Run the command once more while it is stopped, to finish.
+    The server can run meanwhile. Then change its settings and restart it: it copies the rest.
     """
     # Only this command needs these modules.
     import asyncio
 
+    from hearth.store.file_move import copy_alone, running_move, use_place
     from hearth.store.file_place import known_place
     from hearth.store.lock import AlreadyRunning, lock
+    from hearth.store.moving_state import forget_files_moved
 
     chosen = settings(config, data)
     require_data(chosen)
     _check_place(to)
     folder = chosen.server.data
-    with failures(chosen), acting_for_owner(folder):
-        known = known_place(folder)
-        here = DISK if known is None else known.place
-        descriptor = None
+    with failures(chosen), acting_for_owner(folder), ExitStack() as stack:
+        is_stopped = False
         with suppress(AlreadyRunning):
-            descriptor = lock(folder)
-        try:
-            if descriptor is None and to == DISK:
-                raise click.ClickException("Stop the server first: it writes to this disk.")
-            done = None if to == here else asyncio.run(_copy(chosen, here, to))
-            if done is not None:
-                _tell(done, here, to, without_damaged)
-            if descriptor is None:
-                click.echo("The server is running. Stop it and run the command again, to finish.")
-                return
-            asyncio.run(_finish(chosen, to))
-        finally:
-            if descriptor is not None:
-                os.close(descriptor)
+            stack.callback(os.close, lock(folder))
+            is_stopped = True
+        # In this order, because a running server writes down its new place before its move ends.
+        move, known = running_move(folder), known_place(folder)
+        here = DISK if known is None else known.place
+        if move is not None and ((here := move.other(to)) is None or not is_stopped):
+            raise click.ClickException(
+                f"The files are moving from {move.source} to {move.target}. The running server"
+                " finishes this by itself, and then logs: files moved."
+            )
+        if to != here:
+            stack.callback(os.close, descriptor := use_place(folder, here))
+            if not copy_alone(descriptor):
+                raise click.ClickException("Another `hearth files copy` is running.")
+            _tell(asyncio.run(_copy(chosen, here, to)), here, to, without_damaged)
+            forget_files_moved(folder)
+        if not is_stopped:
+            click.echo(asyncio.run(_prepare(chosen, here, to)))
+            return
+        asyncio.run(_finish(chosen, to))
     if chosen.storage.files == to:
         click.echo("Start the server.")
     else:
@@ -81,20 +86,8 @@ def _check_place(to: str) -> None:
         ) from None
 
 
-def _side(config: Config, place: str, *, written: bool) -> "Side":
-    from hearth.server.files import place_of
-    from hearth.store.blobs_disk import DiskBlobs
-    from hearth.store.bucket import Bucket
-    from hearth.store.moving import BucketSide, DiskSide
-
-    if place != DISK:
-        return BucketSide(Bucket(place_of(config.storage, place)))
-    path, reserve_bytes = config.server.data / "blobs", config.storage.reserve_bytes
-    blobs = DiskBlobs(path, wall=time.time, reserve_bytes=reserve_bytes) if written else None
-    return DiskSide(path, blobs)
-
-
 async def _copy(config: Config, here: str, to: str) -> "Copied":
+    from hearth.server.file_move import side_of
     from hearth.store.moving import copy_files
 
     def told(folders: int, done: "Copied") -> None:
@@ -103,8 +96,9 @@ async def _copy(config: Config, here: str, to: str) -> "Copied":
                 f"\r{folders * 100 // 256} % {some(done.files, 'file')} ", err=True, nl=False
             )
 
-    source, target = _side(config, here, written=False), _side(config, to, written=True)
-    return await copy_files(source, target, to, config.server.data, told)
+    async with AsyncExitStack() as stack:
+        source, target = side_of(config, here), side_of(config, to, stack)
+        return await copy_files(source, target, to, config.server.data, told)
 
 
 def _tell(done: "Copied", here: str, to: str, without_damaged: bool) -> None:
@@ -119,18 +113,58 @@ def _tell(done: "Copied", here: str, to: str, without_damaged: bool) -> None:
         raise click.ClickException("--without-damaged goes on without these files.")
 
 
+async def _prepare(config: Config, here: str, to: str) -> str:
+    """Let the running server continue with the new place, if it can. Return what to do next."""
+    from hearth.server.files import place_of
+    from hearth.store.bucket import Bucket
+    from hearth.store.file_move import FileMove, prepare_move
+    from hearth.store.file_place import owner_of, owns, reserve_place
+
+    data, stop = config.server.data, "Stop it and run the command again, to finish."
+    if config.cluster.address is not None:
+        return f"The server is running as part of a cluster. {stop}"
+    if to != DISK:
+        ours = owner_of(data, to)
+        if to != here:
+            reserve_place(data, ours)  # First, so that the bucket is still ours after a crash.
+        if not await owns(Bucket(place_of(config.storage, to)), ours.owner):
+            return f"Another server has used {to}, and this server is running. {stop}"
+    if to == here:
+        return f"The files are in {to}. Nothing is left to do."
+    prepare_move(data, FileMove(here, to))
+    return (
+        f'Set files = "{to}" in section [storage], keep the key of the bucket there, and restart'
+        " the server. With several workers, SIGHUP is enough. The server then copies the rest."
+    )
+
+
 async def _finish(config: Config, to: str) -> None:
     """Remember the new place, so that the next start expects it in the settings."""
     from hearth.server.files import place_of
     from hearth.store.bucket import Bucket
-    from hearth.store.file_place import forget_place, keep_place, new_owner, owns
+    from hearth.store.file_move import end_move
+    from hearth.store.file_place import (
+        forget_place,
+        keep_place,
+        known_place,
+        leave_place,
+        new_owner,
+        owns,
+        reserve_place,
+    )
     from hearth.store.moving import forget_copy
 
     data = config.server.data
     if to == DISK:
+        if (known := known_place(data)) is not None:
+            leave_place(data)  # First, so that the bucket never counts alone after a move.
+        end_move(data)
         forget_place(data)
+        if known is not None:
+            reserve_place(data, known)
     else:
         ours = new_owner(to)
         await owns(Bucket(place_of(config.storage, to)), ours.owner, take=True)
         keep_place(data, ours)
+        end_move(data)
     forget_copy(data)

@@ -35,6 +35,7 @@ def move(config: Path | None, later: Path, data: str | None, without_damaged: bo
     """
     # Only this command needs these modules.
     from hearth.commands.move_steps import Progress, Steps
+    from hearth.store.file_move import is_moving
     from hearth.store.lock import AlreadyRunning, lock
     from hearth.store.moving_state import PART, Move, begin, is_ready, places_of, require_settled
 
@@ -55,6 +56,10 @@ def move(config: Path | None, later: Path, data: str | None, without_damaged: bo
             _switch(folder)
             return
         require_settled(folder, before)
+        if is_moving(folder):
+            raise click.ClickException(
+                "The server is moving its files. Let it run until it logs: files moved."
+            )
         (folder / PART).mkdir(mode=0o700, exist_ok=True)
         try:
             stack.callback(os.close, lock(folder / PART))

@@ -233,11 +233,20 @@ class Steps:
     async def _claim_bucket(self) -> None:
         """Become the owner of the new bucket. Raises `Unusable` if another server is it."""
         from hearth.store.bucket import Bucket, explain
-        from hearth.store.file_place import MARK, Owned, keep_place, known_place, new_owner, owns
+        from hearth.store.file_place import (
+            MARK,
+            Owned,
+            keep_place,
+            known_place,
+            new_owner,
+            owner_for,
+            owns,
+        )
 
         bucket = Bucket(place_of(self._later, self._later.files))
         folders = self._data, self._new, self._data / BEFORE
         ours = {known.owner for folder in folders if (known := known_place(folder)) is not None}
+        ours.add(owner_for(self._data, self._later.files).owner)  # After `hearth files copy`.
         try:
             found = await bucket.whole(MARK)
             owner = None if found is None else msgspec.json.decode(found, type=Owned).owner

@@ -39,6 +39,7 @@ from hearth.config.values import (
     Origin,
     OutsideHost,
     PlainAddress,
+    PublicEndpoint,
     Region,
     ReleaseKey,
     ReleasePage,
@@ -188,7 +189,7 @@ class Storage(Struct, frozen=True, kw_only=True):
     files: FilePlace = "disk"
     """The place of pictures and files. `disk` means `blobs/` in the data directory. An S3
     [bucket](operate.md#files-in-a-bucket) needs the keys below. If there are files already, `hearth
-    move` brings them there."""
+    files copy` brings them there."""
 
     s3_endpoint: BucketEndpoint | None = None
     """The URL of the S3 server. If it is not set, Hearth uses Amazon's server of `s3_region`.
@@ -203,6 +204,18 @@ class Storage(Struct, frozen=True, kw_only=True):
 
     s3_secret: BucketSecret | None = None
     """The secret of the access key. The environment variable keeps it out of the settings file."""
+
+    direct_downloads: Switch = False
+    """Whether clients get the files of messages [straight from the
+    bucket](files.md#direct-downloads-and-uploads). All clients must be able to reach it."""
+
+    direct_uploads: Switch = False
+    """Whether clients send files straight to the bucket. Browsers need a CORS rule for this, which
+    `hearth doctor files` prints."""
+
+    s3_public_endpoint: PublicEndpoint | None = None
+    """The URL at which clients reach the S3 server for direct downloads and uploads. If it is not
+    set, they use the first URL of `s3_endpoint`."""
 
 
 class Media(Struct, frozen=True, kw_only=True):

@@ -216,6 +216,14 @@ BucketEndpoint = Annotated[
         examples=["https://s3.eu-central-1.example.org"],
     ),
 ]
+PublicEndpoint = Annotated[
+    str,
+    Meta(
+        pattern=r"^https?://[A-Za-z0-9.-]+(:[0-9]{1,5})?$",
+        description="https://HOST:PORT or http://HOST:PORT",
+        examples=["https://files.example.org"],
+    ),
+]
 TurnUrl = Annotated[
     str,
     Meta(

@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import os
 from collections.abc import Awaitable, Callable
 from contextlib import AsyncExitStack
 
@@ -37,6 +38,7 @@ from hearth.server.run import (
 from hearth.server.shelf import save_sessions
 from hearth.server.stores import settings_of
 from hearth.store.blobs_disk import DiskBlobs
+from hearth.store.file_move import use_place
 from hearth.store.images import ImagePool
 from hearth.store.key import secret_key
 from hearth.store.messages.reads import LogCopy
@@ -148,7 +150,9 @@ async def open_world(stack: AsyncExitStack, config: Config, line: Line, log: Mes
     stack.push_async_callback(directory.close)
     stack.push_async_callback(line.tasks.close)
     draft, reserve_bytes = f"tmp-{number}", config.storage.reserve_bytes
-    blobs = open_copy(config, directory, clock.wall, draft, line.hold)
+    stack.callback(os.close, use_place(data, config.storage.files))
+    files = open_copy(config, directory, clock.wall, draft, line.hold)
+    blobs = files.blobs
     stack.push_async_callback(blobs.close)
     cache = DiskBlobs(data / "cache", wall=clock.wall, reserve_bytes=reserve_bytes, draft=draft)
     stack.push_async_callback(cache.close)
@@ -166,7 +170,7 @@ async def open_world(stack: AsyncExitStack, config: Config, line: Line, log: Mes
         tasks=line.tasks,
         settings=settings_of(config, await asyncio.to_thread(secret_key, data)),
     )
-    world.exports = None if isinstance(blobs, DiskBlobs) else blobs.exports(world.settings.key)
+    files.connect(world, config.storage)
     world.read_marks = _Marks(world, line)
     return world
 

@@ -5,45 +5,100 @@ import logging
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING
 
+from msgspec import Struct
+
 from hearth.config import Config
 from hearth.config.sections import Storage
+from hearth.core.ports.blobs import Blobs
 from hearth.core.ports.failures import StorageAway, Unusable
 from hearth.edge.metrics import Metrics
 from hearth.store.blobs_disk import DiskBlobs
+from hearth.store.blobs_moving import MovingBlobs
 from hearth.store.directory import SqlDirectory
+from hearth.store.file_move import (
+    DISK,
+    FileMove,
+    begin_move,
+    prepared_move,
+    running_move,
+)
 from hearth.store.upgrades.snapshot import SNAPSHOT
 
 if TYPE_CHECKING:
     from hearth.store.blobs_s3 import S3Blobs
     from hearth.store.bucket import Bucket, Place
+    from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
-
-DISK = "disk"
 
 START_S = 5.0
 """Time for a known bucket to answer at the start. Afterwards the server starts without it."""
 
 
-async def open_files(
-    config: Config, directory: SqlDirectory, wall: Callable[[], float]
-) -> "tuple[DiskBlobs | S3Blobs, Bucket | None]":
-    """Return the files of a server, and their bucket if they are in one.
+class Files(Struct, frozen=True):
+    """The files of a process: `here` is the place of the settings, `former` that before a move."""
+
+    blobs: Blobs
+    here: "DiskBlobs | S3Blobs"
+    former: "DiskBlobs | S3Blobs | None" = None
+
+    @property
+    def bucket(self) -> "Bucket | None":
+        """The bucket of the settings, if they name one."""
+        return None if isinstance(self.here, DiskBlobs) else self.here.bucket
+
+    def connect(self, world: "World", storage: Storage) -> None:
+        """Give a world what only a bucket has: its data exports, and its signed addresses."""
+        here, blobs = self.here, self.blobs
+        if not isinstance(here, DiskBlobs):
+            world.exports = here.exports(world.settings.key)
+        # After a move to the disk, messages can still name uploads that are in the bucket.
+        s3 = self.former if isinstance(here, DiskBlobs) else here
+        if s3 is None or isinstance(s3, DiskBlobs):
+            return
+        from hearth.store.direct import BucketDirect
+
+        def has_all() -> bool:
+            moving = isinstance(blobs, MovingBlobs) and blobs.is_moving()
+            return s3.bucket.is_ready() and not moving
+
+        world.direct = BucketDirect(
+            s3.bucket.place,
+            storage.s3_public_endpoint,
+            world.clock.wall,
+            s3.may_delete,
+            downloads=has_all if storage.direct_downloads and s3 is here else None,
+            uploads=storage.direct_uploads and s3 is here,
+        )
+
+
+async def open_files(config: Config, directory: SqlDirectory, wall: Callable[[], float]) -> Files:
+    """Return the files of a server. If the settings name a prepared place, begin the move to it.
 
     Raises `Unusable` if the settings name another place than the one that has the files.
     """
     data, storage = config.server.data, config.storage
-    if storage.files != DISK:
-        return await _open_bucket(config, directory, wall)
-    if (data / "bucket").exists():
-        from hearth.store.file_place import known_place, leave_place
-
-        known = known_place(data)
-        if known is not None:
-            if await directory.held_blobs(b"", 1):
-                raise _elsewhere(known.place, DISK)
-            leave_place(data)
-    return DiskBlobs(data / "blobs", wall=wall, reserve_bytes=storage.reserve_bytes), None
+    move = running_move(data)
+    begins = move is None and (move := _wanted_move(config)) is not None
+    former = None if move is None else move.other(storage.files)
+    if move is not None and (former is None or _lacks_key(storage)):
+        raise Unusable(
+            f"The files of this server are moving from {move.source} to {move.target}. Name the"
+            " server's settings with --config. Until the move is finished, section [storage] needs"
+            " one of these places in files, and the key of the bucket."
+        )
+    if storage.files == DISK:
+        if move is None:
+            await _require_disk(config, directory)
+        here = DiskBlobs(data / "blobs", wall=wall, reserve_bytes=storage.reserve_bytes)
+    else:
+        here = await _open_bucket(config, directory, wall, moving=move is not None)
+    if former is None:
+        return Files(here, here)
+    old = _beside(config, former, directory, wall, "tmp-former")
+    if begins:
+        begin_move(data)
+    return Files(MovingBlobs(here, old, data), here, old)
 
 
 def open_copy(
@@ -52,11 +107,69 @@ def open_copy(
     wall: Callable[[], float],
     draft: str,
     hold: Callable[[bytes], Awaitable[None]],
-) -> "DiskBlobs | S3Blobs":
+) -> Files:
     """Return the files in a worker beside the owner, which alone deletes them."""
+    data, files = config.server.data, config.storage.files
+    here = _beside(config, files, directory, wall, draft, hold)
+    move = running_move(data)
+    if move is None or (former := move.other(files)) is None:
+        return Files(here, here)
+    old = _beside(config, former, directory, wall, f"{draft}-former")
+    return Files(MovingBlobs(here, old, data), here, old)
+
+
+def start_move(config: Config, world: "World") -> None:
+    """Finish the move of files in the background, if there is one."""
+    move = running_move(config.server.data)
+    if move is not None and (former := move.other(config.storage.files)) is not None:
+        from hearth.server.file_move import finish_move
+
+        world.tasks.start(finish_move(world, config, former), name="file-move")
+
+
+def _wanted_move(config: Config) -> FileMove | None:
+    """Return the prepared move if the settings name its target.
+
+    The nodes of a cluster cannot move: each of them knows only its own data directory.
+    """
+    move = prepared_move(config.server.data)
+    if move is None or move.target != config.storage.files or config.cluster.address is not None:
+        return None
+    from hearth.store.file_place import known_place
+
+    known = known_place(config.server.data)
+    return move if move.source == (DISK if known is None else known.place) else None
+
+
+def _lacks_key(storage: Storage) -> bool:
+    return storage.s3_key_id is None or storage.s3_secret is None
+
+
+async def _require_disk(config: Config, directory: SqlDirectory) -> None:
+    """Raise `Unusable` if the server has files in a bucket."""
+    data = config.server.data
+    if (data / "bucket").exists():
+        from hearth.store.file_place import known_place, leave_place
+
+        known = known_place(data)
+        if known is not None:
+            if await directory.held_blobs(b"", 1):
+                raise _elsewhere(known.place, DISK)
+            leave_place(data)
+
+
+def _beside(
+    config: Config,
+    place: str,
+    directory: SqlDirectory,
+    wall: Callable[[], float],
+    draft: str,
+    hold: Callable[[bytes], Awaitable[None]] | None = None,
+) -> "DiskBlobs | S3Blobs":
+    """Return the files of a place, for a process that deletes none of them."""
     data, storage = config.server.data, config.storage
     reserve_bytes = storage.reserve_bytes
-    if storage.files == DISK:
+    if place == DISK:
         return DiskBlobs(data / "blobs", wall=wall, reserve_bytes=reserve_bytes, draft=draft)
     from hearth.store.blobs_s3 import S3Blobs
     from hearth.store.bucket import Bucket
@@ -66,7 +179,7 @@ def open_copy(
         return False
 
     return S3Blobs(
-        Bucket(place_of(storage, storage.files)),
+        Bucket(place_of(storage, place)),
         DiskBlobs(data / "recent", wall=wall, reserve_bytes=reserve_bytes, draft=draft),
         data / FOLDER,
         directory.held_blobs,
@@ -100,18 +213,18 @@ def place_of(storage: Storage, files: str) -> "Place":
 
 
 async def _open_bucket(
-    config: Config, directory: SqlDirectory, wall: Callable[[], float]
-) -> "tuple[S3Blobs, Bucket]":
+    config: Config, directory: SqlDirectory, wall: Callable[[], float], *, moving: bool
+) -> "S3Blobs":
     from hearth.store.blobs_s3 import S3Blobs
     from hearth.store.bucket import Bucket, explain
-    from hearth.store.file_place import FOLDER, keep_place, known_place, owner_for, owns
+    from hearth.store.file_place import FOLDER, keep_place, known_place, owner_of, owns
 
     data, storage = config.server.data, config.storage
     known = known_place(data)
-    is_new = known is None or known.place != storage.files
+    is_new = not moving and (known is None or known.place != storage.files)
     if is_new and await directory.held_blobs(b"", 1):
         raise _elsewhere(DISK if known is None else known.place, storage.files)
-    ours = owner_for(data, storage.files) if known is None or is_new else known
+    ours = owner_of(data, storage.files)
     bucket = Bucket(place_of(storage, storage.files))
     owned: bool | None = None
     try:
@@ -139,7 +252,7 @@ async def _open_bucket(
         return owned
 
     recent = DiskBlobs(data / "recent", wall=wall, reserve_bytes=storage.reserve_bytes)
-    blobs = S3Blobs(
+    return S3Blobs(
         bucket,
         recent,
         data / FOLDER,
@@ -149,7 +262,6 @@ async def _open_bucket(
         keeps_all=(data / SNAPSHOT).exists,  # A rollback needs files that were deleted since.
         recent_bytes=config.media.cache_bytes,
     )
-    return blobs, bucket
 
 
 def _elsewhere(known: str, wanted: str) -> Unusable:

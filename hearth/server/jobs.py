@@ -8,6 +8,7 @@ from hearth.actions.guilds.bans import resume_sweeps
 from hearth.actions.messages.channel_settings import forget_all_settings
 from hearth.actions.messages.collection import collect_blobs, collect_files
 from hearth.actions.messages.consumers import attachments, search, unread
+from hearth.actions.messages.direct_uploads import collect_direct
 from hearth.actions.messages.scheduled import send_scheduled
 from hearth.actions.notifications import running
 from hearth.actions.notifications.digests import run_digests
@@ -160,6 +161,7 @@ async def _collect_blobs(world: World) -> None:
         try:
             await collect_files(world)
             await collect_blobs(world)
+            await collect_direct(world)
         except StorageFull as error:
             logger.warning("unused files not deleted reason=%s", error)
         except Exception:

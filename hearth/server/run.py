@@ -37,6 +37,7 @@ from hearth.net.workers.relay import VOICE_SOCKET
 from hearth.server import restart
 from hearth.server.backup_schedule import start_backups
 from hearth.server.crew import OWNER, Worker
+from hearth.server.files import start_move
 from hearth.server.https import Https, trust_of
 from hearth.server.jobs import DAY_S, every, start_consumers, start_jobs
 from hearth.server.mail import open_mail
@@ -170,6 +171,7 @@ async def serve(
         consumers = start_consumers(world)
         start_jobs(world, gateway, http, gateway.uses if owner is None else owner.uses)
         start_upgrade_jobs(config, world)
+        start_move(config, world)  # Before backups, which wait for it.
         start_backups(config, world, metrics)
         open_previews(config, world)
         listeners = await listen(config, http, world.tasks, worker)

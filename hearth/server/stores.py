@@ -93,7 +93,8 @@ async def opened(
             member.watch.log = log
         if metrics is not None:
             log.subscribe(_counter(metrics))
-        blobs, bucket = await open_files(config, directory, clock.wall)
+        files = await open_files(config, directory, clock.wall)
+        blobs, bucket = files.blobs, files.bucket
         stack.push_async_callback(blobs.close)
         if metrics is not None and bucket is not None:
             count_bucket(metrics, bucket)
@@ -103,7 +104,7 @@ async def opened(
             log,
             wall=clock.wall,
             reserve_bytes=reserve_bytes,
-            files=blobs.comparison,
+            files=files.here.comparison,
             bucket=bucket,
         )
         stack.push_async_callback(backups.close)
@@ -125,9 +126,9 @@ async def opened(
             search=index,
             backups=backups,
         )
-        world.exports = None if isinstance(blobs, DiskBlobs) else blobs.exports(key)
         if config.backups.place is not None:
             world.backup_schedule = Schedule(config, world)
+        files.connect(world, config.storage)
         stack.push_async_callback(world.read_marks.flush)
         stack.push_async_callback(write_uses, world)
         yield world

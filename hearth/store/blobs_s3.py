@@ -63,15 +63,15 @@ class S3Blobs:
         hold: Callable[[bytes], Awaitable[None]] | None = None,
     ) -> None:
         self._hold = hold or self.hold
-        self._bucket = bucket
+        self.bucket = bucket
         self._recent = recent
         self._recent_bytes = recent_bytes
         self._room = 0
         """Bytes that fit into `recent` before it is trimmed."""
         self._held = held
         self._wall = wall
-        self._may_delete = may_delete
         self._keeps_all = keeps_all
+        self.may_delete = may_delete
         self._opened = wall()
         self._touched: dict[bytes, float] = {}
         """When files were put or touched by this process."""
@@ -83,14 +83,14 @@ class S3Blobs:
 
     def exports(self, key: bytes) -> BucketExports:
         """Return the data exports in the same bucket. `key` is the secret key of the server."""
-        return BucketExports(self._bucket, key, self._may_delete)
+        return BucketExports(self.bucket, key, self.may_delete)
 
     async def put(
         self, chunks: AsyncIterable[bytes], most: int, *, under: bytes | None = None
     ) -> Blob:
         if under is not None:
             raise ValueError("A cache belongs on the disk.")
-        self._bucket.require()
+        self.bucket.require()
         blob = await self._recent.put(chunks, most)
         hash = blob.hash
         known = hash in self._sizes
@@ -99,7 +99,7 @@ class S3Blobs:
             # Sent again if it is there already: this repairs a damaged file, and renews its time.
             error = StorageAway(f"The local copy of {hash.hex()} is damaged.", REASON, 1.0)
             pieces = sound(self._recent.read(hash), hash.hex(), error)
-            await self._bucket.put(key_of(hash.hex()), pieces, blob.size)
+            await self.bucket.put(key_of(hash.hex()), pieces, blob.size)
         except BaseException:
             if not known:
                 dropping = asyncio.create_task(self._recent.delete(hash, math.inf))
@@ -126,7 +126,7 @@ class S3Blobs:
 
     async def size(self, hash: bytes) -> int | None:
         size = self._sizes.get(hash)
-        if size is None and (item := await self._bucket.item(key_of(hash.hex()))) is not None:
+        if size is None and (item := await self.bucket.item(key_of(hash.hex()))) is not None:
             size = item.size
             self._remember(hash, size)
         return size
@@ -153,9 +153,9 @@ class S3Blobs:
         return await self._recent.file(hash)
 
     async def older(self, than: float) -> AsyncIterator[list[bytes]]:
-        if than <= self._opened or self._keeps_all() or not await self._may_delete():
+        if than <= self._opened or self._keeps_all() or not await self.may_delete():
             return
-        async for items in self._bucket.pages():
+        async for items in self.bucket.pages():
             found = [
                 hash
                 for item in items
@@ -168,12 +168,12 @@ class S3Blobs:
         }
 
     async def delete(self, hash: bytes, than: float) -> bool:
-        item = await self._bucket.item(key_of(hash.hex()))
+        item = await self.bucket.item(key_of(hash.hex()))
         if item is None or than <= self._opened or self._touched_at(hash, item) >= than:
             return False
         going = self._going[hash] = asyncio.get_running_loop().create_future()
         try:
-            await self._bucket.delete(key_of(hash.hex()))
+            await self.bucket.delete(key_of(hash.hex()))
         finally:
             del self._going[hash]
             going.set_result(None)
@@ -184,7 +184,7 @@ class S3Blobs:
 
     async def trim(self, most: int) -> int:
         found: list[tuple[float, int, bytes]] = []
-        async for items in self._bucket.pages():
+        async for items in self.bucket.pages():
             found += [
                 (self._touched_at(hash, item), item.size, hash)
                 for item in items
@@ -198,7 +198,7 @@ class S3Blobs:
         return left
 
     async def compare(self) -> None:
-        listing = Listing(self._bucket)
+        listing = Listing(self.bucket)
         for folder in FOLDERS:
             sizes = await self._find_missing(folder, listing.sizes)
             files = [(bytes.fromhex(name), size) for name, size in sizes.items()]
@@ -208,7 +208,7 @@ class S3Blobs:
     async def compare_some(self) -> None:
         """Look for files that are gone. Their contents are left to the bucket's own checks."""
         for folder in self.comparison.oldest(AT_ONCE):
-            await self._find_missing(folder, self._bucket.sizes)
+            await self._find_missing(folder, self.bucket.sizes)
         await self._recent.compare_some()
         for hash in self._recent.damaged():
             await self._recent.delete(hash, math.inf)
@@ -230,7 +230,7 @@ class S3Blobs:
         end = size if end is None else min(end, size)
         for at in range(start, end, READ_BYTES):
             try:
-                data = await self._bucket.read(key_of(hash.hex()), at, min(at + READ_BYTES, end))
+                data = await self.bucket.read(key_of(hash.hex()), at, min(at + READ_BYTES, end))
             except FileNotFoundError:
                 self._sizes.pop(hash, None)
                 raise NoBlob from None

@@ -58,6 +58,9 @@ REASON = "file storage unavailable"
 
 MISSING = "NoSuchBucket"
 
+_BYTES = {"Content-Type": "application/octet-stream"}
+"""The type of all objects. Some servers would guess one, and send a file as a web page."""
+
 
 class Place(Struct, frozen=True):
     """A bucket and the key for it. `prefix` is empty or has no slash at its ends."""
@@ -162,6 +165,10 @@ class Bucket:
         self._store, self._uploads = next(self._stores)
         self._tries = len(place.endpoints)
 
+    def is_ready(self) -> bool:
+        """Return False during the pause after a failure."""
+        return time.monotonic() >= self._until
+
     def require(self) -> None:
         """Raise `StorageAway` during the pause after a failure."""
         left_s = self._until - time.monotonic()
@@ -185,10 +192,17 @@ class Bucket:
         async def send() -> None:
             if size > PART_BYTES:
                 await self._obstore.put_async(
-                    self._uploads, key, source, chunk_size=PART_BYTES, max_concurrency=2
+                    self._uploads,
+                    key,
+                    source,
+                    attributes=_BYTES,
+                    chunk_size=PART_BYTES,
+                    max_concurrency=2,
                 )
             else:
-                await self._obstore.put_async(self._uploads, key, whole, use_multipart=False)
+                await self._obstore.put_async(
+                    self._uploads, key, whole, attributes=_BYTES, use_multipart=False
+                )
 
         if size <= PART_BYTES:
             self.require()
@@ -312,7 +326,7 @@ class Bucket:
                 raise broken[0] from None
             if not isinstance(error, self._obstore.exceptions.BaseError | OSError):
                 raise
-            if isinstance(error, FileNotFoundError) and _code(error) != MISSING:
+            if isinstance(error, FileNotFoundError) and code_of(error) != MISSING:
                 self._succeeded()
                 raise
             raise self._failed(error) from None
@@ -383,7 +397,7 @@ def name_of(key: str) -> str | None:
 
 def explain(place: Place, error: BaseException) -> Fault:
     """Return why a request failed, and the setting to change. The text has no secrets."""
-    code, where = _code(error), place.endpoint
+    code, where = code_of(error), place.endpoint
     bucket = f'bucket "{place.bucket}"'
     match code:
         case "NoSuchBucket" | "InvalidBucketName":
@@ -418,7 +432,8 @@ _CAUSE = re.compile(
 )
 
 
-def _code(error: BaseException) -> str:
+def code_of(error: BaseException | str) -> str:
+    """Return the S3 server's code in an error or in a reply, or an empty text."""
     found = _CODE.search(str(error))
     return found[1] if found else ""
 

@@ -14,13 +14,14 @@ from msgspec import Struct
 
 from hearth.store.bucket import Bucket
 from hearth.store.copying import flush
+from hearth.store.moving_state import write
 
 FOLDER = "bucket"
 """Folder of the data directory with what it knows about its bucket."""
 
 _FILE = "place.json"
 _LEFT = "left.json"
-"""A bucket that was left before it had files."""
+"""A bucket that the server owns and does not use: it has left it, or will move to it."""
 
 MARK = "hearth.json"
 """The object that names the owner of a bucket."""
@@ -47,12 +48,12 @@ def _read(path: Path) -> Owned | None:
 
 def keep_place(data: Path, owned: Owned) -> None:
     """Write down a new place."""
-    folder = data / FOLDER
-    folder.mkdir(mode=0o700, exist_ok=True)
-    new = folder / f"{_FILE}.new"
-    new.write_bytes(msgspec.json.encode(owned))
-    new.replace(folder / _FILE)
-    flush(folder)
+    _write(data, _FILE, owned)
+
+
+def _write(data: Path, name: str, owned: Owned) -> None:
+    (data / FOLDER).mkdir(mode=0o700, exist_ok=True)
+    write(data / FOLDER / name, msgspec.json.encode(owned))
 
 
 def forget_place(data: Path) -> None:
@@ -74,6 +75,17 @@ def owner_for(data: Path, place: str) -> Owned:
     """Return a place with this server's name. It is new unless the server had the place before."""
     left = _read(data / FOLDER / _LEFT)
     return left if left is not None and left.place == place else new_owner(place)
+
+
+def owner_of(data: Path, place: str) -> Owned:
+    """Return a place with the name that this server has there, or else with a new one."""
+    known = known_place(data)
+    return known if known is not None and known.place == place else owner_for(data, place)
+
+
+def reserve_place(data: Path, owned: Owned) -> None:
+    """Remember the name of this server in a bucket that it does not use now."""
+    _write(data, _LEFT, owned)
 
 
 def new_owner(place: str) -> Owned:

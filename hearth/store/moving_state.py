@@ -126,6 +126,14 @@ def require_settled(data: Path, now: Places) -> None:
             )
 
 
+def forget_files_moved(data: Path) -> None:
+    """Let a server that has moved only its files start with its earlier settings again."""
+    if (data / _MOVED).exists():
+        move = _read(data / _MOVED)
+        if move.before.differing(move.after) == ["files"]:
+            (data / _MOVED).unlink()
+
+
 def begin(data: Path, move: Move) -> None:
     """Note a move. If an unfinished one has other places, drop what was prepared for these."""
     part = data / PART

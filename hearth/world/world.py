@@ -25,6 +25,7 @@ from hearth.core.ports.backup_schedule import BackupSchedule
 from hearth.core.ports.backups import Backups
 from hearth.core.ports.blobs import Blobs
 from hearth.core.ports.clock import Clock
+from hearth.core.ports.direct import Direct
 from hearth.core.ports.directory import Directory
 from hearth.core.ports.exports import Exports
 from hearth.core.ports.failures import StorageFull, Unavailable
@@ -119,6 +120,10 @@ class World:
         self.backups = backups
         self.backup_schedule: BackupSchedule | None = None
 
+        self.direct: Direct | None = None
+        """Signed addresses for clients, if the files are in a bucket."""
+        self.taking_in: dict[str, asyncio.Task[Refused | None]] = {}
+        """The direct uploads that this process is reading from the bucket, by name."""
         self.exports: Exports | None = None
         """Finished data exports, if they are in a bucket."""
         self.exporting = asyncio.Lock()

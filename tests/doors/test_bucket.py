@@ -252,14 +252,17 @@ async def test_files_move_to_a_bucket_and_back(
     done = await asyncio.to_thread(hearth, *copy, place.name, **keys)
     assert done.stdout.splitlines() == [
         f"12 files (74 kB) in {place.name} compared with the hashes. Copied now: 12.",
-        "The server is running. Stop it and run the command again, to finish.",
+        f'Set files = "{place.name}" in section [storage], keep the key of the bucket there, and'
+        " restart the server. With several workers, SIGHUP is enough. The server then copies the"
+        " rest.",
     ]
     files.append(await sent(ann, channel, b"late"))
     texts.append(b"late")
     assert server.stop() == 0
 
     # The settings must name the place that has the files.
-    refused = hearth("serve", "--data", server.data, "--listen", "127.0.0.1:0", **settings(place))
+    other = settings(s3.place())
+    refused = hearth("serve", "--data", server.data, "--listen", "127.0.0.1:0", **other)
     assert "The files of this server are on the disk" in refused.stderr
     done = hearth(*copy, place.name, **keys)
     assert "13 files" in done.stdout

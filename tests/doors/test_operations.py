@@ -689,6 +689,7 @@ INTERNAL = {
     "enter_voice",
     "restore_voice",
     "count_upload",
+    "forget_upload",
     "adopt_voice",
     "place_rooms",
     "hear_voice_node",

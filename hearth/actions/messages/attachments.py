@@ -25,6 +25,7 @@ from hearth.core.images import MIME, PictureType, sniff
 from hearth.core.limits import Rate
 from hearth.core.media import HEAD_BYTES, content_of, is_boxed, may_be_media
 from hearth.core.models.attachments import (
+    DIRECT,
     MOST_FILES,
     Attachment,
     AttachmentRequest,
@@ -64,7 +65,7 @@ OUR_TYPES = {".webp": "image/webp", ".opus": "audio/ogg", ".md": "text/markdown"
 
 async def receive(
     world: World,
-    who: int,
+    who: int | None,
     part: str,
     filename: str,
     said: str | None,
@@ -75,7 +76,8 @@ async def receive(
 
     Pictures lose their metadata. A file that cannot be read is stored without a preview.
     `said` is the content type that the client named. Refuses files that are too large, of a type
-    that this server does not allow, or beyond the user's limit per hour.
+    that this server does not allow, or beyond the user's limit per hour. `who` is None if the file
+    was counted against this limit before.
     """
     most = (
         world.settings.media.file_bytes
@@ -93,9 +95,8 @@ async def receive(
 
     try:
         blob = await world.blobs.put(watched(), most)
-        await call(
-            world, OPERATIONS["count_upload"], SYSTEM, {"user_id": who}, SentBytes(blob.size)
-        )
+        if who is not None:
+            await _count(world, who, blob.size)
         upload = Upload(
             part=part,
             filename=filename,
@@ -166,6 +167,10 @@ async def count_upload(here: OfUser, body: SentBytes) -> None:
     wait_s = world.counters.uploads.use(here.home.key, body.size, most, world.clock.now())
     if wait_s:
         raise rate_limited(round(wait_s, 3))
+
+
+async def _count(world: World, user_id: int, size: int) -> None:
+    await call(world, OPERATIONS["count_upload"], SYSTEM, {"user_id": user_id}, SentBytes(size))
 
 
 def _type_of(filename: str, said: str | None) -> str | None:
@@ -347,9 +352,15 @@ async def create_attachments(here: InMessages, body: UploadsCreate) -> UploadPla
     world = here.world
     if any(wish.file_size > world.settings.media.file_bytes for wish in body.files):
         raise Refused(FILE_TOO_LARGE)
+    direct = (
+        world.direct if world.direct is not None and await world.direct.takes_uploads() else None
+    )
+    if direct is not None:
+        # The server does not see these bytes arrive, and the bucket keeps them for a day.
+        await _count(world, here.who.user_id, sum(wish.file_size for wish in body.files))
     pending = [
         PendingUpload(
-            name=secrets.token_urlsafe(24),
+            name=("" if direct is None else DIRECT) + secrets.token_urlsafe(24),
             channel_id=here.channel.id,
             user_id=here.who.user_id,
             created_at_ms=world.wall_ms(),
@@ -362,7 +373,9 @@ async def create_attachments(here: InMessages, body: UploadsCreate) -> UploadPla
     return UploadPlaces(
         attachments=[
             UploadPlace(
-                upload_url=f"{world.settings.origin}/upload/{each.name}",
+                upload_url=f"{world.settings.origin}/upload/{each.name}"
+                if direct is None
+                else direct.upload_url(each.name, each.size),
                 upload_filename=each.name,
                 id=UNSET if wish.id is None else wish.id,
             )
@@ -390,6 +403,12 @@ async def put_upload(here: Open, upload_filename: str) -> None:
     (upload,) = here.uploads
     kept = replace(pending, blob=upload.blob, size=upload.size, **content_of(upload))
     await here.world.write([kept])
+
+
+@operation()
+async def forget_upload(here: OfUser, upload_filename: str) -> None:
+    """Delete a direct upload whose file was refused."""
+    await here.world.write([], [await _announced(here.world, upload_filename)])
 
 
 async def _announced(world: World, name: str) -> PendingUpload:

@@ -24,6 +24,9 @@ MOST_FILES = 10
 IS_SPOILER, IS_ANIMATED = 1 << 3, 1 << 5
 """Flags of an attachment (Discord reference, "Attachment Flags")."""
 
+DIRECT = "direct."
+"""The beginning of the name of an upload that goes straight to the bucket. Others have no dot."""
+
 HOUR_S = 3600
 VALID_S = 25 * HOUR_S
 """Time for which an address works, from the beginning of the hour in which it was signed."""

@@ -13,7 +13,7 @@ from hearth.core.file_names import content_disposition
 from hearth.core.ids import MAX_ID
 from hearth.core.images import MIME, ImageType
 from hearth.core.models.assets import Asset
-from hearth.core.models.attachments import is_signed
+from hearth.core.models.attachments import StoredFile, is_signed
 from hearth.core.operations import File
 from hearth.core.ports.blobs import Blobs, NoBlob
 from hearth.core.ports.failures import StorageFull
@@ -30,6 +30,18 @@ GUARDED: Mapping[str, str] = {
     "Accept-Ranges": "bytes",
 }
 """Headers of every file. Browsers must not guess its type or run scripts in it."""
+
+SIGNED_S = 600
+"""Minimum time for which a signed address of the bucket works."""
+
+PLAYED_S = 6 * 3600
+"""The same for sounds and videos. Players keep the address, and use it again after each pause."""
+
+_HARMLESS = re.compile(
+    r"image/(png|jpeg|gif|webp|avif|heic)|audio/(mpeg|flac|ogg|wav|aiff|aac|mp4|webm)"
+    r"|video/(mp4|webm|ogg|quicktime)|text/plain; charset=utf-8"
+)
+"""Types that run no script. A bucket cannot send `GUARDED`, so all others become plain bytes."""
 
 _ID = r"\d{1,20}"
 _PICTURE = re.compile(
@@ -117,6 +129,7 @@ class Files:
         shown = kind.startswith(("image/", "audio/", "video/")) and kind != "image/svg+xml"
         if kind == "text/plain":
             kind, shown = "text/plain; charset=utf-8", True
+        shown = shown and query.get("download") != "true"
         how = "inline" if shown else "attachment"
         headers = {
             "Content-Type": kind,
@@ -124,6 +137,10 @@ class Files:
             "Content-Disposition": content_disposition(how, file.filename, file.title),
         }
         wanted = _wanted_variant(query)
+        if wanted is None and request.method == "GET":
+            elsewhere = await self._in_bucket(file, kind, shown=shown)
+            if elsewhere is not None:
+                return elsewhere
         if wanted is None or kind not in MIME.values():
             return await self._blob(request, world.blobs, file.blob, headers)
         # The media proxy: another size or format of the picture.
@@ -135,6 +152,23 @@ class Files:
             return await self._blob(request, world.blobs, file.blob, headers)
         headers["Content-Type"] = MIME[form]
         return await self._blob(request, world.pictures.cache, key, headers)
+
+    async def _in_bucket(self, file: StoredFile, kind: str, *, shown: bool) -> web.Response | None:
+        """Return a redirect to a signed address of the bucket, if readers are sent there."""
+        direct = self._world.direct
+        if direct is None:
+            return None
+        if not _HARMLESS.fullmatch(kind):
+            kind, shown = "application/octet-stream", False
+        how = content_disposition("inline" if shown else "attachment", file.filename, file.title)
+        valid_s = PLAYED_S if kind.startswith(("audio/", "video/")) else SIGNED_S
+        url = await direct.download_url(file.blob, kind, how, valid_s)
+        if url is None:
+            return None
+        if await self._world.blobs.size(file.blob) is None:
+            raise NoBlob
+        headers = {"Location": url, "Cache-Control": f"private, max-age={SIGNED_S // 2}"}
+        return web.Response(status=302, headers={**GUARDED, **headers})
 
     async def _picture(
         self, request: web.BaseRequest, asset: Asset, type: ImageType

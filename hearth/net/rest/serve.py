@@ -17,6 +17,7 @@ from aiohttp.http_exceptions import HttpProcessingError
 from aiohttp.web_protocol import RequestHandler
 
 from hearth.actions.messages.attachments import upload_reader
+from hearth.actions.messages.direct_uploads import take_in, take_in_named
 from hearth.actions.unsupported import UNSUPPORTED
 from hearth.core.errors import (
     BODY_TOO_LARGE,
@@ -137,10 +138,10 @@ class Rest:
         self._metrics_token = metrics_token
         self._report = report
         self._unready = unready
-        self._static = Static()
         self.trust = Trust()
         self.setup: Callable[[web.BaseRequest], Awaitable[web.Response]] | None = None
         """Answers the setup page while a new server has one."""
+        self._static = Static(bucket=None if world.direct is None else world.direct.origin)
         gateway.left = counts.leave
         self._public = public_url
         self._count = count
@@ -201,7 +202,7 @@ class Rest:
                 return await self._ready(request.query.get("role")), name
             if path == "/metrics":
                 return await self._metrics(request), name
-            if path.startswith("/upload/") and request.method == "PUT":
+            if path.startswith("/upload/") and request.method in ("PUT", "POST"):
                 return await self._upload(request, path.removeprefix("/upload/")), "upload"
             if path.startswith(("/cdn/", "/media/")) and request.method in ("GET", "HEAD"):
                 return await self._files.answer(request, path.split("/", 2)[2]), "file"
@@ -279,6 +280,8 @@ class Rest:
                 sent.body, sent.uploads = await read_body(
                     self.world, who, request, operation, check
                 )
+                if self.world.direct is not None:
+                    await take_in_named(self.world, who.user_id, sent.body)
                 # The token may have been revoked during a long upload.
                 tokens = self.world.tokens
                 if who.token and not tokens.knows(who):
@@ -301,7 +304,10 @@ class Rest:
         return self._respond(operation.status, body, limit=reply.limit)
 
     async def _upload(self, request: web.BaseRequest, name: str) -> web.Response:
-        """Store the bytes of an announced file."""
+        """Store the bytes of an announced file. POST says that they are in the bucket."""
+        if request.method == "POST":
+            await take_in(self.world, name)
+            return web.Response(status=200)
         params = {"upload_filename": name, "address": counted_as(self.client(request))}
         read = upload_reader(self.world, name, request.content.iter_any())
         await call(self.world, OPERATIONS["put_upload"], ANONYMOUS, params, read=read)

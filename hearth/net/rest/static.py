@@ -1,9 +1,11 @@
 """Serves the web client from hearth/web/dist."""
 
+import gzip
 import re
 from base64 import b64encode
 from collections.abc import Mapping
 from hashlib import sha256
+from html import escape
 from pathlib import Path
 
 from aiohttp import web
@@ -63,10 +65,26 @@ POLICY = "; ".join(
 _SCRIPT = re.compile(rb"<script>(.*?)</script>", re.DOTALL)
 
 
-def policy_of(page: bytes) -> str:
-    """Return the policy of a page, which also allows the scripts that stand in the page itself."""
+WORKER = "/sw.js"
+
+WORKER_POLICY = POLICY.replace("connect-src 'self'", "connect-src 'self' http: https:")
+"""The service worker fetches pictures for pages, and follows redirects to a bucket.
+
+Browsers keep its policy until its code changes, so the policy cannot name today's bucket. The
+policy of the page still decides which pictures it shows.
+"""
+
+
+def policy_of(page: bytes, bucket: str | None = None) -> str:
+    """Return the policy of a page, which also allows the scripts that stand in the page itself.
+
+    `bucket` is the origin of the S3 server that clients use for files, if there is one.
+    """
+    policy = POLICY
+    if bucket is not None:
+        policy = re.sub(r"(img|media|connect)-src 'self'", lambda own: f"{own[0]} {bucket}", policy)
     hashes = [b64encode(sha256(script).digest()).decode() for script in _SCRIPT.findall(page)]
-    return POLICY.replace(
+    return policy.replace(
         "script-src", " ".join(["script-src", *(f"'sha256-{each}'" for each in hashes)])
     )
 
@@ -90,16 +108,23 @@ are here, and bots and other clients can connect.</p></html>
 class File:
     """One file in all available encodings, with its headers."""
 
-    def __init__(self, path: Path, name: str) -> None:
+    def __init__(self, path: Path, name: str, bucket: str | None = None) -> None:
         self.forms: dict[str, bytes] = {"": path.read_bytes()}
         for encoding, suffix in (("br", ".br"), ("gzip", ".gz")):
             packed = path.with_name(path.name + suffix)
             if packed.exists():
                 self.forms[encoding] = packed.read_bytes()
+        if path.suffix == ".html" and bucket is not None:
+            # An open page compares this with its own, to learn that its policy is outdated.
+            mark = f'<meta name="bucket" content="{escape(bucket)}"></head>'.encode()
+            page = self.forms[""].replace(b"</head>", mark, 1)
+            self.forms = {"": page, "gzip": gzip.compress(page, mtime=0)}
         self.etag = f'W/"{sha256(self.forms[""]).hexdigest()[:16]}"'
         self.headers = {**_PAGE, "ETag": self.etag, "Content-Type": _KINDS[path.suffix]}
         if path.suffix == ".html":
-            self.headers["Content-Security-Policy"] = policy_of(self.forms[""])
+            self.headers["Content-Security-Policy"] = policy_of(self.forms[""], bucket)
+        if name == WORKER:
+            self.headers["Content-Security-Policy"] = WORKER_POLICY
         if name.startswith("/assets/"):
             # The names of these files contain a hash of their content.
             self.headers["Cache-Control"] = "public, max-age=31536000, immutable"
@@ -120,13 +145,13 @@ class File:
 class Static:
     """The files of the web client, read once. Without a build, a page says how to create one."""
 
-    def __init__(self, dist: Path = DIST) -> None:
+    def __init__(self, dist: Path = DIST, bucket: str | None = None) -> None:
         self._files: dict[str, File] = {}
         if (dist / "index.html").exists():
             for path in sorted(dist.rglob("*")):
                 name = "/" + path.relative_to(dist).as_posix()
                 if path.is_file() and path.suffix in _KINDS:
-                    self._files[name] = File(path, name)
+                    self._files[name] = File(path, name, bucket)
 
     @property
     def built(self) -> bool:

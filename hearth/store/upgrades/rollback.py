@@ -17,6 +17,7 @@ from msgspec import Struct
 from hearth.core.ports.backups import BLOBS, MANIFEST, MESSAGES, METADATA, Manifest
 from hearth.core.ports.failures import StorageFull, Unusable
 from hearth.store.copying import Copier, flush, part_of
+from hearth.store.file_move import is_moving
 from hearth.store.moving_state import write
 from hearth.store.upgrades.changes import Changed, find_changes
 from hearth.store.upgrades.metadata import StoredMetadata, known_schema
@@ -75,7 +76,8 @@ def way_back(metadata: StoredMetadata) -> Upgrade:
         raise Unusable("The data still have their earlier form. Start the earlier version.")
     if schema != upgrade.after:
         raise Unusable(f"The data were upgraded again without a snapshot. {_BACKUP}")
-    if (metadata.id(), bucket_of(data)) != (upgrade.database, upgrade.bucket):
+    places = metadata.id(), bucket_of(data)
+    if places != (upgrade.database, upgrade.bucket) or is_moving(data):
         raise Unusable(
             "The data were moved to other places since the upgrade. Restore the snapshot instead:"
             f" hearth admin restore {data / SNAPSHOT} --data NEW"

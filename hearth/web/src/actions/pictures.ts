@@ -51,7 +51,8 @@ async function add(cache: Cache, url: string): Promise<boolean> {
     return true;
   }
   try {
-    const smaller = url.startsWith("/media/") ? `${url}&width=${WIDTH}` : url;
+    // The server itself sends pictures with a width, also if their originals come from a bucket.
+    const smaller = /^\/(media|cdn\/attachments)\//.test(url) ? `${url}&width=${WIDTH}` : url;
     const body = await loadPicture(smaller, LARGEST_BYTES);
     sizes.set(url, body?.size ?? Infinity);
     if (body) await cache.put(url, new Response(body, { headers: { "Content-Type": body.type, [SIZE]: String(body.size) } }));

@@ -1,7 +1,7 @@
 // Files go to the server as soon as they are in the composer. The message names them afterwards.
 import { createEffect, createRoot, untrack } from "solid-js";
 import { request } from "../api/client.ts";
-import { put } from "../api/upload.ts";
+import { type Place, put } from "../api/upload.ts";
 import { Refusal, reasonOf } from "../core/refusal.ts";
 import { makeNonce, nonceMs } from "../core/snowflake.ts";
 import type { Id } from "../core/types.ts";
@@ -23,7 +23,7 @@ const MOST_TRIES = 2;
 const running = new Map<string, { file: File; abort: AbortController }>();
 
 interface Places {
-  attachments: { upload_url: string; upload_filename: string }[];
+  attachments: Place[];
 }
 
 const previewOf = (file: File) => (/^image\/(png|jpeg|gif|webp|avif)$/.test(file.type) ? URL.createObjectURL(file) : undefined);
@@ -138,6 +138,6 @@ export async function upload(channelId: Id, file: File, progress: (part: number)
   });
   const place = attachments[0];
   if (!place) throw new Refusal(500, 0, composer.files.noPlace);
-  await put(place.upload_url, file, progress, signal);
+  await put(place, file, progress, signal);
   return place.upload_filename;
 }

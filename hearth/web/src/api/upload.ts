@@ -3,13 +3,30 @@ import { Refusal } from "../core/refusal.ts";
 import { refusals } from "../i18n/refusals.ts";
 import { refusalOf } from "./client.ts";
 
-/** Upload a file's bytes to the address that the server named; `progress` goes from 0 to 1. Throws `Refusal`. */
-export function put(url: string, file: Blob, progress: (part: number) => void, signal: AbortSignal): Promise<void> {
+/** The address for a file's bytes, and the server's name for the file. */
+export interface Place {
+  upload_url: string;
+  upload_filename: string;
+}
+
+/** Upload a file's bytes to the place that the server named; `progress` goes from 0 to 1. Throws `Refusal`. */
+export async function put(place: Place, file: Blob, progress: (part: number) => void, signal: AbortSignal): Promise<void> {
   // The server may know itself by another address than this page does.
-  const { pathname, search } = new URL(url, location.origin);
+  const own = `/upload/${place.upload_filename}`;
+  if (new URL(place.upload_url, location.origin).searchParams.has("X-Amz-Signature")) {
+    const sent = await send("PUT", place.upload_url, file, progress, signal).then(() => true, () => false);
+    // The server checks the file now, so that the composer can show a refusal.
+    if (sent) return send("POST", own, null, () => {}, signal);
+  }
+  // The server also takes files that could not reach the bucket.
+  return send("PUT", own, file, progress, signal);
+}
+
+function send(method: string, url: string, file: Blob | null, progress: (part: number) => void, signal: AbortSignal): Promise<void> {
   return new Promise((done, fail) => {
+    signal.throwIfAborted();
     const request = new XMLHttpRequest();
-    request.open("PUT", pathname + search);
+    request.open(method, url);
     request.setRequestHeader("Content-Type", "application/octet-stream");
     request.upload.onprogress = (event) => event.lengthComputable && progress(event.loaded / event.total);
     request.onload = () => {

@@ -10,6 +10,12 @@ export function hereUrl(url: string): string {
   return /^\/(cdn|media)\//.test(pathname) ? pathname + search : url;
 }
 
+/** Return the address that saves a file. After a redirect to a bucket, browsers ignore `download` of a link. */
+export function saveUrl(url: string): string {
+  const here = hereUrl(url);
+  return /^\/(cdn|media)\/attachments\/.*\?/.test(here) ? `${here}&download=true` : here;
+}
+
 function format(hash: string): string {
   return hash.startsWith("a_") ? "gif" : "webp";
 }

@@ -1,6 +1,6 @@
 // The files of a message: pictures in a grid, players for video and audio, and a link for each other file.
 import { createSignal, For, type JSX, Match, Show, Switch } from "solid-js";
-import { hereUrl } from "../core/cdn.ts";
+import { hereUrl, saveUrl } from "../core/cdn.ts";
 import { bytes } from "../core/duration.ts";
 import { fileName, fit, isPicture, isSpoiler } from "../core/files.ts";
 import type { Attachment } from "../core/types.ts";
@@ -118,7 +118,7 @@ function Other(props: { file: Attachment }): JSX.Element {
 function FileLink(props: { file: Attachment; unplayable?: boolean }): JSX.Element {
   const name = () => fileName(props.file);
   return (
-    <a class={styles.file} href={hereUrl(props.file.url)} download={name()}>
+    <a class={styles.file} href={saveUrl(props.file.url)} download={name()}>
       <Icon name="clip" />
       <span class="unseen">{words.download}</span>
       <span class={styles.name}>

@@ -1,5 +1,6 @@
 // The picture viewer above the conversation: next and previous, zoom, save; Back and Escape close it.
 import { createEffect, createSignal, type JSX, on, onCleanup, onMount, Show } from "solid-js";
+import { saveUrl } from "../core/cdn.ts";
 import { common } from "../i18n/common.ts";
 import { files as words } from "../i18n/files.ts";
 import { IconButton } from "../ui/Button.tsx";
@@ -93,7 +94,7 @@ export default function Viewer(props: { viewing: Viewing; onClose: () => void })
           </span>
         </Show>
         <IconButton icon={zoomed() ? "zoomOut" : "zoomIn"} label={zoomed() ? words.zoomOut : words.zoomIn} onClick={() => zoom()} />
-        <a class={styles.save} href={one().url} download={one().name} aria-label={words.save} data-tip={words.save}>
+        <a class={styles.save} href={saveUrl(one().url)} download={one().name} aria-label={words.save} data-tip={words.save}>
           <Icon name="download" />
         </a>
         <IconButton icon="close" label={common.close} onClick={props.onClose} />

@@ -11,7 +11,7 @@ import { OPEN } from "../ui/open.ts";
 import { path } from "../ui/router.ts";
 import { say } from "../ui/toast.tsx";
 
-/** The first script of the server's client, if this page runs another client. */
+/** A name for the server's client, if this page runs another client. */
 const [newer, setNewer] = createSignal<string | null>(null);
 export { newer };
 

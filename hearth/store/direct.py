@@ -1,0 +1,116 @@
+"""Signed addresses of a bucket, and the uploads that clients leave in its folder `uploads`."""
+
+import asyncio
+import logging
+import time
+from collections.abc import AsyncIterator, Awaitable, Callable
+
+from hearth.core.ports.blobs import NoBlob
+from hearth.store.bucket import Bucket, Place, key_of
+from hearth.store.direct_addresses import Addresses
+from hearth.store.direct_trial import Trial, try_addresses
+
+logger = logging.getLogger(__name__)
+
+FOLDER = "uploads"
+
+READ_BYTES = 4 << 20
+"""Bytes of an upload that one request reads."""
+
+AGAIN_S = 60.0
+"""Pause before signed addresses are tried again, if the S3 server did not answer."""
+
+
+class BucketDirect:
+    """Implements the `Direct` port. Clients reach the S3 server at `endpoint`.
+
+    `downloads` says whether readers may go to the bucket now. No client is sent there before the
+    S3 server has passed a trial.
+    """
+
+    def __init__(
+        self,
+        place: Place,
+        endpoint: str | None,
+        wall: Callable[[], float],
+        may_delete: Callable[[], Awaitable[bool]],
+        *,
+        downloads: Callable[[], bool] | None,
+        uploads: bool,
+    ) -> None:
+        self._addresses = Addresses(place, endpoint, wall)
+        self.origin = self._addresses.origin if downloads or uploads else None
+        self._place = place
+        self._wall = wall
+        self._may_delete = may_delete
+        self._downloads, self._uploads = downloads, uploads
+        self._opened: Bucket | None = None
+        self._trial: Trial | None = None
+        self._trying = asyncio.Lock()
+        self._try_at = 0.0
+
+    @property
+    def _bucket(self) -> Bucket:
+        """A connection of its own: a client's odd object must not pause the stored files."""
+        if self._opened is None:
+            self._opened = Bucket(self._place)
+        return self._opened
+
+    async def download_url(
+        self, blob: bytes, type: str, disposition: str, valid_s: int
+    ) -> str | None:
+        trial = await self._tried() if self._downloads is not None and self._downloads() else None
+        if trial is None or trial.downloads:
+            return None
+        return self._addresses.download(key_of(blob.hex()), type, disposition, valid_s)
+
+    async def takes_uploads(self) -> bool:
+        trial = await self._tried() if self._uploads else None
+        return trial is not None and not trial.uploads
+
+    def upload_url(self, name: str, size: int) -> str:
+        assert self._trial is not None
+        return self._addresses.upload(f"{FOLDER}/{name}", size, self._trial.guard)
+
+    async def size(self, name: str) -> int | None:
+        item = await self._bucket.item(f"{FOLDER}/{name}")
+        return None if item is None else item.size
+
+    async def read(self, name: str, size: int) -> AsyncIterator[bytes]:
+        for at in range(0, size, READ_BYTES):
+            try:
+                yield await self._bucket.read(f"{FOLDER}/{name}", at, min(at + READ_BYTES, size))
+            except FileNotFoundError:
+                raise NoBlob from None
+
+    async def delete(self, name: str) -> None:
+        await self._bucket.delete(f"{FOLDER}/{name}")
+
+    async def names(self) -> AsyncIterator[str]:
+        if await self._may_delete():
+            async for page in self._bucket.pages(FOLDER):
+                for item in page:
+                    yield item.key.removeprefix(f"{FOLDER}/")
+
+    async def _tried(self) -> Trial | None:
+        """Return the result of the trial, or None while the S3 server does not answer."""
+        async with self._trying:
+            if self._trial is None and time.monotonic() >= self._try_at:
+                self._trial = await asyncio.to_thread(self._try)
+                self._try_at = time.monotonic() + AGAIN_S
+        return self._trial
+
+    def _try(self) -> Trial | None:
+        # At the server's own endpoints: it may not reach the address that clients use.
+        for endpoint in self._place.endpoints:
+            try:
+                trial = try_addresses(Addresses(self._place, endpoint, self._wall), "trial")
+            except OSError as error:
+                logger.warning("signed addresses not tried reason=%s", error)
+                continue
+            if self._downloads is not None and trial.downloads:
+                logger.warning("direct downloads are off reason=the S3 server %s", trial.downloads)
+            if self._uploads and trial.uploads:
+                logger.warning("direct uploads are off reason=the S3 server %s", trial.uploads)
+            return trial
+        return None

@@ -1,0 +1,223 @@
+"""Files move between the disk and a bucket while the server runs and people upload."""
+
+import asyncio
+import os
+import random
+import shutil
+import signal
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager, suppress
+from pathlib import Path
+
+import aiohttp
+import pytest
+
+from hearth.store.file_move import is_moving, is_used, use_place
+from tests import forks
+from tests.command import hearth
+from tests.doors.test_bucket import fetched, send, sent
+from tests.harness import Server, until
+from tests.s3_server import S3Server, settings
+
+SEED = int(os.environ.get("HEARTH_SEED", "1"))
+
+
+class Den:
+    """A server with a settings file, and all files that it has accepted."""
+
+    def __init__(self, s3: S3Server, folder: Path, workers: int = 1) -> None:
+        self.s3, self.place = s3, s3.place()
+        self.keys = {
+            name: text for name, text in settings(self.place).items() if "FILES" not in name
+        }
+        self.config = folder / "config.toml"
+        self.set("disk")
+        self.server = Server(folder / "data", HEARTH_SERVER_WORKERS=str(workers), **self.keys)
+        self.server.words = ("--config", str(self.config))
+        if workers > 1:
+            self.server.prefix = ("env",)  # A program of its own, which SIGHUP can start again.
+        self.ann = self.server.start().person("ann")
+        _, self.channel = self.server.guild("Den", "ann")
+        self.files: dict[str, bytes] = {}
+
+    def set(self, place: str) -> None:
+        """Name a place in the settings."""
+        self.config.write_text(f'[storage]\nfiles = "{place}"\n')
+
+    def words(self, to: str) -> list[str]:
+        """Return the command that copies the files."""
+        return ["files", "copy", "--to", to, "--data", str(self.server.data), *self.server.words]
+
+    async def copy(self, to: str) -> str:
+        """Copy the files, and return what the command says."""
+        done = await asyncio.to_thread(hearth, *self.words(to), **self.keys)
+        return done.stdout + done.stderr
+
+    async def add(self) -> None:
+        """Send a new file."""
+        data = os.urandom(2000)
+        self.files[(await sent(self.ann, self.channel, data))["url"]] = data
+
+    async def restart(self, place: str) -> None:
+        """Kill the server, and start it with a place."""
+        await asyncio.to_thread(self.server.kill)
+        self.set(place)
+        await asyncio.to_thread(self.server.start)
+
+    async def moved(self) -> None:
+        """Wait for the end of the move."""
+        await until(lambda: not is_moving(self.server.data))
+
+    def destroy(self, place: str) -> None:
+        """Delete a place, and the local copies of files."""
+        old = self.server.data / "blobs" if place == "disk" else self.s3.path(self.place)
+        for folder in (*old.glob("??"), *self.server.data.glob("recent/??")):
+            shutil.rmtree(folder)
+
+    async def has_all(self) -> None:
+        """Compare every file that the server has accepted."""
+        async with aiohttp.ClientSession() as http:
+            for url, data in list(self.files.items()):
+                assert await fetched(http, url) == data
+
+    @asynccontextmanager
+    async def uploading(self) -> AsyncIterator[None]:
+        """Upload during the block. Only accepted files count: an owner that is replaced refuses."""
+        going = True
+
+        async def upload() -> None:
+            while going:
+                data = os.urandom(2000)
+                with suppress(aiohttp.ClientError):
+                    answer = await send(self.ann, self.channel, data)
+                    if answer.status == 200:
+                        self.files[answer.body["attachments"][0]["url"]] = data
+                await asyncio.sleep(0.1)
+
+        task = asyncio.create_task(upload())
+        try:
+            yield
+        finally:
+            going = False
+            await task
+
+    async def close(self) -> None:
+        """Stop the server, which must have logged no error of its own."""
+        await self.ann.close()
+        assert self.server.stop() == 0
+        assert "Traceback" not in self.server.log.read_text()
+
+
+async def test_a_move_survives_kills_in_both_directions(s3: S3Server, tmp_path: Path) -> None:
+    den = Den(s3, tmp_path)
+    for old, new in (("disk", den.place.name), (den.place.name, "disk")):
+        await den.add()
+        assert "restart the server" in await den.copy(new)
+        await den.add()  # Only the old place has this file.
+        # A process that still uses the old place keeps the move from ending.
+        user = use_place(den.server.data, old)
+        await den.restart(new)
+        await den.add()
+        await den.has_all()
+        assert "The files are moving" in await den.copy(new)
+        await den.restart(new)
+        await den.has_all()
+        assert is_moving(den.server.data)
+        os.close(user)
+        await den.moved()
+        assert "Nothing is left to do" in await den.copy(new)
+        den.destroy(old)
+        await den.add()
+        await den.has_all()
+    await den.restart("disk")
+    assert den.server.operate("check_storage")["faults"] == []
+    await den.close()
+
+
+async def test_a_move_waits_for_a_bucket_and_can_be_taken_back(
+    s3: S3Server, tmp_path: Path
+) -> None:
+    den = Den(s3, tmp_path)
+    await den.copy(den.place.name)
+    await den.add()
+    s3.kill()
+    try:
+        await den.restart(den.place.name)
+        await den.has_all()
+        await until(lambda: "cannot be finished" in den.server.log.read_text())
+        await asyncio.to_thread(den.server.kill)
+        refused = hearth("admin", "--data", den.server.data, "user", "list")
+        assert "Name the server's settings with --config." in refused.stderr
+        den.set("disk")
+        await asyncio.to_thread(den.server.start)
+        await den.add()
+    finally:
+        s3.start()
+    await den.moved()
+    den.destroy(den.place.name)
+    await den.has_all()
+    await den.close()
+
+
+@pytest.mark.soak
+async def test_files_move_between_two_buckets(s3: S3Server, tmp_path: Path) -> None:
+    den = Den(s3, tmp_path)
+    first, second = den.place, s3.place()
+    for old, new in ((None, first), (first, second), (second, first)):
+        assert "restart the server" in await den.copy(new.name)
+        await den.add()
+        await den.restart(new.name)
+        await den.moved()
+        den.place = old or first
+        den.destroy("disk" if old is None else old.name)
+        await den.has_all()
+    await den.close()
+
+
+def test_a_worker_tells_which_place_it_uses(tmp_path: Path) -> None:
+    server = Server(tmp_path / "data", HEARTH_SERVER_WORKERS="2").start()
+    assert (is_used(server.data, "disk"), is_used(server.data, "s3://other")) == (True, False)
+    assert server.stop() == 0
+    assert not is_used(server.data, "disk")
+
+
+@pytest.mark.soak
+async def test_workers_move_there_and_back_without_a_stop(s3: S3Server, tmp_path: Path) -> None:
+    den = Den(s3, tmp_path, workers=3)
+    old, new = "disk", den.place.name
+    assert den.server.process is not None
+    for done in range(3):
+        await den.add()
+        async with den.uploading():
+            assert "SIGHUP" in await den.copy(new)
+            await den.add()
+            den.set(new)
+            den.server.process.send_signal(signal.SIGHUP)
+            await until(lambda n=done: den.server.log.read_text().count("files moved") > n)
+        den.destroy(old)
+        await den.has_all()
+        old, new = new, old
+    await den.close()
+
+
+@pytest.mark.soak
+async def test_kills_at_random_moments_lose_no_file(s3: S3Server, tmp_path: Path) -> None:
+    """Repeat a failure with HEARTH_SEED."""
+    den, chance = Den(s3, tmp_path), random.Random(SEED)
+    old, new = "disk", den.place.name
+    for _ in range(6):
+        async with den.uploading():
+            with (tmp_path / "copy.log").open("ab") as log:
+                command = forks.start(den.words(new), {**os.environ, **den.keys}, log, stdout=log)
+            await asyncio.sleep(chance.uniform(0, 1.5))
+            command.kill()
+            command.wait(60)
+            assert "restart the server" in await den.copy(new)
+            for _ in range(3):
+                await asyncio.sleep(chance.uniform(0, 0.5))
+                await den.restart(new)
+            await den.moved()
+        den.destroy(old)
+        await den.has_all()
+        old, new = new, old
+    await den.close()
