@@ -1,14 +1,21 @@
-"""Passkeys and single sign-on on a server with several workers, and the operator's commands."""
+"""Passkeys and single sign-on with several workers or nodes, and the operator's commands."""
 
 import asyncio
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
+
+import pytest
 
 from tests.authenticator import Authenticator
 from tests.command import hearth
 from tests.harness import Client, Server, own_port
+from tests.nodes import Node
+from tests.outages import three_nodes
 from tests.provider import Provider, provider
+from tests.s3_server import S3Server
 
+PUBLIC = "http://localhost"
 MINE, FINISH = "/users/@me/mfa/webauthn/credentials", "/auth/conditional/finish"
 
 
@@ -68,3 +75,29 @@ async def test_log_ins_go_on_in_other_processes(tmp_path: Path) -> None:
         finally:
             assert server.stop() == 0
     assert "Traceback" not in server.log.read_text()
+
+
+@pytest.fixture
+def nodes(tmp_path: Path, s3: S3Server) -> Iterator[tuple[Provider, list[Node]]]:
+    """A provider, and a cluster that uses it."""
+    with provider() as club:
+        settings = {**club.settings(new_accounts="open"), "HEARTH_HTTP_PUBLIC_URL": PUBLIC}
+        with three_nodes(tmp_path, s3, **settings) as made:
+            yield club, made
+
+
+@pytest.mark.soak
+async def test_each_step_can_reach_another_node(nodes: tuple[Provider, list[Node]]) -> None:
+    club, (one, two, three) = nodes
+    back = await visit(one, club, "/auth/sso/start")
+    newcomer = (await post(two, "/auth/sso/finish", back))["newcomer"]
+    body = {"ticket": newcomer["ticket"], "username": "dan"}
+    token = (await post(three, "/auth/sso/register", body))["token"]
+    back = await visit(two, club, "/users/@me/sso/start", token, purpose="proof")
+    proof = (await post(one, "/users/@me/proofs/sso", back, token))["proof"]
+    device = Authenticator(PUBLIC)
+    asked = await post(three, MINE, {"password": proof}, token)
+    await post(two, MINE, {"name": "Phone", **device.create(asked)}, token)
+    body = device.get(await post(one, "/auth/passwordless/start"))
+    assert "token" in await post(three, FINISH, body)
+    assert "ticket" in (await post(two, FINISH, body))["errors"]
