@@ -201,6 +201,9 @@ class Schedule:
                 report = await self._ask(order)
             except (BackupFailed, StorageFull, OSError) as error:
                 report = Report(backup_trouble=Trouble(f"{str(error).rstrip('.')}.", _AGAIN))
+            except Exception:  # The schedule must go on, and the operators must know.
+                logger.exception("backup failed")
+                report = Report(backup_trouble=Trouble("The log has the reason.", _AGAIN))
             finally:
                 watch.cancel()
                 await self._clean()

@@ -16,6 +16,7 @@ import pytest
 import zstandard
 from msgspec.structs import replace
 
+from hearth.commands.checkup_backups import check_backups
 from hearth.config import Config, Server, Storage
 from hearth.config.backups import Backups
 from hearth.core.models.assets import Asset
@@ -210,6 +211,10 @@ async def test_a_damaged_older_archive_is_found_without_a_key(site: Site) -> Non
     assert report.place_trouble is not None
     assert "The archive of 2026-01-01.1 is damaged" in report.place_trouble.text
     assert await site.faults("2026-01-01.1") == ["The archive of 2026-01-01.1 is damaged."]
+    config = Config(server=Server(data=site.data), backups=site.settings)
+    *_, damage, disk = await asyncio.to_thread(check_backups, config)
+    assert (damage.state, "2026-01-01.1 is damaged" in damage.text) == ("trouble", True)
+    assert (disk.state, "on the disk of the data" in disk.text) == ("warning", True)
 
 
 @pytest.mark.parametrize("ending", [".json", ".needs"])
@@ -236,6 +241,15 @@ async def test_a_file_that_the_server_has_lost_stays_in_backups(site: Site) -> N
     made = (await site.good_night(2, test=True)).backup
     assert made is not None
     assert (made.files, made.damaged, made.passed) == (1, 1, True)
+
+
+async def test_a_file_that_the_disk_cannot_read_counts_as_damaged(site: Site) -> None:
+    hash = await site.add()
+    site.change(test_days=0)
+    await site.good_night(0)
+    site.object(hash).unlink()
+    site.object(hash).symlink_to("/proc/self/mem")  # Reading its start gives EIO.
+    assert await site.faults("2026-01-01.1") == [f"File {hash} is damaged or missing at the place."]
 
 
 async def test_a_new_key_gets_all_files_again(site: Site) -> None:

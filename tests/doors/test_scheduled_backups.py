@@ -43,6 +43,10 @@ def refused(*words: str | Path, **env: str) -> str:
     return result.stderr[result.stderr.index("Error: ") :]
 
 
+def everything(folder: Path) -> set[Path]:
+    return {*folder.rglob("*")}
+
+
 def hours_ago() -> str:
     """Return a time of day that does not come again during a test."""
     return f"{datetime.now() - timedelta(hours=6):%H:%M}"
@@ -91,7 +95,7 @@ class Home:
     async def require_restored(self, **env: str) -> Server:
         """Restore the newest backup with only the place and the key, and read it as a member."""
         again = self.root / "again"
-        done("restore", "--place", self.place, "--key", self.key, "--data", again)
+        done("restore", "--place", self.place, "--key", self.key, "--data", again, **env)
         assert open_to_others(again) == []
         restored = self.start("again", **env)
         reader = Client(restored, self.ann.id, self.ann.token, name="ann")
@@ -118,6 +122,7 @@ async def home(tmp_path: Path) -> AsyncIterator[Home]:
 async def test_the_schedule_makes_a_tested_backup_that_a_new_machine_restores(home: Home) -> None:
     await home.begin()
     server = home.server
+    await home.ann.close()
     assert server.stop() == 0
     server.env |= {"HEARTH_BACKUPS_AT": hours_ago(), "HEARTH_BACKUPS_TEST_DAYS": "7"}
     server.start()
@@ -209,10 +214,10 @@ async def test_kills_at_any_moment_leave_whole_backups(home: Home, seed: int) ->
     for _ in range(8):
         for _ in range(10):
             await send(home.ann, home.channel, chance.randbytes(300_000))
-        before = {*home.place.rglob("*")}
+        before = everything(home.place)
         running = asyncio.create_task(asyncio.to_thread(server.operate, "send_backup", {}))
         changes = chance.randrange(1, 20)
-        while not running.done() and len(before ^ {*home.place.rglob("*")}) < changes:  # noqa: ASYNC110
+        while not running.done() and len(before ^ everything(home.place)) < changes:  # noqa: ASYNC110
             await asyncio.sleep(0.001)
         pid = home.process()
         server.kill()
@@ -226,11 +231,35 @@ async def test_kills_at_any_moment_leave_whole_backups(home: Home, seed: int) ->
 
 
 @pytest.mark.soak
+async def test_a_small_disk_for_backups_is_not_filled(home: Home) -> None:
+    home.place.mkdir()
+    mount = 'mount -t tmpfs -o size=1m tmpfs "$0" && exec "$@"'
+    prefix = ("unshare", "-r", "-m", "sh", "-c", mount, str(home.place))
+    if await (await asyncio.create_subprocess_exec(*prefix, "true")).wait():
+        pytest.skip("no file system can be mounted here")
+    await home.begin()
+    server = home.server
+    await home.ann.close()
+    assert server.stop() == 0
+    server.prefix = prefix
+    server.start()
+    done("run", "--data", server.data)
+    assert server.process is not None
+    place = Path(f"/proc/{server.process.pid}/root{home.place}")
+    before = everything(place)
+    await send(home.ann, home.channel, random.Random(2).randbytes(900_000))
+    assert "too little space" in refused("run", "--data", server.data)
+    assert "too little space" in home.alerts()["backup"]
+    assert everything(place) == before != set()
+    await send(home.ann, home.channel, None)
+
+
+@pytest.mark.soak
 async def test_postgres_and_several_workers(home: Home) -> None:
     database = postgres.server().create()
     await home.begin(HEARTH_STORAGE_METADATA=database, HEARTH_SERVER_WORKERS="2")
     assert done("test", "--data", home.server.data)["backup"]["tested_at"]
-    await home.require_restored()
+    await home.require_restored(HEARTH_STORAGE_METADATA=postgres.server().create())
     assert home.server.stop() == 0
 
 

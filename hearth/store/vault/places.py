@@ -30,7 +30,7 @@ class Place(Protocol):
         ...
 
     async def get(self, key: str, target: Path) -> bool:
-        """Write an object into the new file `target`. Return whether there is one."""
+        """Write an object into the new file `target`. Return whether one could be read."""
         ...
 
     async def sizes(self, folder: str) -> dict[str, int]:
@@ -67,7 +67,12 @@ class FolderPlace:
         with self._explained():
             if not (self._folder / key).exists():
                 return False
-        await asyncio.to_thread(Copier(target.parent).copy, self._folder / key, target)
+        try:
+            await asyncio.to_thread(Copier(target.parent).copy, self._folder / key, target)
+        except OSError as error:
+            if error.errno not in (errno.EIO, errno.ENOENT):
+                raise
+            return False  # One bad sector must not keep the other files from being restored.
         return True
 
     async def sizes(self, folder: str) -> dict[str, int]:
