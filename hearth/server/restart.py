@@ -8,11 +8,11 @@ import asyncio
 import logging
 import os
 import signal
-import sys
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
 
 from hearth.server.installation import executable
+from hearth.server.succession import own_command, trial_error
 
 logger = logging.getLogger(__name__)
 
@@ -26,17 +26,27 @@ _asked = asyncio.Event()
 
 def listen(stopping: asyncio.Event, stop: Callable[[], None], *, is_worker: bool) -> None:
     """Restart at `SIGNAL`: a single process calls `stop`, and a worker tells its launcher."""
+    loop, launcher = asyncio.get_running_loop(), os.getppid()
 
     def restart() -> None:
         if is_worker:
             os.kill(launcher, signal.SIGHUP)
-        elif not stopping.is_set():
-            stop()
-            _asked.set()
+        else:
+            # The trial also unpacks the new program, while this one still serves.
+            trial = loop.run_in_executor(None, trial_error, os.environ, stopping.is_set)
+            trial.add_done_callback(tried)
 
-    launcher = os.getppid()
+    def tried(trial: "asyncio.Future[str | None]") -> None:
+        if stopping.is_set():
+            return
+        if (error := trial.result()) is not None:
+            logger.error("server not restarted reason=%s", error)
+            return
+        stop()
+        _asked.set()
+
     if executable() is not None:
-        asyncio.get_running_loop().add_signal_handler(SIGNAL, restart)
+        loop.add_signal_handler(SIGNAL, restart)
 
 
 def cancel() -> None:
@@ -56,4 +66,4 @@ def restarting() -> Generator[None]:
         logger.info("restarting program=%s", program)
         for i, spare in enumerate(spares):
             os.dup2(spare, _FIRST + i)
-        os.execv(program, [program, *sys.argv[1:]])  # noqa: S606
+        os.execv(program, own_command())  # noqa: S606

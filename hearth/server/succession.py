@@ -101,13 +101,9 @@ def succeed(
         [each.fileno() for each in passed],
         dict(running),
     )
-    program = executable()  # Each version of it has a Python of its own.
-    command = [str(program), *sys.argv[1:]] if program else [sys.executable, *sys.orig_argv[1:]]
+    command = own_command()
     environment = {**os.environ, _LEGACY: msgspec.json.encode(left).decode()}
-    try:
-        error = _try(command, {**environment, TRIAL: "1"}, must_stop)
-    except OSError as failed:
-        error = str(failed)
+    error = trial_error(environment, must_stop)
     if must_stop():
         return
     if error is not None:
@@ -118,6 +114,20 @@ def succeed(
             each.set_inheritable(True)
     logger.info("replacing workers count=%d", len(kept))
     os.execve(command[0], command, environment)  # noqa: S606
+
+
+def own_command() -> list[str]:
+    """Return the command that starts the installed program with the arguments of this one."""
+    program = executable()  # Each version of it has a Python of its own.
+    return [str(program), *sys.argv[1:]] if program else [sys.executable, *sys.orig_argv[1:]]
+
+
+def trial_error(environment: Mapping[str, str], must_stop: Callable[[], bool]) -> str | None:
+    """Return why the installed program cannot start, or None if it can."""
+    try:
+        return _try(own_command(), {**environment, TRIAL: "1"}, must_stop)
+    except OSError as failed:
+        return str(failed)
 
 
 def _try(

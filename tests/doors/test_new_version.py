@@ -13,6 +13,7 @@ from hearth import __version__
 from hearth.commands.checkup_versions import check_versions
 from hearth.config import load
 from hearth.core.versions import newest_release, rank
+from hearth.server.restart import SIGNAL
 from hearth.store.upgrades.signature import BadSignature, verify
 from tests import earlier
 from tests.command import hearth
@@ -211,7 +212,7 @@ def test_a_killed_upgrade_leaves_one_whole_program(machine: Machine, stride: int
 
 @pytest.mark.parametrize(
     ("kind", "workers"),
-    [(Held, 1), (Server, 2), pytest.param(Server, 1, marks=pytest.mark.soak)],
+    [(Held, 1), *(pytest.param(Server, count, marks=pytest.mark.soak) for count in (2, 1))],
     ids=["systemd", "workers", "alone"],
 )
 async def test_a_running_server_goes_to_the_new_version_and_back(
@@ -253,6 +254,16 @@ def test_a_version_that_fails_in_its_migration_can_be_taken_back(machine: Machin
     assert "stay as they are" in good(machine.run("rollback"))
     assert machine.is_untouched()
     assert "ann" in good(machine.run("admin", "user", "list"))
+
+
+@pytest.mark.soak
+async def test_a_server_continues_if_it_cannot_start_the_new_program(machine: Machine) -> None:
+    server = machine.serve(Server(machine.data))
+    machine.program.write_text("#!/bin/sh\necho 'No room.' >&2\nexit 1\n")
+    assert server.process is not None
+    server.process.send_signal(SIGNAL)
+    await until(lambda: "server not restarted reason=No room." in server.log.read_text())
+    assert server.operate("show_stats")["version"] == __version__
 
 
 @pytest.mark.soak
