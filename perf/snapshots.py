@@ -51,7 +51,8 @@ def snapshot(scale: Scale) -> list[Figure]:
     shutil.rmtree(data, ignore_errors=True)
     made = fill.filled(scale.of(1_000_000, 20_000), 200, 30)
     needed = files * FILE_BYTES + (3 << 30)
-    if shutil.disk_usage(made.data).free < needed or shutil.disk_usage(BUILD).free < needed:
+    BUILD.mkdir(exist_ok=True)
+    if shutil.disk_usage(BUILD).free < needed:
         raise Failed(f"the disk needs {needed / 1e9:.0f} GB of free space")
     times: list[float] = []
     try:
