@@ -22,6 +22,7 @@ _GUARDS = (
     "accounts",
     "passwords",
     "authenticators",
+    "passkeys",
     "log-ins and tokens",
     "bans",
     "roles",

@@ -28,6 +28,7 @@ def serve(config: Path | None, data: str | None, listen: tuple[str, ...]) -> Non
     from hearth.server.run import run
     from hearth.server.run import serve as serve_until_stopped
     from hearth.server.succession import is_successor, is_trial
+    from hearth.server.upgrades import require_expected_data
 
     given = config, data, ",".join(listen) or None
     chosen = settings(*given)
@@ -41,6 +42,7 @@ def serve(config: Path | None, data: str | None, listen: tuple[str, ...]) -> Non
         click.echo(f"There is no account yet. Create yours within a day: {link}", err=True)
 
     with failures(chosen), restarting(), acting_for_owner(chosen.server.data):
+        require_expected_data(chosen)
         count = workers_of(chosen)
         if count > 1 or chosen.cluster.address or is_successor() or is_trial():
             sys.exit(serve_with_workers(chosen, count, ready, claim))

@@ -10,7 +10,6 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import lmdb
-import msgspec
 
 from hearth import __version__
 from hearth.core.ports.backups import (
@@ -18,17 +17,15 @@ from hearth.core.ports.backups import (
     BLOBS,
     FORMAT,
     KEY,
-    MANIFEST,
     MESSAGES,
     METADATA,
-    SEAL,
     Counts,
     Manifest,
     Part,
 )
 from hearth.core.ports.failures import Unusable
 from hearth.core.wire import timestamp
-from hearth.store.backup import table_counts
+from hearth.store.backup import seal, table_counts
 from hearth.store.comparing import FOLDERS
 from hearth.store.copying import Copier, folders, part_of
 from hearth.store.free_space import NO_ROOM, disk_full, free_bytes
@@ -93,9 +90,7 @@ def back_up(metadata: StoredMetadata, target: Path, wall: float, reserve_bytes: 
             files=files,
             bucket=bucket,
         )
-        text = msgspec.json.format(msgspec.json.encode(manifest), indent=2) + b"\n"
-        seal = copier.write([text], target / MANIFEST).sha256
-        copier.write([f"{seal}  {MANIFEST}\n".encode()], target / SEAL)
+        seal(copier, target, manifest)
     except OSError as error:
         if error.errno in NO_ROOM:
             raise disk_full(data) from error
