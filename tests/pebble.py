@@ -96,9 +96,7 @@ def running(folder: Path, *, valid_s: int = 90 * DAY_S, newer: bool = False) -> 
 
 def _settings(pebble: Pebble, valid_s: int) -> dict[str, Any]:
     both = pebble.folder / "pebble.pem"
-    both.write_bytes(
-        b"".join(Authority.create(pebble.own_root, ["localhost"]).issue(["127.0.0.1"]))
-    )
+    both.write_bytes(b"".join(Authority.create(pebble.own_root, "localhost").issue(["127.0.0.1"])))
     return {
         "listenAddress": f"127.0.0.1:{pebble.port}",
         "managementListenAddress": f"127.0.0.1:{pebble.manage_port}",

@@ -21,6 +21,7 @@ from hearth.edge.whole_files import replace_file
 def cert(operator: Operator, names: tuple[str, ...]) -> None:
     """Create a certificate for tests and local networks."""
     folder = operator.config.server.data / "tls"
+    known = [*dict.fromkeys([*names, *own_names()])]
     for name in names:
         if not _is_name(name):
             raise click.ClickException(f"{name} is neither a host name nor an address.")
@@ -28,7 +29,7 @@ def cert(operator: Operator, names: tuple[str, ...]) -> None:
         with acting_for_owner(folder.parent):
             folder.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
             folder.mkdir(mode=0o700, exist_ok=True)
-            known, made_ca = _make(folder, names)
+            made_ca = _make(folder, known)
     except OSError as error:
         raise click.ClickException(f"{error.filename or folder}: {error.strerror}.") from None
     value = {
@@ -51,7 +52,7 @@ def cert(operator: Operator, names: tuple[str, ...]) -> None:
         "  Python:   SSL_CERT_FILE=ca.pem      Node: NODE_EXTRA_CA_CERTS=ca.pem      "
         "curl: --cacert ca.pem\n"
         "  Browsers: import it among the authorities that may identify websites\n"
-        f"Keep {folder / 'ca.key'} secret. Anyone who has it can pose as this server to these"
+        f"Keep {folder / 'ca.key'} secret. Anyone who has it can pose as any website to these"
         " clients."
     )
 
@@ -74,26 +75,20 @@ def _is_name(name: str) -> bool:
     return address_of(name) is not None or is_name(name.removeprefix("*."))
 
 
-def _make(folder: Path, wanted: tuple[str, ...]) -> tuple[list[str], bool]:
-    """Write the files, replacing older ones. Return the names, and whether the authority is new."""
+def _make(folder: Path, names: list[str]) -> bool:
+    """Write the files, replacing older ones. Return whether the authority is new."""
     # Other commands do not need these modules.
     from hearth.net.certificates.authority import Authority
     from hearth.net.tls import BadCertificate
 
-    file, names = folder / "ca.pem", [*dict.fromkeys([*wanted, *own_names()])]
+    file = folder / "ca.pem"
     try:
         known = Authority.read(file) if file.with_suffix(".key").exists() else None
     except BadCertificate as error:
         raise click.ClickException(str(error)) from None
-    authority = known or Authority.create(file, names)
-    for name in wanted:
-        if not authority.permits(name):
-            raise click.ClickException(
-                f"The authority {file} was not created for {name}. Delete that file and repeat the"
-                " command with all names. Clients must then trust the new authority."
-            )
-    names = [name for name in names if authority.permits(name)]
+    # A later call can name any host, and clients must keep their trust.
+    authority = known or Authority.create(file, names[0], private_only=False)
     certificate, key = authority.issue(names)
     replace_file(folder / "key.pem", key)
     replace_file(folder / "certificate.pem", certificate, 0o644)
-    return names, known is None
+    return known is None

@@ -7,7 +7,7 @@ import socket
 from hearth.commands.checkup import Finding
 from hearth.commands.checkup_server import consult
 from hearth.config import Config
-from hearth.edge.ports import obstacle_at
+from hearth.edge.ports import ALLOW_LOW_PORTS, obstacle_at
 
 _OWN_ADDRESS = {"0.0.0.0": "127.0.0.1", "::": "::1"}  # noqa: S104 - nothing listens here
 """The address at which this machine reaches a port that is open on all addresses."""
@@ -36,7 +36,7 @@ def check_free(place: str, kind: socket.SocketKind = socket.SOCK_STREAM) -> list
     except OSError as error:
         if error.errno == errno.EACCES:
             text = f"This user may not open {protocol} {place}."
-            todo = f"Give Hearth the capability CAP_NET_BIND_SERVICE, or change {setting}."
+            todo = f"Unless Hearth runs as a service, change {setting}, or run: {ALLOW_LOW_PORTS}"
             return [Finding("ports", "warning", text, todo)]
         if error.errno == errno.EADDRINUSE:
             program = _program_at(host, port) if kind == socket.SOCK_STREAM else ""

@@ -11,6 +11,7 @@ from hearth.commands.ownership import owner_name
 from hearth.config import Config, ConfigError
 from hearth.config.derived import Values
 from hearth.config.load import gather, settle, with_choice
+from hearth.edge.ports import ALLOW_LOW_PORTS
 from hearth.store.whole import has_data
 
 
@@ -68,7 +69,12 @@ def failures(config: Config) -> Generator[None]:
     except (AlreadyRunning, BadCertificate, NotInherited, StorageFull, Unusable) as error:
         raise click.ClickException(str(error)) from None
     except PermissionError as error:
-        if not error.filename:  # An address, such as port 80, which only root may open.
+        if error.filename in config.http.listen and not error.filename.startswith("unix:"):
+            raise click.ClickException(
+                f"{error.filename}: Permission denied. Only root may open ports below 1024. Choose"
+                f" a higher port, or allow it for all users: {ALLOW_LOW_PORTS}"
+            ) from None
+        if not error.filename:
             where = ", ".join(config.http.listen)
             raise click.ClickException(f"{where}: {error.strerror}.") from None
         raise click.ClickException(_closed(Path(os.fsdecode(error.filename)))) from None

@@ -64,6 +64,14 @@ def is_private(host: str) -> bool:
     return any(address in network for network in PRIVATE_NETWORKS)
 
 
+def loopback_of(host: str) -> str | None:
+    """Return the address of a host that only this machine can reach, or None for other hosts."""
+    address = address_of(host)
+    if address is None:
+        return "127.0.0.1" if is_below(host, "localhost") else None
+    return host if address.is_loopback else None
+
+
 def place_of(host: str, port: int) -> str:
     """Return HOST:PORT, with brackets around an IPv6 address."""
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"

@@ -7,6 +7,12 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Literal, NamedTuple
 
+ALLOW_LOW_PORTS = (
+    "echo net.ipv4.ip_unprivileged_port_start=80 | sudo tee /etc/sysctl.d/hearth.conf"
+    " && sudo sysctl --system"
+)
+"""The command that lets every user open the ports from 80 on, also after a reboot."""
+
 _LISTENS = "0A"
 """The state of a listening socket in /proc/net/tcp."""
 

@@ -45,7 +45,7 @@ class OwnIssuer:
     def __init__(self, config: Config) -> None:
         self._hosts = config.tls.names
         file = config.server.data / AUTHORITY
-        self._authority = Authority.read(file) or Authority.create(file, self._hosts)
+        self._authority = Authority.read(file) or Authority.create(file, self._hosts[0])
         self.name = fingerprint_of(self._authority.certificate)
         logger.info("own authority fingerprint=%s", self.name)
 

@@ -83,18 +83,27 @@ class Renewer:
         if self.valid:
             self.tried.set()
             await self._ask()
-        if self._wait_s() <= 0:
+        if self._due_s() > 0:
+            self._forget_failure()  # It was about other names or another issuer.
+        elif self._wait_s() <= 0:
             await self._renew()
         await self._alert()
 
     def _wait_s(self) -> float:
         """Return the time until the next try."""
-        found, due_s = self._certificate, 0.0
-        if found is not None:
-            begin, end = found.not_valid_before_utc, found.not_valid_after_utc
-            due = due_at(begin.timestamp(), end.timestamp(), self._window, found.serial_number)
-            due_s = due - self._wall()
-        return max(due_s, self._try_at - self._now())
+        return max(self._due_s(), self._try_at - self._now())
+
+    def _due_s(self) -> float:
+        """Return the time until a new certificate is needed."""
+        if (found := self._certificate) is None:
+            return 0.0
+        begin, end = found.not_valid_before_utc.timestamp(), found.not_valid_after_utc.timestamp()
+        return due_at(begin, end, self._window, found.serial_number) - self._wall()
+
+    def _forget_failure(self) -> None:
+        self.failure = None
+        with suppress(OSError):
+            (self._data / FAILURE).unlink()
 
     def _read(self) -> x509.Certificate | None:
         """Return the stored certificate if it is whole, and fits the settings."""
@@ -133,9 +142,8 @@ class Renewer:
             found = self._certificate = x509.load_pem_x509_certificate(chain)
             life = found.not_valid_after_utc - found.not_valid_before_utc
             self._try_at = self._now() + min(CALM_S, life.total_seconds() / 4)
-            self._window, self._ask_at, self.failure = None, -inf, None
-            with suppress(OSError):
-                (self._data / FAILURE).unlink()
+            self._window, self._ask_at = None, -inf
+            self._forget_failure()
 
     async def _fail(self, error: NotIssued) -> None:
         count = 1 if self.failure is None else self.failure.count + 1

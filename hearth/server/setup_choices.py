@@ -9,7 +9,7 @@ from hearth.config import Config
 from hearth.config.derived import CHOSEN, Values
 from hearth.config.reach import LETS_ENCRYPT
 from hearth.edge.addresses import LOOPBACK, every_address, own_ipv4
-from hearth.edge.hosts import address_of, is_private, normal_host, place_of
+from hearth.edge.hosts import address_of, is_private, loopback_of, normal_host, place_of
 from hearth.edge.ports import Obstacle, obstacle_at
 from hearth.edge.whole_files import replace_file
 
@@ -56,7 +56,8 @@ class Choices:
             }
         secure = [setup.https_port, *(SPARE_PORTS if way == "home" else ())]
         plain = [setup.http_port, *([setup.port] if way == "home" else ())]
-        listen, redirect = self._first_free(secure), self._first_free(plain)
+        here = loopback_of(host) if way == "home" else None
+        listen, redirect = (self._first_free(each, here) for each in (secure, plain))
         if not listen:
             raise Unfit("port")
         issuer = "own" if way == "home" else "acme"
@@ -64,14 +65,14 @@ class Choices:
             "http": {"listen": listen},
             "tls": {"names": [host], "issuer": issuer, "redirect": redirect},
         }
-        if address_of(host) is not None and host != (own := setup.host or own_ipv4()):
+        if not here and address_of(host) is not None and host != (own := setup.host or own_ipv4()):
             # The address is forwarded to this machine, so the media server cannot find it.
             values["voice"] = {"addresses": [host, own]}
         return values
 
-    def _first_free(self, ports: list[int]) -> list[str]:
+    def _first_free(self, ports: list[int], host: str | None) -> list[str]:
         free = next((port for port in ports if self.obstacle(port) is None), None)
-        return [] if free is None else [place_of(self._everywhere, free)]
+        return [] if free is None else [place_of(host or self._everywhere, free)]
 
     def _host(self, way: Way, typed: str) -> str:
         text = typed.strip().removeprefix("https://").removeprefix("http://").removesuffix("/")

@@ -183,6 +183,16 @@ async def test_a_failed_renewal_waits_and_alerts_near_the_end(
     assert read_failure(data) is None
 
 
+async def test_a_failure_ends_when_the_former_names_return(tmp_path: Path, pebble: Pebble) -> None:
+    data = tmp_path / "data"
+    store(data, ending_in(80, pebble.directory))
+    with serving(data, pebble, own_port(), HEARTH_TLS_NAMES="wrong.example.org"):
+        await until(lambda: read_failure(data))
+    with serving(data, pebble) as server:
+        await until(lambda: read_failure(data) is None)
+        assert shown(server, None).serial_number == 7
+
+
 async def test_a_certificate_from_files_alerts_until_it_is_renewed(tmp_path: Path) -> None:
     file = tmp_path / "both.pem"
     file.write_bytes(ending_in(13))

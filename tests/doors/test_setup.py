@@ -10,6 +10,7 @@ from pathlib import Path
 import aiohttp
 import pytest
 
+from tests.command import hearth
 from tests.first_start import NewServer, setup_links
 from tests.harness import PASSWORD, Server, own_port, until
 
@@ -84,6 +85,17 @@ async def new_request(server: NewServer, host: str) -> int:
         http.post(f"http://{host}:{server.port}/setup", json=body) as reply,
     ):
         return reply.status
+
+
+def test_an_account_from_the_command_line_ends_the_setup_of_a_stopped_server(
+    new: NewServer,
+) -> None:
+    assert new.start().stop() == 0
+    words = ("admin", "--data", new.data, "user", "create", "ann", "--password-stdin")
+    assert hearth(*words, stdin=PASSWORD).returncode == 0
+    assert new.start().ready == f"ready http://127.0.0.1:{new.port}"
+    assert not is_open(new.port)
+    assert len(setup_links(new.log.read_text())) == 1
 
 
 def test_an_address_in_the_settings_turns_the_page_off(new: NewServer) -> None:

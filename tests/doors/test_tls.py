@@ -183,11 +183,11 @@ def test_invalid_certificate_names_are_refused(tmp_path: Path, name: str) -> Non
     assert not (tmp_path / "data").exists()
 
 
-def test_an_authority_is_kept_if_it_cannot_vouch_for_a_new_name(tmp_path: Path) -> None:
-    root = Path(cert(tmp_path, "--name", "*.chat.test")["ca"])
-    before = root.read_bytes()
-    assert "nas.lan" in cert(tmp_path, "--name", "nas.lan", "--name", "a.chat.test")["names"]
-    done = hearth("admin", "--data", tmp_path, "cert", "--name", "example.org")
-    assert done.returncode == 1
-    assert "was not created for example.org" in done.stderr
-    assert root.read_bytes() == before
+def test_a_later_call_can_name_any_host(tmp_path: Path) -> None:
+    cert(tmp_path, "--name", "chat.test")
+    trust = trusting(tmp_path)
+    made = cert(tmp_path, "--name", "example.org", "--name", "203.0.113.7")
+    files = {"HEARTH_TLS_CERTIFICATE": made["certificate"], "HEARTH_TLS_KEY": made["key"]}
+    server = Server(tmp_path, **files).start()
+    assert serial(server, trust, "example.org") == serial(server, trust, "203.0.113.7")
+    assert server.stop() == 0

@@ -1,5 +1,6 @@
 """Rules around HTTPS: the own authority, times of renewals, settings, and the doctor's check."""
 
+import errno
 import ssl
 import time
 from contextlib import suppress
@@ -7,11 +8,14 @@ from pathlib import Path
 
 import msgspec
 import pytest
+from click import ClickException
 
 from hearth.commands.checkup_tls import check_tls
 from hearth.commands.first_start import offers_setup
+from hearth.commands.settings import failures
 from hearth.config import Config, ConfigError, load
 from hearth.config.load import gather, settle, with_choice
+from hearth.edge.hosts import is_private
 from hearth.edge.whole_files import replace_file
 from hearth.net.certificates.acme import AcmeFailed
 from hearth.net.certificates.authority import Authority
@@ -52,9 +56,9 @@ def test_the_own_authority_vouches_for_private_hosts_only(
     tmp_path: Path, host: str, permitted: bool
 ) -> None:
     root, both = tmp_path / "root.pem", tmp_path / "both.pem"
-    authority = Authority.create(root, ["chat.lan"])
+    authority = Authority.create(root, "chat.lan")
     both.write_bytes(b"".join(authority.issue([host])))
-    assert authority.permits(host) == permitted
+    assert is_private(host) == permitted
     if permitted:
         shake_hands(root, both, host)
     else:
@@ -65,7 +69,7 @@ def test_the_own_authority_vouches_for_private_hosts_only(
 def test_a_damaged_authority_is_never_replaced(tmp_path: Path) -> None:
     root = tmp_path / "root.pem"
     assert Authority.read(root) is None
-    Authority.create(root, ["chat.lan"])
+    Authority.create(root, "chat.lan")
     root.with_suffix(".key").write_text("")
     with pytest.raises(BadCertificate, match="Restore both"):
         Authority.read(root)
@@ -173,10 +177,22 @@ def test_choices_become_settings_below_those_of_the_operator(tmp_path: Path) -> 
     assert chosen.http.trusted_proxies == ("127.0.0.1", "::1")
 
 
+@pytest.mark.parametrize(
+    ("host", "address"), [("localhost", "127.0.0.1"), ("127.0.0.1", "127.0.0.1"), ("::1", "[::1]")]
+)
+def test_a_choice_for_this_machine_opens_nothing_to_others(
+    tmp_path: Path, host: str, address: str
+) -> None:
+    values = Choices(settings(tmp_path), (443, 80)).settings("home", host)
+    assert values["http"]["listen"] == [f"{address}:443"]
+    assert values["tls"]["redirect"] == [f"{address}:80"]
+    assert "voice" not in values
+
+
 def test_the_doctor_tells_why_a_renewal_failed(tmp_path: Path) -> None:
     config = settings(tmp_path, HEARTH_TLS_NAMES="chat.lan")
     assert [each.state for each in check_tls(config)] == ["trouble"]
-    issued = Authority.create(tmp_path / "root.pem", ["chat.lan"]).issue(["chat.lan"])
+    issued = Authority.create(tmp_path / "root.pem", "chat.lan").issue(["chat.lan"])
     replace_file(tmp_path / "tls" / "server.pem", b"".join(issued))
     assert [each.state for each in check_tls(config)] == ["ok"]
     failure = Failure("Nobody answers.", "Open the port.", 1, time.time(), 60)
@@ -186,3 +202,9 @@ def test_the_doctor_tells_why_a_renewal_failed(tmp_path: Path) -> None:
     assert "Nobody answers." in found.text
     assert found.todo.startswith("Open the port.")
     assert check_tls(settings(tmp_path, HEARTH_TLS_NAMES="new.lan"))[0].state == "trouble"
+
+
+def test_a_port_that_only_root_may_open_has_a_remedy(tmp_path: Path) -> None:
+    config = settings(tmp_path, HEARTH_HTTP_LISTEN="127.0.0.1:443")
+    with pytest.raises(ClickException, match="ip_unprivileged_port_start"), failures(config):
+        raise OSError(errno.EACCES, "Permission denied", "127.0.0.1:443")

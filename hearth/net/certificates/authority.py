@@ -1,8 +1,7 @@
-"""An authority for one home network. Name constraints keep it from vouching for other websites."""
+"""An authority for a home network or for tests. The first cannot vouch for other websites."""
 
 import secrets
 from collections.abc import Sequence
-from ipaddress import ip_network
 from pathlib import Path
 from typing import Self
 
@@ -10,7 +9,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
-from hearth.edge.hosts import PRIVATE_DOMAINS, PRIVATE_NETWORKS, address_of, is_below, is_private
+from hearth.edge.hosts import PRIVATE_DOMAINS, PRIVATE_NETWORKS
 from hearth.edge.whole_files import replace_file
 from hearth.net.certificates import parts
 from hearth.net.tls import BadCertificate
@@ -47,49 +46,28 @@ class Authority:
         return cls(certificate, key)
 
     @classmethod
-    def create(cls, file: Path, hosts: Sequence[str]) -> Self:
-        """Create and store an authority for all private names and addresses, and for `hosts`."""
-        permitted: list[x509.GeneralName] = [
-            *map(x509.DNSName, PRIVATE_DOMAINS),
-            *map(x509.IPAddress, PRIVATE_NETWORKS),
-        ]
-        for host in hosts:
-            if is_private(host):
-                continue
-            if address_of(host) is None:
-                permitted.append(x509.DNSName(host.removeprefix("*.")))
-            else:
-                permitted.append(x509.IPAddress(ip_network(host)))
+    def create(cls, file: Path, host: str, *, private_only: bool = True) -> Self:
+        """Create and store an authority that is named after a host. Raises OSError."""
         # Devices confuse authorities with equal names.
-        title = f"Hearth on {hosts[0][:40]} ({secrets.token_hex(3)})"
+        title = f"Hearth on {host[:40]} ({secrets.token_hex(3)})"
         name, key = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, title)]), parts.new_key()
-        certificate = (
+        draft = (
             parts.draft(name, name, key, AUTHORITY_DAYS)
             .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
             .add_extension(_usage(authority=True), critical=True)
             # Without this, some systems would also trust it for programs and mail.
             .add_extension(x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH]), critical=False)
             .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), False)
-            .add_extension(x509.NameConstraints(permitted, None), critical=True)
-            .sign(key, hashes.SHA256())
         )
+        if private_only:
+            private = [*map(x509.DNSName, PRIVATE_DOMAINS), *map(x509.IPAddress, PRIVATE_NETWORKS)]
+            draft = draft.add_extension(x509.NameConstraints(private, None), critical=True)
+        certificate = draft.sign(key, hashes.SHA256())
         # The certificate comes last: without it, there is no authority.
         file.unlink(missing_ok=True)
         replace_file(file.with_suffix(".key"), parts.key_pem(key))
         replace_file(file, parts.certificate_pem(certificate), 0o644)
         return cls(certificate, key)
-
-    def permits(self, host: str) -> bool:
-        """Return whether clients accept a certificate of this authority for a host."""
-        try:
-            found = self.certificate.extensions.get_extension_for_class(x509.NameConstraints)
-        except x509.ExtensionNotFound:
-            return True
-        permitted, address = found.value.permitted_subtrees or [], address_of(host)
-        if address is None:
-            return any(is_below(host, x.value) for x in permitted if isinstance(x, x509.DNSName))
-        networks = [ip_network(x.value) for x in permitted if isinstance(x, x509.IPAddress)]
-        return any(address in network for network in networks)
 
     def issue(self, hosts: Sequence[str]) -> tuple[bytes, bytes]:
         """Return a new certificate for a server and its key, both in PEM."""

@@ -53,7 +53,7 @@ export const setup = texts("setup", {
     request: "The server didn't understand this. Reload the page.",
     silent: "The server doesn't answer. Check that it still runs.",
     disk: "The server couldn't save your choice. Check that its disk has space.",
-    port: "Hearth can't open the port for HTTPS. Free it, or choose a proxy.",
+    port: "Hearth can't open the port for HTTPS. Follow the note above and try again, or choose a proxy.",
     private: "The internet can't reach this name or address. Choose the home network for it.",
     domain: "Enter a domain such as chat.example.org. Write special letters in the xn-- form.",
     address: "Enter an IP address such as 203.0.113.7.",
@@ -74,6 +74,7 @@ export const setup = texts("setup", {
   yourProxy: "Your proxy",
   copy: "Copy",
   voicePort: "Calls don't pass the proxy. Open UDP port {port} in your firewall for them.",
+  behindRouter: "This machine has a private address. For calls from the internet, forward UDP port {port} to it, and set {setting} to your public address.",
   continueAt: "Continue at {host}",
   back: "Choose another way",
 });

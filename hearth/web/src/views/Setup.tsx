@@ -40,12 +40,12 @@ export default function Setup(): JSX.Element {
       <Match when={!changing() && state()?.chosen}>
         {(now) => <Progress chosen={now()} state={state() as SetupState} onBack={() => setChanging(true)} />}
       </Match>
-      <Match when={state()}>{(now) => <Ways state={now()} onChosen={chosen} />}</Match>
+      <Match when={state()}>{(now) => <Ways state={now()} onChosen={chosen} onBlocked={look} />}</Match>
     </Switch>
   );
 }
 
-function Ways(props: { state: SetupState; onChosen: (state: SetupState) => void }): JSX.Element {
+function Ways(props: { state: SetupState; onChosen: (state: SetupState) => void; onBlocked: () => void }): JSX.Element {
   const { chosen, blocked, address } = props.state;
   const opened = location.hostname;
   const isAddress = /^[\d.]+$/.test(opened);
@@ -64,12 +64,13 @@ function Ways(props: { state: SetupState; onChosen: (state: SetupState) => void 
     setBusy(true);
     const said = await chooseWay(hash(), way(), hosts()[way()]);
     setBusy(false);
+    if (said === "port") props.onBlocked();
     if (typeof said === "string") setProblem(said);
     else props.onChosen(said);
   };
   return (
     <Page step={1} title={text.title} intro={text.intro} onSubmit={() => void submit()}>
-      <Show when={blocked}>{(found) => <Blocked blocked={found()} />}</Show>
+      <Show when={props.state.blocked}>{(found) => <Blocked blocked={found()} />}</Show>
       <Cards
         label={text.question}
         value={way()}
@@ -124,6 +125,11 @@ function Progress(props: { chosen: Chosen; state: SetupState; onBack: () => void
       {text.continueAt(host())}
     </Button>
   );
+  const Router = (forward: { port: string }) => (
+    <Show when={props.state.private}>
+      <Note>{text.behindRouter({ port: forward.port, setting: <code>[voice] addresses</code> })}</Note>
+    </Show>
+  );
   return (
     <Switch>
       <Match when={props.chosen.state === "waiting"}>
@@ -143,12 +149,16 @@ function Progress(props: { chosen: Chosen; state: SetupState; onBack: () => void
         <Page step={1} title={text.proxy} intro={text.proxyIntro}>
           <Lines lines={props.chosen.lines} first={props.state.blocked?.proxy} />
           <p class="soft small">{text.voicePort({ port: String(props.state.port) })}</p>
+          <Router port={String(props.state.port)} />
           <Continue />
           <Back />
         </Page>
       </Match>
       <Match when={true}>
         <Page step={1} title={text.ready} intro={props.chosen.way === "home" ? text.readyAtHome : text.readyIntro}>
+          <Show when={props.chosen.way === "domain"}>
+            <Router port={new URL(props.chosen.url).port || "443"} />
+          </Show>
           <Continue />
           <Back />
         </Page>
