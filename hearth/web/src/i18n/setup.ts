@@ -75,6 +75,7 @@ export const setup = texts("setup", {
   copy: "Copy",
   voicePort: "Calls don't pass the proxy. Open UDP port {port} in your firewall for them.",
   behindRouter: "This machine has a private address. For calls from the internet, forward UDP port {port} to it, and set {setting} to your public address.",
+  addresses: "[voice] addresses",
   continueAt: "Continue at {host}",
   back: "Choose another way",
 });

@@ -127,7 +127,7 @@ function Progress(props: { chosen: Chosen; state: SetupState; onBack: () => void
   );
   const Router = (forward: { port: string }) => (
     <Show when={props.state.private}>
-      <Note>{text.behindRouter({ port: forward.port, setting: <code>[voice] addresses</code> })}</Note>
+      <Note>{text.behindRouter({ port: forward.port, setting: <code>{text.addresses}</code> })}</Note>
     </Show>
   );
   return (
