@@ -83,6 +83,8 @@ class Root:
         self.user = ""
         self.variables: dict[str, str] = {}
         self._emulation = "" if architecture == NATIVE else _emulation(architecture)
+        self.has_users = not self._emulation and os.geteuid() == 0
+        """Whether files and processes can belong to other users. Otherwise all is root's."""
         (folder / "dev").mkdir(parents=True)
         (folder / "dev/null").touch()
         if subprocess.run([*self._unshare(), "true"], capture_output=True).returncode:
@@ -91,7 +93,7 @@ class Root:
     def command(self, *words: str) -> list[str]:
         """Return a command that runs `words` in this root. The process keeps its ID."""
         chroot = [shutil.which("chroot") or "/usr/sbin/chroot"]
-        if self.user and "--map-root-user" not in self._unshare():
+        if self.user and self.has_users:
             chroot.append(f"--userspec={self.user}")
         return [
             *("env", f"EMULATION={self._emulation}", *self._unshare()),
@@ -101,8 +103,7 @@ class Root:
         ]
 
     def _unshare(self) -> list[str]:
-        own_users = self._emulation or os.geteuid() != 0
-        return ["unshare", "--mount", *(["--map-root-user"] if own_users else [])]
+        return ["unshare", "--mount", *([] if self.has_users else ["--map-root-user"])]
 
 
 def _emulation(architecture: str) -> str:

@@ -49,7 +49,8 @@ def image(release: Release, root: Root) -> Rooted:
     output("skopeo", "--insecure-policy", "copy", f"oci-archive:{archive}", f"dir:{copy}")
     manifest = json.loads((copy / "manifest.json").read_text())
     about, layer = (copy / one["digest"][7:] for one in (manifest["config"], *manifest["layers"]))
-    output("tar", "--extract", "--numeric-owner", "-f", layer, "-C", root.folder)
+    owners = "--same-owner" if root.has_users else "--no-same-owner"
+    output("tar", "--extract", owners, "-f", layer, "-C", root.folder)
     whole = json.loads(about.read_text())
     assert whole["architecture"] == release.architecture
     config = whole["config"]
