@@ -53,8 +53,8 @@ def test_another_folder_builds_the_same_bytes(whole: Release, keys: Path, place:
     names = output("git", "ls-files", "--cached", "--others", "--exclude-standard", cwd=ROOT)
     for name in names.splitlines():
         (source / name).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(ROOT / name, source / name)
-        (source / name).chmod((ROOT / name).stat().st_mode | 0o020)
+        shutil.copy(ROOT / name, source / name, follow_symlinks=False)
+    output("chmod", "--recursive", "g+w", source)
     (source / ".git").write_text(
         f"gitdir: {output('git', 'rev-parse', '--absolute-git-dir', cwd=ROOT)}"
     )
