@@ -9,8 +9,19 @@ from hearth.actions.people import passkeys
 from hearth.actions.people.auth import FREE_OF_ADDRESS
 from hearth.actions.people.passkey_rules import CHALLENGE_S, site_of
 from hearth.actions.people.tickets import PROOF_S
-from hearth.core.errors import ACCOUNT_DISABLED, INVALID_FORM, RATE_LIMITED, ROUTE_NOT_FOUND
+from hearth.core.errors import (
+    ACCOUNT_DISABLED,
+    INVALID_FORM,
+    INVALID_MFA_TICKET,
+    RATE_LIMITED,
+    ROUTE_NOT_FOUND,
+    UNAUTHORIZED,
+    Refused,
+)
+from hearth.core.operations import OPERATIONS
 from hearth.core.totp import PERIOD_S
+from hearth.core.wire import decode
+from hearth.world.gate import call
 from tests.actions.accounts import (
     BASE32,
     PASSWORD,
@@ -171,6 +182,48 @@ async def test_the_operator_removes_what_is_lost(house: House) -> None:
     assert await problem(house, None, LOGIN, await answer(house, device)) == "UNKNOWN_PASSKEY"
     body = {"token": made.link.partition("#reset=")[2], "password": "another horse"}
     assert "token" in await do(house, None, "reset_password", body)
+
+
+async def test_calls_that_waited_for_a_recovery_change_nothing(house: House) -> None:
+    token = await join(house, "dan")
+    device, _ = await add_passkey(house, token)
+    asked = await do(house, token, "start_passkey_proof")
+    proof = (await do(house, token, "prove_with_passkey", device.get(asked)))["proof"]
+    asked = await do(house, token, "create_passkey", {"password": proof})
+    # A call knows its caller before it waits for the lock that the recovery holds.
+    who = await house.entry.tokens.authenticate(token)
+    assert who is not None
+    remove = {"passkeys": True, "password": True}
+    await operate(house, "recover_user", {"user": "dan", "remove": remove})
+    for name, body in (
+        ("update_my_user", {"password": proof, "new_password": "stolen horse"}),
+        ("create_passkey", {"name": "Key", **Authenticator().create(asked)}),
+    ):
+        operation = OPERATIONS[name]
+        form = decode(operation.body, json.dumps(body).encode())
+        with pytest.raises(Refused) as caught:
+            await call(house.entry, operation, who, {}, form)
+        assert caught.value.error is UNAUTHORIZED
+
+
+async def test_a_removed_passkey_finishes_no_log_in(house: House) -> None:
+    token = await join(house, "dan")
+    device, _ = await add_passkey(house, token)
+    await enable(house, token)
+    asked = await do(house, None, LOGIN, await answer(house, device))
+    await operate(house, "recover_user", {"user": "dan", "remove": {"passkeys": True}})
+    house.clock.seconds += PERIOD_S
+    body = {"ticket": asked["ticket"], "code": code(house)}
+    await refused(house, INVALID_MFA_TICKET, None, "login_with_totp", body)
+
+
+async def test_new_passkeys_leave_no_old_challenges(house: House) -> None:
+    token = await join(house, "dan")
+    await add_passkey(house, token)
+    house.clock.seconds += 3 * CHALLENGE_S
+    await add_passkey(house, token)
+    me = int((await do(house, token, "get_my_user"))["id"])
+    assert len(await house.owner.directory.used_challenges(me)) == 1
 
 
 async def test_passkeys_stay_with_their_domain(house: House) -> None:

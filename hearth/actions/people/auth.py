@@ -16,7 +16,7 @@ from msgspec.structs import replace
 
 from hearth.actions.people.emails import user_at
 from hearth.actions.people.login_letters import watch_login
-from hearth.actions.people.tickets import is_proof
+from hearth.actions.people.tickets import check_session, is_proof
 from hearth.core.clients import client_of
 from hearth.core.counts import Key
 from hearth.core.errors import (
@@ -227,6 +227,7 @@ async def attempt(here: Scope, name: str, user_id: int | None) -> Attempt:
 async def prove(here: Scope, password: str | None, *, at: str = "password") -> None:
     """Raise 50035 at the field unless this is the caller's password, or a proof in its place."""
     if password and is_proof(here, password):
+        await check_session(here)
         return
     me = here.who.user_id
     tried = await attempt(here, f"@{me}", me)
@@ -293,7 +294,7 @@ async def _admit(
             backup=True,
             sms=False,
             webauthn=None,
-            ticket=_ticket(world, credential, undelete=undelete),
+            ticket=await _ticket(world, credential, undelete=undelete),
         )
     await _enable(world, account)
     watch_login(here, user)
@@ -360,10 +361,18 @@ async def _settings(world: World, user_id: int) -> LoginSettings:
 # The second factor
 
 
-def _ticket(world: World, credential: Credential, *, undelete: bool) -> str:
-    """Return a sealed ticket that proves the first step. A new password voids it."""
+async def _mark(world: World, credential: Credential) -> str:
+    """Return a text that changes with a person's password, passkeys and links to providers."""
+    directory, user_id = world.directory, credential.user_id
+    ways = [*await directory.passkeys(user_id), *await directory.identities(user_id)]
+    text = " ".join([credential.password_hash, *(str(each.id) for each in ways)])
+    return hashlib.sha256(text.encode()).hexdigest()[:16]
+
+
+async def _ticket(world: World, credential: Credential, *, undelete: bool) -> str:
+    """Return a sealed ticket that proves the first step. Changed ways to log in void it."""
     until = int(world.clock.wall()) + TICKET_S
-    mark = hashlib.sha256(credential.password_hash.encode()).hexdigest()[:16]
+    mark = await _mark(world, credential)
     plain = f"{credential.user_id} {until} {int(undelete)} {mark}".encode()
     return ticket(world.settings.key, "login", plain, secrets.token_bytes(16))
 
@@ -380,7 +389,7 @@ async def _second_step(here: Open, body: MfaLogin, *, recovery: bool) -> MfaLogi
         user is None
         or credential is None
         or int(until) <= world.clock.wall()
-        or hashlib.sha256(credential.password_hash.encode()).hexdigest()[:16] != mark
+        or await _mark(world, credential) != mark
     ):
         raise Refused(INVALID_MFA_TICKET)
     tried = await attempt(here, f"mfa {user.id}", user.id)

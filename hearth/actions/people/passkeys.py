@@ -130,10 +130,8 @@ async def use_passkey(here: OfUser, body: PasskeyUse) -> None:
         count = await asyncio.to_thread(rules.check_use, site, body.challenge, body.answer, passkey)
     except InvalidAnswer:
         raise _invalid() from None
-    now = world.wall_ms()
-    used = _used(world, user_id, body.challenge)
-    old = [each for each in known if each.expires_at_ms < now]
-    await world.write([replace(passkey, sign_count=count, used_at_ms=now), used], old)
+    used = replace(passkey, sign_count=count, used_at_ms=world.wall_ms())
+    await _save(world, used, body.challenge, known)
 
 
 # A person's passkeys
@@ -166,10 +164,12 @@ async def create_passkey(here: AsPerson, body: PasskeyCreate) -> PasskeyCreated:
         ticket = tickets.issue(world, use, challenge, CHALLENGE_S)
         return PasskeyCreated(ticket=ticket, challenge=options)
     challenge = tickets.redeem(world, use, body.ticket, bytes)
+    await tickets.check_session(here)
     name = body.name
     if name is UNSET:
         raise invalid_form((("name",), "BASE_TYPE_REQUIRED", "This field is required"))
-    if any(each.challenge == challenge for each in await world.directory.used_challenges(me)):
+    known = await world.directory.used_challenges(me)
+    if any(each.challenge == challenge for each in known):
         raise tickets.expired()
     try:
         key = await asyncio.to_thread(rules.check_creation, site, challenge, body.credential or "")
@@ -179,7 +179,7 @@ async def create_passkey(here: AsPerson, body: PasskeyCreate) -> PasskeyCreated:
         id=world.make_id(), user_id=me, domain=site.domain, name=name, **key._asdict()
     )
     try:
-        await world.write([passkey, _used(world, me, challenge)])
+        await _save(world, passkey, challenge, known)
     except Conflict:
         said = "This passkey is registered already."
         raise invalid_form((("credential",), "PASSKEY_EXISTS", said)) from None
@@ -211,10 +211,14 @@ async def _mine(here: AsPerson, passkey_id: int) -> Passkey:
     raise Refused(ROUTE_NOT_FOUND)
 
 
-def _used(world: World, user_id: int, challenge: bytes) -> UsedChallenge:
-    """Return the row that spends a challenge. It outlives the ticket, because clocks differ."""
-    until = world.wall_ms() + 2 * CHALLENGE_S * 1000
-    return UsedChallenge(user_id=user_id, challenge=challenge, expires_at_ms=until)
+async def _save(
+    world: World, passkey: Passkey, challenge: bytes, known: Sequence[UsedChallenge]
+) -> None:
+    """Store a passkey with the challenge that it has answered, and delete expired challenges."""
+    now = world.wall_ms()
+    until = now + 2 * CHALLENGE_S * 1000  # The row outlives the ticket, because clocks differ.
+    used = UsedChallenge(user_id=passkey.user_id, challenge=challenge, expires_at_ms=until)
+    await world.write([passkey, used], [each for each in known if each.expires_at_ms < now])
 
 
 def _site(world: World) -> Site:

@@ -5,7 +5,7 @@ from typing import TypeVar
 
 import msgspec
 
-from hearth.core.errors import Refused, invalid_form
+from hearth.core.errors import UNAUTHORIZED, Refused, invalid_form
 from hearth.core.models.sign_in import ProofObject
 from hearth.core.seal import NONCE_BYTES, opened, ticket
 from hearth.world.scopes import Scope
@@ -49,6 +49,15 @@ def expired() -> Refused:
 def in_session(here: Scope, use: str) -> str:
     """Return a `use` whose tickets only the caller's session can redeem."""
     return f"{use} {here.who.user_id} {here.who.token.hex()}"
+
+
+async def check_session(here: Scope) -> None:
+    """Raise 401 if the caller's session has ended while the call waited for the home's lock.
+
+    The tickets of a session end with it. Otherwise a waiting call could undo a recovery.
+    """
+    if await here.world.directory.token(here.who.token) is None:
+        raise Refused(UNAUTHORIZED)
 
 
 def give_proof(here: Scope) -> ProofObject:
