@@ -16,9 +16,10 @@ import msgspec
 from msgspec import Struct
 
 from hearth.core.ports.blobs import NoBlob
+from hearth.core.ports.failures import StorageAway
 from hearth.store.blobs_disk import DiskBlobs
 from hearth.store.blobs_s3 import READ_BYTES, sound
-from hearth.store.bucket import Bucket, Listing, key_of
+from hearth.store.bucket import REASON, Bucket, Listing, key_of
 from hearth.store.comparing import FOLDERS
 
 STATE = "copied.json"
@@ -130,15 +131,18 @@ async def copy_files(
     """Copy what the target lacks, and read every copy back to compare it with its hash.
 
     `to` names the target. `told` is called after each folder with the number of folders.
-    Raises `StorageFull`, and `StorageAway` if a bucket does not answer.
+    Raises `StorageFull`, and `StorageAway` if a bucket does not answer or a copy is damaged.
     """
     state = _state(data, to)
     done = Copied()
     together = asyncio.Semaphore(TOGETHER)
 
-    async def one(name: str, size: int, is_there: bool) -> None:
+    async def one(name: str, size: int, size_there: int | None) -> None:
         async with together:
-            if not (is_there and await _is_sound(target, name, size)):
+            # If the sizes differ, the damaged file can be that of the source.
+            if size_there is not None and await _is_sound(target, name, size_there):
+                size = size_there
+            else:
                 done.new += 1
                 for _ in range(TRIES):
                     pieces = sound(source.read(name, size), name, Damaged())
@@ -146,13 +150,17 @@ async def copy_files(
                     if await _is_sound(target, name, size):
                         break
                 else:
-                    raise Damaged
+                    # The source has the only sound copy, so the move must not end.
+                    state.folders.discard(name[:2])
+                    _save(data, state)
+                    text = f"The copy of file {name} in {to} is damaged. Check that place."
+                    raise StorageAway(text, REASON, 1.0)
             done.files += 1
             done.bytes += size
 
-    async def one_or_none(name: str, size: int, is_there: bool) -> None:
+    async def one_or_none(name: str, size: int, size_there: int | None) -> None:
         try:
-            await one(name, size, is_there)
+            await one(name, size, size_there)
         except Damaged:
             done.damaged.append(name)
         except NoBlob:  # The server has deleted the file meanwhile.
@@ -163,16 +171,15 @@ async def copy_files(
         try:
             async with asyncio.TaskGroup() as group:
                 for name, size in sorted(wanted.items()):
-                    is_there = there.get(name) == size
-                    if is_there and folder in state.folders:
+                    if there.get(name) == size and folder in state.folders:
                         done.files += 1
                         done.bytes += size
                     else:
-                        group.create_task(one_or_none(name, size, is_there))
+                        group.create_task(one_or_none(name, size, there.get(name)))
         except BaseExceptionGroup as errors:
             raise errors.exceptions[0] from None
         state.folders.add(folder)
-        (data / STATE).write_bytes(msgspec.json.encode(state, order="sorted"))
+        _save(data, state)
         told(number + 1, done)
     return done
 
@@ -180,6 +187,10 @@ async def copy_files(
 def forget_copy(data: Path) -> None:
     """Let the next copy compare every file again."""
     (data / STATE).unlink(missing_ok=True)
+
+
+def _save(data: Path, state: State) -> None:
+    (data / STATE).write_bytes(msgspec.json.encode(state, order="sorted"))
 
 
 def _state(data: Path, to: str) -> State:
