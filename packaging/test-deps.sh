@@ -94,9 +94,9 @@ if [ -n "${HEARTH_SOAK:-}" ] && ! [ -x "$pebble/pebble" ] && command -v go >/dev
         echo "test-deps: Pebble could not be built, tests that need it skip"
 fi
 
-# SeaweedFS, an S3 server with CORS. Debian lacks it.
+# SeaweedFS, an S3 server with CORS. Debian lacks it, and only long runs wait for its start.
 weed=${XDG_CACHE_HOME:-$HOME/.cache}/hearth/seaweedfs-4.18
-if ! [ -x "$weed/bin/weed" ] &&
+if [ -n "${HEARTH_SOAK:-}" ] && ! [ -x "$weed/bin/weed" ] &&
     ! micromamba create -q -y -p "$weed" -c conda-forge seaweedfs=4.18 >/dev/null 2>&1 </dev/null; then
     echo "test-deps: SeaweedFS needs micromamba, tests that need it skip"
 fi

@@ -64,7 +64,6 @@ LONGEST = (
     "tests/doors/test_new_version.py",
     "tests/doors/test_cli_nouns.py",
     "tests/doors/test_bucket.py",
-    "tests/e2e/test_bucket.py",
     "tests/doors/test_bucket_direct.py",
     "tests/doors/test_cli_data.py",
     "tests/conformance/test_permission_worlds.py",
@@ -89,8 +88,10 @@ def weed(tmp_path_factory: pytest.TempPathFactory) -> Iterator["Weed"]:
     """Start an S3 server that has CORS, for all tests of this process that need one."""
     from tests.weed import PROGRAM, Weed
 
+    if os.environ.get("HEARTH_SOAK") != "1":
+        pytest.skip("runs in make soak: SeaweedFS needs a quarter of a minute to start")
     if not PROGRAM.exists():
-        pytest.skip("SeaweedFS is not installed: packaging/test-deps.sh")
+        pytest.skip("SeaweedFS is not installed: HEARTH_SOAK=1 packaging/test-deps.sh")
     running = Weed(tmp_path_factory.mktemp("weed"))
     yield running
     running.kill()
