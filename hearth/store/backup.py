@@ -43,6 +43,7 @@ from hearth.store.backup_messages import damaged_messages, name_of, replace_mess
 from hearth.store.comparing import Comparison
 from hearth.store.copying import PIECE_BYTES, Copier, flush, part_of
 from hearth.store.directory import SqlDirectory
+from hearth.store.file_move import is_moving
 from hearth.store.free_space import disk_full
 from hearth.store.messages.instant import Instant
 from hearth.store.messages.log import LmdbLog
@@ -265,6 +266,11 @@ class DataBackups:
             counts = Counts(messages, *table_counts(sql), blobs.count, blobs.size)
         finally:
             sql.close()
+        if blobs.lost and is_moving(self._data):  # They may be in the other place.
+            raise BackupFailed(
+                "Files are moving to another place, and some have not arrived. The running server"
+                " finishes the move once both places work."
+            )
         return Manifest(
             format=FORMAT,
             version=__version__,

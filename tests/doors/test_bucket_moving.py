@@ -13,6 +13,7 @@ import aiohttp
 import pytest
 
 from hearth.store.file_move import is_moving, is_used, use_place
+from hearth.store.vault import age
 from tests import forks
 from tests.command import hearth
 from tests.doors.test_bucket import fetched, send, sent
@@ -156,6 +157,39 @@ async def test_a_move_waits_for_a_bucket_and_can_be_taken_back(
     await den.moved()
     den.destroy(den.place.name)
     await den.has_all()
+    await den.close()
+
+
+async def test_no_backup_lacks_files_that_have_not_moved_yet(s3: S3Server, tmp_path: Path) -> None:
+    den, vault = Den(s3, tmp_path), tmp_path / "vault"
+    await den.copy(den.place.name)
+    await den.restart(den.place.name)
+    await den.add()
+    await den.moved()
+    await den.copy("disk")
+    await den.add()  # Only the bucket has this file.
+    den.server.env |= {
+        "HEARTH_BACKUPS_PLACE": str(vault),
+        "HEARTH_BACKUPS_PUBLIC_KEYS": age.public_key_of(age.new_private_key()),
+        "HEARTH_BACKUPS_AT": "",
+        "HEARTH_BACKUPS_TEST_DAYS": "0",
+    }
+    words = ("admin", "--data", den.server.data, *den.server.words, "backup", tmp_path / "plain")
+    s3.kill()
+    try:
+        await den.restart("disk")
+        report = await asyncio.to_thread(den.server.operate, "send_backup", {})
+        plain = await asyncio.to_thread(hearth, *words, **den.keys)
+    finally:
+        s3.start()
+    assert report["backup"] is None
+    assert "Files are moving" in report["backup_trouble"]["text"]
+    assert (plain.returncode, "Files are moving" in plain.stderr) == (1, True)
+    assert not (tmp_path / "plain").exists()
+    assert list(vault.glob("backups/2*")) == []
+    await den.moved()
+    made = (await asyncio.to_thread(den.server.operate, "send_backup", {}))["backup"]
+    assert (made["files"], made["damaged"]) == (2, 0)
     await den.close()
 
 
