@@ -2,10 +2,11 @@
 
 import asyncio
 import json
+from typing import Any
 
 import pytest
 
-from hearth.actions.people import passkeys
+from hearth.actions.people import auth, passkeys
 from hearth.actions.people.auth import FREE_OF_ADDRESS
 from hearth.actions.people.passkey_rules import CHALLENGE_S, site_of
 from hearth.actions.people.tickets import PROOF_S
@@ -204,6 +205,28 @@ async def test_calls_that_waited_for_a_recovery_change_nothing(house: House) -> 
         with pytest.raises(Refused) as caught:
             await call(house.entry, operation, who, {}, form)
         assert caught.value.error is UNAUTHORIZED
+
+
+@pytest.mark.parametrize("way", ["passkeys", "password"])
+async def test_a_log_in_during_a_recovery_gets_no_session(
+    house: House, way: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    device, _ = await add_passkey(house, await join(house, "dan"))
+    give_token = auth.give_token
+
+    async def late(*given: Any) -> str:
+        """Let the recovery come between the check of the login and its token."""
+        await operate(house, "recover_user", {"user": "dan", "remove": {way: True}})
+        return await give_token(*given)
+
+    monkeypatch.setattr(auth, "give_token", late)
+    if way == "password":
+        await refused(house, INVALID_FORM, None, "login", {"login": "dan", "password": PASSWORD})
+    else:
+        await refused(house, INVALID_FORM, None, LOGIN, await answer(house, device))
+    user = await house.owner.directory.user_named("dan")
+    assert user is not None
+    assert not await house.owner.directory.tokens_of(user.id)
 
 
 async def test_a_removed_passkey_finishes_no_log_in(house: House) -> None:

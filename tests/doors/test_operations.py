@@ -674,6 +674,7 @@ INTERNAL = {
     "settle_reminders",
     "repeat_reminders",
     "renew_password_hash",
+    "confirm_login",
     "make_application_keys",
     "set_password",
     "set_disabled",

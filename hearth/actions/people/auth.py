@@ -36,9 +36,11 @@ from hearth.core.models.accounts import (
     HashRenewal,
     MfaLogin,
     MfaLoginObject,
+    NewLogin,
     RecoveryCode,
     normal_password,
 )
+from hearth.core.models.sign_in import Identity, Passkey
 from hearth.core.models.users import Credential, Login, LoginObject, LoginSettings, Token, User
 from hearth.core.names import normal
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
@@ -263,20 +265,24 @@ async def login(here: Open, body: Login) -> LoginObject:
         raise invalid_login()
     if known != normal_password(known):
         credential = await _renewed(world, credential, known)
-    return await _admit(here, user, credential, tried, undelete=body.undelete)
+    mark = await _mark(world, credential)
+    return await _admit(here, user, mark, tried, undelete=body.undelete)
 
 
-async def admit(here: Scope, user_id: int, tried: Attempt, *, undelete: bool) -> LoginObject:
+async def admit(
+    here: Scope, way: Passkey | Identity, tried: Attempt, *, undelete: bool
+) -> LoginObject:
     """Go on with the login of a person whom a passkey or a provider has identified."""
-    directory = here.world.directory
+    directory, user_id = here.world.directory, way.user_id
     users, credential = await directory.users([user_id]), await directory.credential(user_id)
     if not users or credential is None:  # The account is being deleted.
         raise Refused(ACCOUNT_DISABLED)
-    return await _admit(here, users[0], credential, tried, undelete=undelete)
+    mark = await _mark(here.world, credential, used=way.id)
+    return await _admit(here, users[0], mark, tried, undelete=undelete)
 
 
 async def _admit(
-    here: Scope, user: User, credential: Credential, tried: Attempt, *, undelete: bool
+    here: Scope, user: User, mark: str, tried: Attempt, *, undelete: bool
 ) -> LoginObject:
     """Return a token, or a ticket for the second factor. Every way to log in ends here."""
     world = here.world
@@ -294,15 +300,49 @@ async def _admit(
             backup=True,
             sms=False,
             webauthn=None,
-            ticket=await _ticket(world, credential, undelete=undelete),
+            ticket=_ticket(world, user.id, mark, undelete=undelete),
         )
     await _enable(world, account)
-    watch_login(here, user)
+    token = await _begin_session(here, user, mark)
     return LoginObject(
-        user_id=str(user.id),
-        token=await give_token(world, user, here),
-        user_settings=await _settings(world, user.id),
+        user_id=str(user.id), token=token, user_settings=await _settings(world, user.id)
     )
+
+
+async def _mark(world: World, credential: Credential, used: int | None = None) -> str:
+    """Return a text that changes with a person's password, passkeys and links to providers.
+
+    Refuse the login if the passkey or link that it has `used` is gone.
+    """
+    directory, user_id = world.directory, credential.user_id
+    ways = [*await directory.passkeys(user_id), *await directory.identities(user_id)]
+    if used is not None and all(each.id != used for each in ways):
+        raise invalid_login()
+    text = " ".join([credential.password_hash, *(str(each.id) for each in ways)])
+    return hashlib.sha256(text.encode()).hexdigest()[:16]
+
+
+async def _begin_session(here: Scope, user: User, mark: str) -> str:
+    """Return a new token, unless the person's ways to log in no longer have this mark."""
+    world = here.world
+    token = await give_token(world, user, here)
+    new = NewLogin(token=hashlib.sha256(token.encode()).digest(), mark=mark)
+    await call(world, OPERATIONS["confirm_login"], SYSTEM, {"user_id": user.id}, new)
+    watch_login(here, user)
+    return token
+
+
+@operation(commits=True)
+async def confirm_login(here: OfUser, body: NewLogin) -> None:
+    """Take back a new token if the ways to log in have changed during its login.
+
+    A change holds the home's lock too. So it either finds the token, or this check finds it.
+    """
+    world, user_id = here.world, int(here.params["user_id"])
+    credential = await world.directory.credential(user_id)
+    if credential is None or await _mark(world, credential) != body.mark:
+        await world.save([], delete=[Token(hash=body.token, user_id=user_id, created_at_ms=0)])
+        raise invalid_login()
 
 
 async def _renewed(world: World, credential: Credential, password: str) -> Credential:
@@ -361,19 +401,10 @@ async def _settings(world: World, user_id: int) -> LoginSettings:
 # The second factor
 
 
-async def _mark(world: World, credential: Credential) -> str:
-    """Return a text that changes with a person's password, passkeys and links to providers."""
-    directory, user_id = world.directory, credential.user_id
-    ways = [*await directory.passkeys(user_id), *await directory.identities(user_id)]
-    text = " ".join([credential.password_hash, *(str(each.id) for each in ways)])
-    return hashlib.sha256(text.encode()).hexdigest()[:16]
-
-
-async def _ticket(world: World, credential: Credential, *, undelete: bool) -> str:
+def _ticket(world: World, user_id: int, mark: str, *, undelete: bool) -> str:
     """Return a sealed ticket that proves the first step. Changed ways to log in void it."""
     until = int(world.clock.wall()) + TICKET_S
-    mark = await _mark(world, credential)
-    plain = f"{credential.user_id} {until} {int(undelete)} {mark}".encode()
+    plain = f"{user_id} {until} {int(undelete)} {mark}".encode()
     return ticket(world.settings.key, "login", plain, secrets.token_bytes(16))
 
 
@@ -399,8 +430,7 @@ async def _second_step(here: Open, body: MfaLogin, *, recovery: bool) -> MfaLogi
     account = await world.directory.account(user.id)
     if undelete == "1":
         await _enable(world, account)
-    token = await give_token(world, user, here)
-    watch_login(here, user)
+    token = await _begin_session(here, user, mark)
     settings = await _settings(world, user.id)
     return MfaLoginObject(user_id=user_id, token=token, user_settings=settings)
 

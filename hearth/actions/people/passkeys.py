@@ -68,8 +68,8 @@ async def start_passkey_autofill(here: Open) -> ChallengeObject:
 @operation("POST", "/auth/conditional/finish")
 async def login_with_passkey(here: Open, body: PasskeyLogin) -> LoginObject:
     """Log in with a passkey. The reply has a token, or a ticket for a second factor."""
-    user_id, tried = await _answered(here, LOGIN, body)
-    return await admit(here, user_id, tried, undelete=body.undelete)
+    passkey, tried = await _answered(here, LOGIN, body)
+    return await admit(here, passkey, tried, undelete=body.undelete)
 
 
 @operation("POST", "/users/@me/proofs/passkey/start")
@@ -97,8 +97,8 @@ def _challenge(world: World, use: str, allowed: Sequence[Passkey] = ()) -> Chall
 
 async def _answered(
     here: Scope, use: str, body: PasskeyAnswer, only: int | None = None
-) -> tuple[int, Attempt]:
-    """Return the ID of the user whose passkey has answered, and the attempt that counts it."""
+) -> tuple[Passkey, Attempt]:
+    """Return the passkey that has answered, and the attempt that counts it."""
     world = here.world
     challenge = tickets.redeem(world, use, body.ticket, bytes)
     try:
@@ -112,7 +112,7 @@ async def _answered(
         raise _unknown()
     used = PasskeyUse(credential_id=credential_id, challenge=challenge, answer=body.credential)
     await call(world, OPERATIONS["use_passkey"], SYSTEM, {"user_id": passkey.user_id}, used)
-    return passkey.user_id, tried
+    return passkey, tried
 
 
 @operation(commits=True)

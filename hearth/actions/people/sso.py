@@ -96,7 +96,7 @@ async def login_with_sso(here: Open, body: SsoLogin) -> SsoLoginObject:
     provider, person, tried = await _finish(here, LOGIN, body)
     identity = await world.directory.identity(provider.issuer, person.subject)
     if identity is not None:
-        login = await admit(here, identity.user_id, tried, undelete=body.undelete)
+        login = await admit(here, identity, tried, undelete=body.undelete)
         return SsoLoginObject(login=login)
     tried.succeed()
     vouched = Vouched(provider=body.provider, issuer=provider.issuer, subject=person.subject)

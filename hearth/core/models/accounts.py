@@ -201,6 +201,13 @@ class NewPassword(Struct, kw_only=True):
     code: CodeGiven | None = None
 
 
+class NewLogin(Struct, kw_only=True):
+    """The hash of a new token, and the mark of the ways to log in with which it was earned."""
+
+    token: bytes
+    mark: str
+
+
 class HashRenewal(Struct, kw_only=True):
     """A new hash of an unchanged password, and the hash that it replaces."""
 
