@@ -1,5 +1,6 @@
 """Copies files and hashes them on the way, with little memory, and stops before a disk is full."""
 
+import ctypes
 import hashlib
 import os
 from collections.abc import Callable, Iterable, Iterator
@@ -91,6 +92,16 @@ def flush(folder: Path) -> None:
     descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
     try:
         os.fsync(descriptor)
+    finally:
+        os.close(descriptor)
+
+
+def flush_disk(folder: Path) -> None:
+    """Flush everything on the disk of a folder. `os.sync` would wait for all other disks too."""
+    descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
+    try:
+        if ctypes.CDLL(None).syncfs(descriptor):
+            os.sync()
     finally:
         os.close(descriptor)
 

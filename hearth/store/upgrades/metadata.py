@@ -86,6 +86,7 @@ class StoredMetadata:
                 with closing(engine.instant()) as rows:
                     rows.begin()
                     rows.copy(target, breathe, [m for m in migrations() if m.name in schema])
+                source.enforce(False)  # Counting a large table can take long.
             if not _is_equal(source, target) and not source.damage():
                 raise Unusable(f"The copy {target} differs from the metadata. Check the disk.")
 

@@ -8,6 +8,7 @@ import logging
 import os
 import sqlite3
 import time
+from contextlib import suppress
 from pathlib import Path
 
 import lmdb
@@ -132,6 +133,10 @@ def _stage(metadata: StoredMetadata, copier: Copier) -> None:
                 found = part_of(snapshot / name)
             else:
                 found = copy_verified(copier, snapshot / name, target)
+                # Root's copy must belong to the server, also on another disk or after a kill.
+                present = (metadata.data / name).stat()
+                with suppress(PermissionError):
+                    os.chown(target, present.st_uid, present.st_gid, follow_symlinks=False)
             if found != files.get(name):
                 raise Unusable(f"{snapshot / name} is damaged, and nothing was changed. {_BACKUP}")
     except (FileNotFoundError, msgspec.DecodeError) as error:

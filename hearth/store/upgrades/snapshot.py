@@ -8,7 +8,6 @@ upgrades/unfinished           is being written or deleted; the next start delete
 """
 
 import logging
-import os
 import shutil
 import time
 from contextlib import suppress
@@ -19,8 +18,8 @@ from msgspec import Struct
 
 from hearth import __version__
 from hearth.core.ports.backups import MESSAGES
-from hearth.core.ports.failures import StorageFull, Unusable
-from hearth.store.copying import flush
+from hearth.core.ports.failures import StorageFull, Unreachable, Unusable
+from hearth.store.copying import flush, flush_disk
 from hearth.store.free_space import NO_ROOM, disk_full, free_bytes
 from hearth.store.moving_state import write
 from hearth.store.upgrades.metadata import Schema, StoredMetadata, known_schema
@@ -35,6 +34,7 @@ SNAPSHOT, ROLLBACK, UNFINISHED = (f"{FOLDER}/{n}" for n in ("snapshot", "rollbac
 KEPT = "rolled-back-"
 UPGRADE = "upgrade.json"
 
+_NEEDED = "The upgrade needs a snapshot, and has changed nothing."
 _WITHOUT = "If you have a backup of your own, set snapshot = false in section [updates] instead."
 
 
@@ -82,7 +82,7 @@ def require_room(metadata: StoredMetadata, reserve_bytes: int) -> None:
 def take_snapshot(metadata: StoredMetadata, wall: float, reserve_bytes: int) -> None:
     """Replace the snapshot by one of the present data, whose lock the caller holds.
 
-    A failure leaves everything as it was. Raises `StorageFull`, `Unusable`, `Unreachable`, OSError.
+    A failure leaves everything as it was. Raises `StorageFull`, `Unusable`, `Unreachable`.
     """
     data, began = metadata.data, time.monotonic()
     if not has_messages(data):
@@ -98,17 +98,20 @@ def take_snapshot(metadata: StoredMetadata, wall: float, reserve_bytes: int) -> 
             version_of(data), wall, schema, known_schema(), metadata.id(), manifest.bucket
         )
         write(new / UPGRADE, msgspec.json.encode(upgrade, order="sorted"))
-        os.sync()
+        flush_disk(new)
         if (data / SNAPSHOT).exists():
             (data / SNAPSHOT).rename(data / UNFINISHED / "old")
         new.rename(data / SNAPSHOT)
         flush(data / FOLDER)
     except StorageFull as error:
         raise _no_room(error) from error
-    except OSError as error:
-        if error.errno in NO_ROOM:
-            raise _no_room(disk_full(data)) from error
+    except Unreachable:
         raise
+    except Exception as error:
+        if isinstance(error, OSError) and error.errno in NO_ROOM:
+            raise _no_room(disk_full(data)) from error
+        reason = f"It failed in {data}: {str(error).rstrip('.')}."
+        raise Unusable(f"{_NEEDED} {reason} {_WITHOUT}") from error
     finally:
         tidy(data)
     counts, seconds = manifest.counts, time.monotonic() - began
@@ -121,7 +124,7 @@ def take_snapshot(metadata: StoredMetadata, wall: float, reserve_bytes: int) -> 
 
 
 def _no_room(error: StorageFull) -> StorageFull:
-    return StorageFull(f"The upgrade needs a snapshot, and has changed nothing. {error} {_WITHOUT}")
+    return StorageFull(f"{_NEEDED} {error} {_WITHOUT}")
 
 
 def discard(data: Path, name: str) -> None:
@@ -151,7 +154,7 @@ def version_of(data: Path) -> str:
     """Return the version that opened the data last, or an empty text if it left no note."""
     try:
         return (data / VERSION).read_text("ascii", "replace").strip()
-    except FileNotFoundError:
+    except OSError:
         return ""
 
 

@@ -3,10 +3,12 @@
 The result is a backup like any other, so `hearth admin restore` reads it.
 """
 
-import errno
+import logging
 import os
+import re
 import sqlite3
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 
 import lmdb
@@ -31,11 +33,12 @@ from hearth.store.copying import Copier, folders, part_of
 from hearth.store.free_space import NO_ROOM, disk_full, free_bytes
 from hearth.store.upgrades.metadata import StoredMetadata, frozen
 
+logger = logging.getLogger(__name__)
+
 _FOLDER_BYTES = 4_096
 """Space that a folder with some links takes."""
 
-_NO_LINKS = frozenset({errno.EXDEV, errno.EMLINK, errno.EPERM, errno.EOPNOTSUPP, errno.ENOSYS})
-"""Errors that say that a file cannot be linked, but perhaps copied."""
+_HASH = re.compile("[0-9a-f]{64}")
 
 
 def needed_bytes(metadata: StoredMetadata) -> int:
@@ -43,9 +46,25 @@ def needed_bytes(metadata: StoredMetadata) -> int:
     data = metadata.data
     blobs = data / BLOBS
     needed = metadata.size() + (data / MESSAGES).stat().st_size
-    if blobs.exists() and blobs.stat().st_dev != data.stat().st_dev:
-        return needed + sum(entry.stat().st_size for _, entry in _blobs(blobs))
+    if not _can_link(data):
+        needed += sum(entry.stat().st_size for _, entry in _blobs(blobs))
     return needed + _FOLDER_BYTES * sum(len(_entries(blobs / name)) for name in FOLDERS)
+
+
+def _can_link(data: Path) -> bool:
+    """Try a link. Some disks have none, and none leads from one mount of a disk to another."""
+    own = (entry for _, entry in _blobs(data / BLOBS) if os.access(entry, os.R_OK | os.W_OK))
+    if (first := next(own, None)) is None:
+        return True
+    try:
+        os.link(first.path, data / "link.trial")
+    except OSError as error:
+        return isinstance(error, FileExistsError) or error.errno in NO_ROOM
+    else:
+        return True
+    finally:
+        with suppress(OSError):
+            (data / "link.trial").unlink()
 
 
 def bucket_of(data: Path) -> str:
@@ -61,7 +80,7 @@ def bucket_of(data: Path) -> str:
 def back_up(metadata: StoredMetadata, target: Path, wall: float, reserve_bytes: int) -> Manifest:
     """Fill the new directory `target`, and verify it. The caller deletes it after a failure.
 
-    Small files are durable only after `os.sync`. Raises `StorageFull`, `Unusable`, OSError.
+    Small files are durable only after a sync. Raises `StorageFull`, `Unusable`, OSError.
     """
     data = metadata.data
     needed = needed_bytes(metadata) + reserve_bytes
@@ -72,7 +91,11 @@ def back_up(metadata: StoredMetadata, target: Path, wall: float, reserve_bytes: 
         copier = Copier(target, reserve_bytes=reserve_bytes)
         metadata.copy(target / METADATA, copier.breathe)
         files = {METADATA: part_of(target / METADATA)}
-        certificates = [f"tls/{each.name}" for each in _entries(data / "tls") if each.is_file()]
+        certificates = [
+            f"tls/{each.name}"
+            for each in _entries(data / "tls")
+            if each.is_file() and not _is_lost(each.path)
+        ]
         for name in (MESSAGES, KEY, *certificates):
             folders((target / name).parent)
             files[name] = copy_verified(copier, data / name, target / name)
@@ -112,29 +135,52 @@ def copy_verified(copier: Copier, source: Path, target: Path) -> Part:
 def link_blobs(copier: Copier, source: Path, target: Path) -> dict[str, int]:
     """Give `target` the files of `source` that it lacks. Return the sizes of all, by name.
 
-    Nothing ever changes such a file, so a hard link is as good as a copy.
+    Nothing ever changes such a file, so a hard link is as good as a copy. One that can be neither
+    linked nor read is left out: the server cannot read it either.
     """
     sizes: dict[str, int] = {}
     made = ""
     for folder, entry in _blobs(source):
         if folder != made:
             copier.breathe(_FOLDER_BYTES)
-            folders(target / folder)
+            if folder[:2] != made[:2]:
+                folders(target / folder[:2])
+            with suppress(FileExistsError):
+                os.mkdir(f"{target}/{folder}", 0o700)
             made = folder
-        place = f"{target}/{folder}/{entry.name}"
         try:
-            os.link(entry.path, place)
-        except FileExistsError:
-            pass
-        except OSError as error:
-            if error.errno not in _NO_LINKS:
+            _link(copier, entry.path, f"{target}/{folder}/{entry.name}", target)
+            sizes[entry.name] = entry.stat().st_size
+        except OSError:
+            if not _is_lost(entry.path):
                 raise
-            draft = target / "draft"  # A file must never be there in part.
-            draft.unlink(missing_ok=True)
-            copy_verified(copier, Path(entry.path), draft)
-            draft.rename(place)
-        sizes[entry.name] = entry.stat().st_size
     return sizes
+
+
+def _link(copier: Copier, source: str, place: str, target: Path) -> None:
+    """Link a file, or else copy it. Disks without links refuse them with all kinds of errors."""
+    try:
+        os.link(source, place)
+    except FileExistsError:
+        pass
+    except OSError:
+        draft = target / "draft"  # A file must never be there in part.
+        draft.unlink(missing_ok=True)
+        try:
+            copy_verified(copier, Path(source), draft)
+            draft.rename(place)
+        finally:
+            draft.unlink(missing_ok=True)
+
+
+def _is_lost(path: str) -> bool:
+    """Return whether a file cannot be read, and log it if so."""
+    try:
+        part_of(Path(path))
+    except OSError as error:
+        logger.warning("unreadable file left out path=%s reason=%s", path, error.strerror)
+        return True
+    return False
 
 
 def _blobs(path: Path) -> Iterator[tuple[str, os.DirEntry[str]]]:
@@ -142,15 +188,19 @@ def _blobs(path: Path) -> Iterator[tuple[str, os.DirEntry[str]]]:
     for first in FOLDERS:
         for second in _entries(path / first):
             for entry in _entries(second.path):
-                if entry.is_file():
+                if _HASH.fullmatch(entry.name) and entry.is_file():
                     yield f"{first}/{second.name}", entry
 
 
 def _entries(path: Path | str) -> list[os.DirEntry[str]]:
-    if not os.path.isdir(path):
+    try:
+        with os.scandir(path) as entries:
+            return sorted(entries, key=lambda entry: entry.name)
+    except (FileNotFoundError, NotADirectoryError):
         return []
-    with os.scandir(path) as entries:
-        return sorted(entries, key=lambda entry: entry.name)
+    except PermissionError:
+        logger.warning("unreadable folder left out path=%s", path)
+        return []
 
 
 def _counts(backup: Path) -> tuple[int, int, int, int]:
