@@ -15,6 +15,7 @@ from cryptography import x509
 from hearth.commands.cert import own_names
 from hearth.config import Config
 from hearth.core.ports.voice import Route
+from hearth.edge.hosts import is_private, loopback_of
 
 SOON_DAYS = 14
 """How many days before its end a certificate causes a warning."""
@@ -90,6 +91,9 @@ def check_addresses(config: Config, routes: Sequence[Route]) -> list[Finding]:
         todo = "Check that UDP reaches this STUN server, or set addresses in [voice]."
         return [Finding("addresses", "trouble", text, todo)]
     if not any(each.is_global for each in known):
+        if _at_home(outside):
+            text = f"Clients connect to {listed}. Like {outside}, this works in this network only."
+            return [Finding("addresses", "ok", text)]
         local = outside is not None and not _is_local(outside)
         return [
             Finding(
@@ -112,7 +116,7 @@ def check_endpoint(config: Config) -> list[Finding]:
             " connect to a name, not to an IP address."
         )
         return [Finding("endpoint", "ok", text)]
-    if _address(host) is None:
+    if _address(host) is None or _at_home(host):
         return [Finding("endpoint", "ok", f"Bots connect to voice at {host}.")]
     return [
         Finding(
@@ -298,6 +302,11 @@ def _address(host: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address | None:
         return ipaddress.ip_address(host)
     except ValueError:
         return None
+
+
+def _at_home(host: str | None) -> bool:
+    """Return whether the host of `public_url` says that the server is for one private network."""
+    return host is not None and is_private(host) and loopback_of(host) is None
 
 
 def _is_local(host: str) -> bool:

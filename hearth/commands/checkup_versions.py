@@ -9,10 +9,11 @@ from hearth.config import Config
 from hearth.core.ports.failures import StorageFull, Unusable
 from hearth.core.versions import rank
 from hearth.net.outside.releases import NoAnswer, newest_version
-from hearth.server.installation import how_to_upgrade
+from hearth.server.installation import executable, how_to_upgrade
 from hearth.server.upgrades import DAY_S, available, makes_snapshots, try_upgrade
 from hearth.store.upgrades import snapshot
 from hearth.store.upgrades.metadata import StoredMetadata, known_schema
+from hearth.store.upgrades.program import Program
 
 _SUBJECT = "versions"
 
@@ -61,6 +62,10 @@ def _check_data(config: Config) -> list[Finding]:
             return [Finding(_SUBJECT, "ok", f"{text} It makes a snapshot first.")]
         todo = "Run `hearth admin backup` with the earlier version first."
         return [Finding(_SUBJECT, "warning", f"{text} It makes no snapshot.", todo)]
+    previous = None if (path := executable()) is None else Program(path).previous()
+    if previous is not None and schema <= previous.schema:
+        text = f"`hearth rollback` can return to version {previous.version}, and keeps all data."
+        return [Finding(_SUBJECT, "ok", text)]
     upgrade = snapshot.last_upgrade(data)
     if upgrade is None or upgrade.after != schema:
         return []

@@ -177,12 +177,18 @@ def test_a_clone_verifies_and_says_how_it_is_upgraded(machine: Machine) -> None:
 # The program
 
 
-def test_without_a_migration_only_the_program_goes_back(machine: Machine) -> None:
+def test_without_a_migration_only_the_program_goes_back(
+    machine: Machine, monkeypatch: pytest.MonkeyPatch
+) -> None:
     file = machine.script(saying("9.0.0"))
     assert "No server is running" in good(machine.run("upgrade", file))
     assert machine.program.read_bytes() == file.read_bytes()
     assert "installed already" in good(machine.run("upgrade", file))
     good(machine.run("admin", "user", "create", "ann", "--link"))
+    with monkeypatch.context() as patched:
+        patched.setenv("HEARTH_EXECUTABLE", str(machine.program))
+        _, way_back = check_versions(load(None, {}, {"server.data": str(machine.data)}))
+    assert f"`hearth rollback` can return to version {__version__}" in way_back.text
     assert f"is version {__version__} again" in good(machine.run("rollback"))
     assert machine.is_untouched()
     assert "ann" in good(machine.run("admin", "user", "list"))
