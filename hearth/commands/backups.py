@@ -1,6 +1,7 @@
 """`hearth backups`: the key pair, and the encrypted backups at the place in the settings."""
 
 import os
+import shlex
 import tempfile
 from collections.abc import Awaitable, Callable
 from contextlib import nullcontext
@@ -72,6 +73,9 @@ def key(operator: Operator, file: Path) -> None:
         "[backups]",
         f'public_keys = ["{public_key}"]',
         'place = "/mnt/backups/hearth"  # or s3://BUCKET/PREFIX, or sftp://USER@HOST/PATH',
+        "",
+        "If there is no settings file, save these lines as config.toml. From then on, start the",
+        "server with: hearth serve --config config.toml",
     )
 
 
@@ -171,8 +175,20 @@ def restore(
         config,
         done,
         f"The data are those of backup {chosen}. If this server replaces the one that made it,"
-        " let it continue the backups: hearth backups run --take-over",
+        f" let it continue the backups{_how_to_take_over(operator)}",
     )
+
+
+def _how_to_take_over(operator: Operator) -> str:
+    """Return the end of a sentence, with a command that finds the restored data and the place."""
+    words = ["hearth", "backups", "run", "--take-over"]
+    if operator.data is not None:
+        words += ["--data", operator.data]
+    if operator.config.backups.place is None:
+        return f". FILE is your settings file with [backups]: {shlex.join(words)} --config FILE"
+    if operator.file is not None:
+        words += ["--config", str(operator.file)]
+    return f": {shlex.join(words)}"
 
 
 def _restore(

@@ -3,10 +3,12 @@
 import tempfile
 import time
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 
 from hearth.commands.backups import with_vault
 from hearth.commands.checkup import Finding
+from hearth.commands.checkup_server import NoAnswer, consult
 from hearth.commands.operator import some
 from hearth.config import Config
 from hearth.config.backups import Backups
@@ -27,9 +29,11 @@ _RUN = "Run `hearth backups run`, which says what is wrong."
 def check_backups(config: Config) -> list[Finding]:
     """Check that the place answers, and that it has a recent and a tested backup."""
     settings = config.backups
+    if (used := _place_in_use(config)) != settings.place:
+        return [_other_settings(used, settings.place)]
     if settings.place is None:
         text = "Hearth makes no backups by itself."
-        todo = "Run `hearth backups key FILE`, and add the lines that it prints to the settings."
+        todo = "Run `hearth backups key FILE`, and do what it prints. See docs/backups.md."
         return [Finding(_SUBJECT, "warning", text, todo)]
     try:
         require_public_keys(settings.public_keys)
@@ -47,6 +51,28 @@ def check_backups(config: Config) -> list[Finding]:
         todo = "Name another disk, a bucket or an SFTP server in place in section [backups]."
         found.append(Finding(_SUBJECT, "warning", text, todo))
     return found
+
+
+def _place_in_use(config: Config) -> str | None:
+    """Return the place of the running server. If none tells it, return that of the settings."""
+    report = None
+    with suppress(NoAnswer, OSError):  # The check of the server reports these.
+        report = consult(config, "report_health")
+    return (report or {}).get("backup_place", config.backups.place)
+
+
+def _other_settings(used: str | None, named: str | None) -> Finding:
+    """Report that the running server has another place than the settings of this command."""
+    if used is None:
+        text = f"The running server makes no backups, although these settings name {named}."
+        todo = "Restart it with these settings: hearth serve --config FILE"
+        return Finding(_SUBJECT, "trouble", text, todo)
+    text = (
+        f"The running server sends its backups to {used}. They were not checked, because the"
+        f" settings of this command name {named or 'no place'}."
+    )
+    todo = "Name the server's settings with --config. If you have changed them, restart Hearth."
+    return Finding(_SUBJECT, "warning", text, todo)
 
 
 def judge(settings: Backups, records: Sequence[Record], wall: float) -> list[Finding]:

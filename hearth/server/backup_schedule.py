@@ -42,6 +42,12 @@ SNAPSHOT = "snapshot"
 
 ALERTS = BACKUP, TEST, PLACE = "backup", "backup-test", "backup-place"
 
+OFF = "backup-off"
+"""The alert of a server that has lost its place, most often by a start without its settings."""
+
+TOLD = "backups/off"
+"""A file of the data directory. It says that `OFF` was raised, so a cleared one stays cleared."""
+
 LOOK_S = 60.0
 """Time between two looks at the clock, which can jump. Also the delay after a start."""
 
@@ -96,7 +102,7 @@ def last_due(times: Sequence[str], wall: float) -> float:
 
 
 def start_backups(config: Config, world: World, metrics: Metrics) -> None:
-    """Start the schedule and its metrics, or end the alerts of one that was switched off."""
+    """Start the schedule and its metrics, or tell that it was switched off."""
     schedule = world.backup_schedule
     if isinstance(schedule, Schedule):
         schedule.count(metrics)
@@ -109,6 +115,19 @@ async def _switch_off(world: World, data: Path) -> None:
     await asyncio.to_thread(shutil.rmtree, data / WORK, ignore_errors=True)
     for key in ALERTS:
         await clear_alert(world, key)
+    if await asyncio.to_thread(os.path.exists, data / TOLD):
+        return
+    if await asyncio.to_thread(os.path.exists, data / STATE):
+        text = "Backups have stopped: the server was started without a place for them."
+        remedy = (
+            "Start it with the settings that have section [backups]: hearth serve --config FILE."
+            f" If you want no more backups, run: hearth admin alert clear {OFF}"
+        )
+        await raise_alert(world, OFF, text, remedy)
+        alerts = world.alerts
+        if OFF not in alerts.unsaved and any(each.key == OFF for each in alerts.active()):
+            with suppress(OSError):  # The next start raises the alert again.
+                await asyncio.to_thread((data / TOLD).touch, 0o600)
 
 
 class Schedule:
@@ -116,6 +135,7 @@ class Schedule:
 
     def __init__(self, config: Config, world: World) -> None:
         self._config, self._world = config, world
+        self.place = config.backups.place
         self._data = config.server.data.absolute()
         self._state = self._load()
         self._turn = asyncio.Lock()
@@ -130,6 +150,9 @@ class Schedule:
         clock, times = self._world.clock, self._config.backups.at
         async with self._turn:
             await self._clean()
+        with suppress(OSError):
+            await asyncio.to_thread((self._data / TOLD).unlink)
+        await clear_alert(self._world, OFF)
         if self._state.made_at:  # The first backup begins at once, and shows wrong settings.
             await asyncio.sleep(LOOK_S)
         failed_for: float | None = None

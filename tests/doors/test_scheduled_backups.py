@@ -6,6 +6,7 @@ import json
 import os
 import random
 import re
+import shlex
 import shutil
 import signal
 import subprocess
@@ -18,6 +19,8 @@ from typing import Any
 import aiohttp
 import pytest
 
+from hearth.commands.checkup_backups import check_backups
+from hearth.config.load import load
 from tests import postgres
 from tests.command import hearth
 from tests.doors.test_backup import history, open_to_others, send
@@ -150,6 +153,56 @@ async def test_the_schedule_makes_a_tested_backup_that_a_new_machine_restores(ho
     assert "Another copy of this server" in home.alerts()["backup"]
     assert done("run", "--take-over", "--data", home.server.data)["sent_files"] == 0
     assert home.alerts() == {}
+
+
+async def test_a_start_without_the_place_raises_an_alert_until_it_is_cleared(home: Home) -> None:
+    server = home.server = home.start("data", **home.env)
+    with_place = dict(server.env)
+    without = {name: value for name, value in with_place.items() if name not in home.env}
+    told = server.data / "backups" / "off"
+
+    def restart(env: dict[str, str]) -> None:
+        assert server.stop() == 0
+        server.env = env
+        server.start()
+
+    async def doctor(env: dict[str, str]) -> str:
+        config = load(None, env, {"server.data": str(server.data)})
+        first, *_ = await asyncio.to_thread(check_backups, config)
+        return f"{first.state}: {first.text}"
+
+    server.operate("send_backup", {})
+    assert (await doctor(home.env)).startswith(f"ok: {home.place} has 1 backup")
+    assert f"warning: The running server sends its backups to {home.place}" in await doctor({})
+    restart(without)
+    await until(told.exists)
+    assert "trouble: The running server makes no backups" in await doctor(home.env)
+    restart(without)
+    assert "Backups have stopped" in home.alerts()["backup-off"]
+    restart(with_place)
+    await until(lambda: not home.alerts())
+    restart(without)
+    await until(told.exists)
+    assert server.operate("delete_alert", {"key": "backup-off"})["found"]
+    restart(without)
+    assert "makes no backups by itself" in await doctor({})
+    assert home.alerts() == {}
+
+
+def test_the_command_that_a_restore_prints_takes_the_place_over(home: Home) -> None:
+    file = home.root / "my settings.toml"
+    key = home.env["HEARTH_BACKUPS_PUBLIC_KEYS"]
+    file.write_text(f'[backups]\nplace = "{home.place}"\npublic_keys = ["{key}"]\ntest_days = 0\n')
+    server = home.start("data", **home.env)
+    server.operate("send_backup", {})
+    assert server.stop() == 0
+    for option, value in (("--config", file), ("--place", home.place)):
+        data = home.root / f"again{option}"
+        said = hearth("backups", "restore", option, value, "--key", home.key, "--data", data)
+        assert said.returncode == 0, said
+        words = shlex.split(said.stdout.partition(": hearth backups ")[2].splitlines()[0])
+        assert ("FILE" in words) == (option == "--place")
+        assert done(*(file if each == "FILE" else each for each in words))["backup"]
 
 
 async def test_files_of_a_bucket_are_in_the_backup_and_age_opens_it(

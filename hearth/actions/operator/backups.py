@@ -46,7 +46,10 @@ async def send_backup(here: AsOperator, body: BackupSend) -> Report:
     schedule = here.world.backup_schedule
     if schedule is None:
         text = "The server has no place for backups."
-        remedy = "Set place and public_keys in section [backups] of its settings, and restart it."
+        remedy = (
+            "Set place and public_keys in section [backups] of a settings file. Name this file with"
+            " --config, here and in `hearth serve`, and restart the server."
+        )
         return Report(backup_trouble=Trouble(text, remedy))
     await write_down(here, "send_backup")
     return await schedule.run(test=body.test, take_over=body.take_over)

@@ -37,6 +37,9 @@ class Report(Struct, kw_only=True):
 class BackupSchedule(Protocol):
     """Makes the scheduled backups of a server."""
 
+    place: str | None
+    """Where the backups go, as in the settings."""
+
     async def run(self, *, test: bool, take_over: bool) -> Report:
         """Make a backup now, and raise or clear the alerts about backups.
 
