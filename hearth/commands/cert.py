@@ -9,7 +9,8 @@ import click
 
 from hearth.commands.operator import Operator, by_first_operator
 from hearth.commands.ownership import acting_for_owner
-from hearth.edge.hosts import address_of, is_name
+from hearth.edge.addresses import own_ipv4
+from hearth.edge.hosts import address_of, has_labels
 from hearth.edge.whole_files import replace_file
 
 
@@ -63,16 +64,17 @@ def own_names() -> list[str]:
     host = socket.gethostname()
     if _is_name(host):
         names.append(host)
-    for family, far in ((socket.AF_INET, "192.0.2.1"), (socket.AF_INET6, "2001:db8::1")):
-        # Connecting a UDP socket only looks up the route.
-        with contextlib.suppress(OSError), socket.socket(family, socket.SOCK_DGRAM) as probe:
-            probe.connect((far, 9))
-            names.append(probe.getsockname()[0].partition("%")[0])
+    names.append(own_ipv4())
+    # Connecting a UDP socket only looks up the route.
+    with contextlib.suppress(OSError), socket.socket(socket.AF_INET6, socket.SOCK_DGRAM) as probe:
+        probe.connect(("2001:db8::1", 9))
+        names.append(probe.getsockname()[0].partition("%")[0])
     return [*dict.fromkeys(names)]
 
 
 def _is_name(name: str) -> bool:
-    return address_of(name) is not None or is_name(name.removeprefix("*."))
+    # Browsers refuse a name such as web.1, but containers have them, and programs accept them.
+    return address_of(name) is not None or has_labels(name.removeprefix("*."))
 
 
 def _make(folder: Path, names: list[str]) -> bool:

@@ -74,6 +74,11 @@ def _tell(page: str, claim: str) -> None:
         lines.append("It also works from another device.")
         if is_private(host):
             lines[-1] += f" From another network, replace {host} with the public address."
+    else:
+        lines.append(
+            "It works on this machine only. For other devices, connect this machine to their"
+            " network and restart, or set [setup] host to its address."
+        )
     if urlsplit(claim).hostname == LOOPBACK:
         lines.append(f"To try Hearth on this machine only, create your account here: {claim}")
     # Scripts read standard output, and the log is kept, so the link goes to neither.

@@ -29,14 +29,14 @@ def address_of(host: str) -> IPv4Address | IPv6Address | None:
 
 def is_name(host: str) -> bool:
     """Return whether a text is a host name in ASCII."""
-    labels = host.split(".")
-    return (
-        len(host) <= 253
-        and not labels[-1].isdecimal()
-        and all(
-            0 < len(label) < 64 and label.isascii() and label.replace("-", "").isalnum()
-            for label in labels
-        )
+    return has_labels(host) and not host.rpartition(".")[2].isdecimal()
+
+
+def has_labels(host: str) -> bool:
+    """Return whether a text has the form of a host name. Its last part may be a number."""
+    return len(host) <= 253 and all(
+        0 < len(label) < 64 and label.isascii() and label.replace("-", "").isalnum()
+        for label in host.split(".")
     )
 
 

@@ -148,7 +148,8 @@ def test_an_invalid_certificate_stops_the_start(tmp_path: Path) -> None:
 
 def test_a_new_certificate_has_the_same_authority(tmp_path: Path) -> None:
     data = tmp_path / "data"
-    made = cert(data, "--name", "chat.test", "--name", "192.0.2.7")
+    made = cert(data, "--name", "chat.test", "--name", "192.0.2.7", "--name", "web.1")
+    assert "web.1" in made["names"]
     folder = data / "tls"
     assert {"localhost", "127.0.0.1", "::1", "chat.test", "192.0.2.7"} <= set(made["names"])
     files = {file.name: stat.S_IMODE(file.stat().st_mode) for file in folder.iterdir()}

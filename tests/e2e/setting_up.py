@@ -56,10 +56,14 @@ async def choose_domain(owner: Reader) -> None:
     await page.get_by_role("button", name=f"Continue at {DOMAIN}").click()
 
 
-async def create_community(owner: Reader, name: str, icon: Path | None = None) -> str:
-    """Create a community after the first account, and open it. Return the link of its invite."""
+async def create_community(owner: Reader, name: str, icon: Path | None = None, udp: int = 0) -> str:
+    """Create a community after the first account, and open it. Return the link of its invite.
+
+    `udp` is the port for calls that the last page must name.
+    """
     page = owner.page
     await expect(page.get_by_role("heading", name="Create your community")).to_be_visible()
+    await expect(page.get_by_text("Voice: Living room")).to_be_visible()
     await page.get_by_role("textbox", name="Name").fill(name)
     if icon is not None:
         await page.locator("input[type=file]").set_input_files(icon)
@@ -67,6 +71,8 @@ async def create_community(owner: Reader, name: str, icon: Path | None = None) -
     await page.get_by_role("button", name="Create community").click()
     invite = await page.get_by_label("Invite link").input_value()
     await expect(page.get_by_alt_text("QR code")).not_to_have_js_property("naturalWidth", 0)
+    if udp:
+        await expect(page.get_by_text(f"UDP port {udp} must be open")).to_be_visible()
     await page.get_by_role("button", name=f"Open {name}").click()
     await owner.connected()
     return invite

@@ -1,5 +1,6 @@
 """The first three minutes in a browser: from the printed link to people who talk over HTTPS."""
 
+import re
 import socket
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -79,11 +80,23 @@ async def test_devices_at_home_learn_to_trust_the_server(browser: Browser, tmp_p
             await page.goto(f"https://127.0.0.2:{server.https_port}")
         async with trusting(browser, tmp_path / "hearth.crt", tmp_path / "home") as device:
             owner = await visit(device, help_page)
+            await expect(owner.page.get_by_text("Step 1 of 3")).to_be_visible()
             await owner.page.get_by_role("button", name="Continue securely").click()
+            await expect(owner.page.get_by_role("heading")).to_have_text("Create your account")
+            await expect(owner.page.get_by_text("Step 1 of 3")).to_be_visible()
             await owner.log_in("olga")
             Image.new("RGB", (64, 64), "teal").save(tmp_path / "icon.png")
-            invite = await create_community(owner, "Family", tmp_path / "icon.png")
-            guest = await visit(device, invite)
+            first = await create_community(
+                owner, "Family", tmp_path / "icon.png", server.https_port
+            )
+            await owner.page.get_by_role("button", name="Family").first.click()
+            await owner.page.get_by_role("menuitem", name="Invite people").click()
+            later = owner.page.get_by_role("dialog").get_by_role("textbox", name="Link")
+            through = re.compile(f"^http://127.0.0.2:{server.http_port}/trust#invite=.")
+            assert through.match(first)
+            await expect(later).to_have_value(through)
+            guest = await visit(device, await later.input_value())
+            await expect(guest.page.get_by_role("heading")).to_have_text("You're invited")
             await guest.page.get_by_role("button", name="Continue securely").click()
             await expect(guest.page.locator("img[src*='/icons/']")).to_be_visible()
             await guest.log_in("gus")

@@ -1,4 +1,5 @@
 // The first minutes of a server: how people reach it, and its first community.
+import { request } from "../api/client.ts";
 import { askAuthority, askSetup } from "../api/setup.ts";
 import type { Authority, Problem, SetupState, Way } from "../core/setup.ts";
 import { ChannelType, type Id } from "../core/types.ts";
@@ -10,7 +11,7 @@ export const setupState = (code: string): Promise<SetupState | Problem> => askSe
 
 export const chooseWay = (code: string, way: Way, host: string): Promise<SetupState | Problem> => askSetup({ code, way, host });
 
-export const ownAuthority = (): Promise<Authority | null> => askAuthority();
+export const ownAuthority = (): Promise<Authority | null> => askAuthority().catch(() => null);
 
 /** The names of the first channels of a community, and of their two categories. */
 export interface Starter {
@@ -30,6 +31,16 @@ export async function createFirst(name: string, icon: string | null, starter: St
   ];
   const made = await createWithChannels({ name, channels, system_channel_id: "10", ...(icon && { icon }) });
   return { guild: made.id, channel: made.system_channel_id as Id };
+}
+
+/** Return the UDP ports of calls, or none if the server does not tell them. */
+export async function voicePorts(): Promise<number[]> {
+  try {
+    const told: { routes: { protocol: string; port: number }[] } = await request("POST", "/voice/check");
+    return [...new Set(told.routes.filter((one) => one.protocol === "udp").map((one) => one.port))];
+  } catch {
+    return [];
+  }
 }
 
 /** Return the code of a new invite that is valid for a week. */

@@ -23,6 +23,8 @@ test.each([
   [`**${here}/channels/1/2** [there](https://discord.com/channels/1/2/3)`, [place, { ...place, message: "3" }]],
   [`${here}/channels/1/2 ${here}/channels/1/2`, [place]],
   [`<${here}/channels/1/2> \`${here}/invite/a\` ||${here}/invite/b||`, []],
+  ["http://chat.example:8080/trust#invite=abc", [{ invite: "abc" }]],
+  ["http://other.example/trust#invite=abc http://chat.example/trust#claim=abc", []],
   ["https://other.example/invite/abc https://discord.gg/abc", []],
   [`- ${here}/invite/a\n> ${here}/invite/b`, [{ invite: "a" }, { invite: "b" }]],
 ])("cards for %s", (text, cards) => expect(linkedHere(text, here)).toEqual(cards));

@@ -24,7 +24,7 @@ export type LinkedInvite = { invite: string };
 
 /** Maximum cards below a message. */
 const MOST_CARDS = 5;
-const HERE = /\/(?:channels|invite)\//;
+const HERE = /\/(?:channels\/|invite\/|trust#)/;
 
 /** Return the invites and places of this server that a message links to, without links in <angle brackets>. */
 export function linkedHere(text: string, origin: string): (LinkedInvite | LinkedPlace)[] {
@@ -32,8 +32,10 @@ export function linkedHere(text: string, origin: string): (LinkedInvite | Linked
   if (!HERE.test(text)) return [];
   const found = new Map<string, LinkedInvite | LinkedPlace>();
   for (const { url, hidden } of links(parse(text))) {
-    const { origin: from, pathname } = new URL(url);
-    const code = from === origin && /^\/invite\/([\w-]+)\/?$/.exec(pathname);
+    const { origin: from, hostname, pathname, hash } = new URL(url);
+    // In a home network, invites lead through the help page, which has plain HTTP and another port.
+    const helps = pathname === "/trust" && hostname === new URL(origin).hostname;
+    const code = helps ? /^#invite=([\w-]+)$/.exec(hash) : from === origin && /^\/invite\/([\w-]+)\/?$/.exec(pathname);
     const to = code ? { invite: code[1] as string } : linkedPlace(url, origin);
     if (to && !hidden && !text.includes(`<${url}`)) found.set(JSON.stringify(to), to);
   }

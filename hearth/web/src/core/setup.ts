@@ -34,6 +34,11 @@ export interface Authority {
   fingerprint: string;
 }
 
+/** Return the link of an invite. In a home network it leads through the help page, or new devices would show a warning. */
+export function inviteLink(code: string, origin: string, authority?: Authority | null): string {
+  return authority ? `${authority.url}#invite=${code}` : `${origin}/invite/${code}`;
+}
+
 export const DEVICES = ["ios", "android", "windows", "mac", "linux"] as const;
 export type Device = (typeof DEVICES)[number];
 

@@ -30,8 +30,10 @@ export const entry = texts("entry", {
     inviteOnly: "You need an invite",
     inviteOnlyIntro: "Ask a member of a community on this server for an invite link, and open it.",
   },
+  step: "Step {step} of {steps}",
   claim: {
     title: "Set up your server",
+    inSetup: "Create your account",
     intro: "Create the account that owns this server. This link works only once.",
     action: "Create account",
   },

@@ -5,7 +5,6 @@ export const setup = texts("setup", {
   title: "Set up your server",
   intro: "Browsers allow calls and notifications only over HTTPS. Hearth takes care of it.",
   loading: "Loading…",
-  step: "Step {step} of {steps}",
   invalid: "This link no longer works",
   question: "How do people reach this server?",
   ways: {
@@ -83,6 +82,8 @@ export const setup = texts("setup", {
 export const trust = texts("trust", {
   title: "Trust this server",
   intro: "Install its certificate once on each device. It's valid only for home networks, never for websites on the internet.",
+  invited: "You're invited",
+  invitedIntro: "Before your invite opens, this device must trust the server. Install its certificate once. It's valid only for home networks, never for websites on the internet.",
   device: "Your device",
   names: {
     ios: "iPhone, iPad",
@@ -131,6 +132,7 @@ export const welcome = texts("welcome", {
   intro: "You can change all of this later.",
   icon: "Choose an icon",
   channels: "Channels to start with",
+  voices: "Voice: {names}",
   sets: {
     friends: {
       title: "Friends and family",
@@ -162,5 +164,6 @@ export const welcome = texts("welcome", {
   copy: "Copy",
   open: "Open {community}",
   voice: "Calls need an open UDP port. {link}",
+  voiceAt: "For calls, UDP port {ports} must be open. {link}",
   voiceLink: "Test your connection",
 });

@@ -34,7 +34,7 @@ export const signIn = texts("signIn", {
   passkeys: {
     title: "Passkeys",
     intro: "Log in with your fingerprint, face or device PIN, without typing a name or a password.",
-    noDomain: "Passkeys need a server with a domain and HTTPS. Ask the person who runs this one.",
+    noDomain: "Passkeys need a server with a domain and HTTPS. In a home network, a name such as hearth.lan is enough: whoever runs the server adds it to the router, and puts it first in [tls] names.",
     noBrowser: "This browser doesn't support passkeys.",
     otherDomain: "Doesn't work here any more. It was created for {domain}.",
     added: "Added on {date}",

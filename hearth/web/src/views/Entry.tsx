@@ -5,13 +5,12 @@ import { logInWithPasskey } from "../actions/signIn.ts";
 import { problems } from "../core/account.ts";
 import { passkeysWork } from "../core/passkeys.ts";
 import { Refusal } from "../core/refusal.ts";
-import { common } from "../i18n/common.ts";
 import { entry as text } from "../i18n/entry.ts";
 import { session } from "../store/session.ts";
 import { Button } from "../ui/Button.tsx";
 import { TextField } from "../ui/Field.tsx";
-import { Flame } from "../ui/Icon.tsx";
-import { follow, navigate } from "../ui/router.ts";
+import { follow, navigate, path } from "../ui/router.ts";
+import { Brand } from "./Brand.tsx";
 import styles from "./Entry.module.css";
 import { arrive, InvitedTo, lookUp } from "./Invite.tsx";
 import { OtherWays } from "./OtherWays.tsx";
@@ -38,6 +37,8 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
   const [guarded, setGuarded] = createSignal(false);
   const invite = lookUp(() => (props.kind === "invite" ? props.code : null));
   const invited = () => props.kind === "invite";
+  /** Whether this form is a part of the setup. */
+  const settingUp = () => props.kind === "claim" && path() === "/welcome";
   const expired = () => (invite()?.found === null ? invite() : undefined);
 
   const step = (): Step => {
@@ -49,6 +50,7 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
   const title = () => {
     const lost = expired();
     if (lost) return lost.title;
+    if (settingUp()) return text.claim.inSetup;
     if (step() === "closed") return mode() === "invite" ? text.create.inviteOnly : text.create.closed;
     if (!invited() || step() === "second") return text[step() as Exclude<Step, "closed">].title;
     const found = invite()?.found;
@@ -114,16 +116,14 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
   return (
     <main class={styles.page}>
       <form
-        class={styles.card}
+        class={settingUp() ? `${styles.card} ${styles.wide}` : styles.card}
         novalidate
         onSubmit={(event) => {
           event.preventDefault();
           void submit();
         }}
       >
-        <p class={styles.brand}>
-          <Flame size={32} /> {common.brand}
-        </p>
+        <Brand step={settingUp() ? 1 : undefined} />
         <Show when={invite()?.found}>{(found) => <InvitedTo invite={found()} />}</Show>
         <div>
           <h1>{title()}</h1>

@@ -1,7 +1,9 @@
 // Settings of a community: overview, invites and bans here, the larger pages in files of their own.
 import { createResource, createSignal, type JSX, lazy, Match, Show, Suspense, Switch } from "solid-js";
 import { changeGuild, listBans, listInvites, revokeInvite, unban } from "../actions/guilds.ts";
+import { ownAuthority } from "../actions/setup.ts";
 import { iconUrl } from "../core/cdn.ts";
+import { inviteLink } from "../core/setup.ts";
 import type { Id, Invite } from "../core/types.ts";
 import { community as text } from "../i18n/community.ts";
 import { locale } from "../i18n/index.ts";
@@ -125,6 +127,7 @@ const MANY = 12;
 
 function Invites(props: { guildId: Id }): JSX.Element {
   const [list, { refetch }] = createResource(() => props.guildId, listInvites);
+  const [authority] = createResource(ownAuthority);
   const [query, setQuery] = createSignal("");
   const found = () => {
     const wanted = query().trim().toLowerCase();
@@ -145,7 +148,7 @@ function Invites(props: { guildId: Id }): JSX.Element {
               <b>{one.code}</b>
               <span class="soft small">{facts(one)}</span>
             </span>
-            <Button kind="quiet" icon="copy" onClick={() => void copy(`${location.origin}/invite/${one.code}`)}>
+            <Button kind="quiet" icon="copy" onClick={() => void copy(inviteLink(one.code, location.origin, authority()))}>
               {text.invites.copy}
             </Button>
             <Button kind="quiet" onClick={() => void attempt(() => revokeInvite(one.code)).then(() => refetch())}>

@@ -1,13 +1,9 @@
 // The parts that the pages of the setup share.
-import { createEffect, createUniqueId, For, type JSX, Show } from "solid-js";
-import { common } from "../i18n/common.ts";
-import { setup as text } from "../i18n/setup.ts";
-import { Flame, Icon } from "../ui/Icon.tsx";
+import { createEffect, createUniqueId, For, type JSX } from "solid-js";
+import { Icon } from "../ui/Icon.tsx";
+import { Brand } from "./Brand.tsx";
 import entry from "./Entry.module.css";
 import styles from "./Setup.module.css";
-
-/** The steps: the server with its first account, the community, and the invite. */
-const STEPS = 3;
 
 /** One page of the setup. */
 export function Page(props: { step?: number; title: string; intro: string; onSubmit?: () => void; children?: JSX.Element }): JSX.Element {
@@ -17,17 +13,14 @@ export function Page(props: { step?: number; title: string; intro: string; onSub
   return (
     <main class={entry.page}>
       <form
-        class={`${entry.card} ${styles.card}`}
+        class={`${entry.card} ${entry.wide} ${styles.card}`}
         novalidate
         onSubmit={(event) => {
           event.preventDefault();
           props.onSubmit?.();
         }}
       >
-        <p class={entry.brand}>
-          <Flame size={32} /> {common.brand}
-          <Show when={props.step}>{(step) => <span class={styles.step}>{text.step({ step: step(), steps: STEPS })}</span>}</Show>
-        </p>
+        <Brand step={props.step} />
         <div role="status">
           <h1>{props.title}</h1>
           <p class="soft">{props.intro}</p>

@@ -10,7 +10,7 @@ import styles from "./Setup.module.css";
 import { Page } from "./SetupParts.tsx";
 
 export default function Trust(): JSX.Element {
-  const [authority] = createResource(() => ownAuthority().catch(() => null));
+  const [authority] = createResource(ownAuthority);
   return (
     <Show when={authority()} fallback={<Page title={text.needless} intro={text.needlessIntro} />}>
       {(found) => <Steps authority={found()} />}
@@ -21,10 +21,14 @@ export default function Trust(): JSX.Element {
 function Steps(props: { authority: Authority }): JSX.Element {
   const [device, setDevice] = createSignal<Device>(deviceOf(navigator.userAgent, navigator.maxTouchPoints > 0));
   // Claim links and invites lead through this page.
-  const next = () => props.authority.origin + (hash().startsWith("claim=") ? "/welcome" : "/") + (hash() && `#${hash()}`);
+  const claims = () => hash().startsWith("claim=");
+  const invited = () => hash().startsWith("invite=");
+  const next = () => props.authority.origin + (claims() ? "/welcome" : "/") + (hash() && `#${hash()}`);
   return (
-    <Page title={text.title} intro={text.intro}>
-      <Choice label={text.device} value={device()} options={DEVICES.map((each) => [each, text.names[each]])} onChange={setDevice} />
+    <Page step={claims() ? 1 : undefined} title={invited() ? text.invited : text.title} intro={invited() ? text.invitedIntro : text.intro}>
+      <div class={styles.devices}>
+        <Choice label={text.device} value={device()} options={DEVICES.map((each) => [each, text.names[each]])} onChange={setDevice} />
+      </div>
       <ol class={styles.steps}>
         <li>
           <a href={device() === "ios" ? "/trust/hearth.mobileconfig" : "/trust/hearth.crt"} download={device() === "ios" ? undefined : ""}>
@@ -36,6 +40,10 @@ function Steps(props: { authority: Authority }): JSX.Element {
       <Show when={device() !== "ios" && device() !== "android"}>
         <p class="soft small">{text.firefox}</p>
       </Show>
+      <div class="small">
+        <p class="soft">{text.compare}</p>
+        <code>{props.authority.fingerprint.replace(/((?:\w\w:){7}\w\w):/g, "$1 ")}</code>
+      </div>
       <Button kind="primary" wide onClick={() => location.assign(next())}>
         {text.action}
       </Button>
@@ -44,8 +52,6 @@ function Steps(props: { authority: Authority }): JSX.Element {
         <img src="/qr/trust.svg" alt={text.qr} />
         <div class="small">
           <p>{text.others({ url: <b>{props.authority.url}</b> })}</p>
-          <p class="soft">{text.compare}</p>
-          <code>{props.authority.fingerprint.replace(/((?:\w\w:){7}\w\w):/g, "$1 ")}</code>
         </div>
       </div>
     </Page>

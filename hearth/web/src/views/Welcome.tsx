@@ -1,6 +1,7 @@
 // The last steps of the setup: the first community, and an invite to it.
 import { createSignal, type JSX, Show } from "solid-js";
-import { createFirst, firstInvite, ownAuthority } from "../actions/setup.ts";
+import { createFirst, firstInvite, ownAuthority, voicePorts } from "../actions/setup.ts";
+import { inviteLink } from "../core/setup.ts";
 import { dialogs } from "../i18n/dialogs.ts";
 import { welcome as text } from "../i18n/setup.ts";
 import { Avatar } from "../ui/Avatar.tsx";
@@ -35,12 +36,13 @@ export default function Welcome(): JSX.Element {
     const chosen = text.sets[set()];
     made ??= await createFirst(name().trim(), icon(), { texts, voices, text: listed(chosen.text), voice: listed(chosen.voice) });
     const [code, authority] = await Promise.all([firstInvite(made.channel), ownAuthority()]);
-    const link = authority ? `${authority.url}#invite=${code}` : `${location.origin}/invite/${code}`;
+    const link = inviteLink(code, location.origin, authority);
     setInvited({ path: `/channels/${made.guild}/${made.channel}`, code, link });
   });
   const options = SETS.map((value) => {
     const each = text.sets[value];
-    return { value, title: each.title, about: [...listed(each.text).map((one) => `#${one}`), ...listed(each.voice)].join(" · ") };
+    const written = listed(each.text).map((one) => `#${one}`);
+    return { value, title: each.title, about: `${written.join(" · ")}\n${text.voices({ names: each.voice })}` };
   });
   return (
     <Show when={!invited()} fallback={<Invite name={name().trim()} invited={invited() as Invited} />}>
@@ -70,6 +72,9 @@ export default function Welcome(): JSX.Element {
 }
 
 function Invite(props: { name: string; invited: Invited }): JSX.Element {
+  const [ports, setPorts] = createSignal("");
+  void voicePorts().then((found) => setPorts(found.join(", ")));
+  const link = () => <a href="/voice-check" target="_blank">{text.voiceLink}</a>;
   return (
     <Page step={3} title={text.invite} intro={text.inviteIntro}>
       <img class={styles.qr} src={`/qr/invite/${props.invited.code}.svg`} alt={text.qr} />
@@ -83,7 +88,7 @@ function Invite(props: { name: string; invited: Invited }): JSX.Element {
         {text.open({ community: props.name })}
       </Button>
       <p class={styles.foot}>
-        {text.voice({ link: <a href="/voice-check" target="_blank">{text.voiceLink}</a> })}
+        {ports() ? text.voiceAt({ ports: ports(), link: link() }) : text.voice({ link: link() })}
       </p>
     </Page>
   );

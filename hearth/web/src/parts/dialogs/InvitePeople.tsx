@@ -1,6 +1,8 @@
 // Creates an invite link and copies it.
 import { createResource, createSignal, type JSX } from "solid-js";
 import { createInvite } from "../../actions/guilds.ts";
+import { ownAuthority } from "../../actions/setup.ts";
+import { inviteLink } from "../../core/setup.ts";
 import type { Id } from "../../core/types.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
 import { channelName, channels } from "../../store/channels.ts";
@@ -25,10 +27,13 @@ export default function InvitePeople(props: { channelId: Id; onClose: () => void
   const [uses, setUses] = createSignal("0");
   const [invite] = createResource(
     () => ({ max_age: Number(age()), max_uses: Number(uses()) }),
-    (options) => createInvite(props.channelId, options),
+    async (options) => {
+      const [{ code }, authority] = await Promise.all([createInvite(props.channelId, options), ownAuthority()]);
+      return inviteLink(code, location.origin, authority);
+    },
   );
   const channel = () => channels[props.channelId];
-  const link = () => (invite.error || !invite.latest ? "" : `${location.origin}/invite/${invite.latest.code}`);
+  const link = () => (invite.error ? "" : (invite.latest ?? ""));
   return (
     <Dialog
       title={text.title({ community: guilds[channel()?.guild_id ?? ""]?.name ?? "" })}
