@@ -1,9 +1,8 @@
 #!/bin/sh
-# Installs programs for tests that PyPI does not have: chromium, firefox-esr, strace, nginx, caddy,
-# HAProxy, Pebble, minisign, age, openssl, coturn, PostgreSQL, Redis, Cassandra with Java 17, a C
-# compiler and discord.js. If
-# one is not available, the script names it, and the tests that need it are skipped. With CI=true,
-# tests of a missing storage server fail instead. The script always succeeds.
+# Installs programs for tests that PyPI does not have: browsers, proxies, storage servers, a test
+# authority, discord.js and others. If one is not available, the script names it, and the tests that
+# need it are skipped. With CI=true, tests of a missing storage server fail instead. The script always
+# succeeds.
 set -u
 cd "$(dirname "$0")/.."
 

@@ -18,10 +18,17 @@ from tests.command import hearth
 from tests.doors.conftest import Den
 from tests.harness import PASSWORD, Server
 
-CREATE = {"serve", "admin user create", "admin claim", "admin cert", "admin restore"}
+CREATE = {
+    "serve",
+    "admin user create",
+    "admin claim",
+    "admin cert",
+    "admin restore",
+    "backups restore",
+}
 """Commands for a first start. No other command can create a data directory."""
 
-WITHOUT_DATA = {"proxy"}
+WITHOUT_DATA = {"proxy", "backups key", "backups list", "doctor sso"}
 """Commands that never look at a data directory."""
 
 

@@ -67,7 +67,9 @@ MEDIA = """hertz => {
         analyser.getFloatFrequencyData(bins);
         let best = 0;
         for (let i = 1; i < bins.length; i += 1) if (bins[i] > bins[best]) best = i;
-        if (bins[best] > -60) found.push(best * ears.sampleRate / analyser.fftSize);
+        const peak = best * ears.sampleRate / analyser.fftSize;
+        // A track whose packets have stopped can keep an inaudible rumble.
+        if (bins[best] > -60 && peak > 50) found.push(peak);
       }
     }
     return found;

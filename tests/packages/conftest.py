@@ -37,10 +37,9 @@ def tree(tmp_path_factory: pytest.TempPathFactory, release: Release) -> Iterator
 
 
 @pytest.fixture
-def place(tmp_path: Path) -> Iterator[Path]:
+def place(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     """Return a folder that is deleted after the test, because each tree in it is large."""
-    folder = tmp_path / "place"
-    folder.mkdir()
+    folder = tmp_path_factory.mktemp("p")  # The path of a Unix socket has at most 107 bytes.
     yield folder
     shutil.rmtree(folder)
 
