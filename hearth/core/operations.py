@@ -16,12 +16,24 @@ BODY_BYTES = 1 << 20
 """Default maximum size of a request body without its files, in bytes."""
 
 
+ANY_SCOPE = "*"
+"""As `oauth` of an operation: every valid Bearer token is enough."""
+
+
+class Bearer(Struct, frozen=True, gc=False):
+    """An OAuth2 access token, with which an application acts for a person."""
+
+    application_id: int
+    scopes: tuple[str, ...]
+    expires_at_ms: int
+
+
 class Principal(Struct, frozen=True, gc=False, kw_only=True):
     """The caller: a person, a bot, the operator, the server itself, or somebody unknown.
 
     `kind` is user, bot, operator, system or anonymous. `token` is the hash of the token. `mfa`
     tells whether the account has a second factor, and `content` whether a bot may read the contents
-    of messages in guilds.
+    of messages in guilds. With `bearer`, an application calls for the person, and has no `token`.
     """
 
     kind: str
@@ -29,6 +41,7 @@ class Principal(Struct, frozen=True, gc=False, kw_only=True):
     token: bytes = b""
     mfa: bool = False
     content: bool = False
+    bearer: Bearer | None = None
 
 
 OPERATOR = Principal(kind="operator")
@@ -79,6 +92,7 @@ class Operation(Struct, frozen=True, kw_only=True):
     verb: Verb
     body_bytes: int = BODY_BYTES
     files: int = 0
+    oauth: str = ""
 
     @property
     def reply(self) -> Any:
@@ -108,13 +122,15 @@ def operation(
     status: int | None = None,
     body_bytes: int = BODY_BYTES,
     files: int = 0,
+    oauth: str = "",
 ) -> Callable[[Verb], Verb]:
     """Declare the function below as an operation. Its name is Discord's operationId.
 
     The type of the first parameter is the scope. `body` and `query` are the request's Structs, and
     the other parameters come from the path. `needs` are permissions. With `commits`, the gate holds
     the lock of the home. Operations with the same `bucket` share a rate limit. `files` is the
-    permission for files in the body; without it, files are refused.
+    permission for files in the body; without it, files are refused. `oauth` is the OAuth2 scope
+    that a Bearer token needs; without it, Bearer tokens are refused.
     """
 
     def declare(verb: Verb) -> Verb:
@@ -143,6 +159,7 @@ def operation(
             verb=verb,
             body_bytes=body_bytes,
             files=files,
+            oauth=oauth,
         )
         return verb
 

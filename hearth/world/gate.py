@@ -7,10 +7,10 @@ from typing import Any
 from msgspec import Struct
 
 from hearth.core.deferred import refuse_deferred
-from hearth.core.errors import Refused
+from hearth.core.errors import MISSING_SCOPE, UNAUTHORIZED, Refused
 from hearth.core.limits import Limit
 from hearth.core.models.attachments import Upload
-from hearth.core.operations import Operation, Principal, Reply
+from hearth.core.operations import ANY_SCOPE, Bearer, Operation, Principal, Reply
 from hearth.world.activity import DEEDS
 from hearth.world.home import Home
 from hearth.world.limits import count_call
@@ -58,6 +58,8 @@ async def call(
     taken, so a slow upload delays nobody. If the home changes meanwhile, access and permissions are
     checked again.
     """
+    if who.bearer is not None:
+        _check_bearer(operation, who.bearer)
     scope: type[Scope] = operation.scope
     sent = Sent(body=body, query=query, reason=reason, uploads=uploads)
     try:
@@ -95,6 +97,14 @@ async def call(
         refused.limit = limit
         raise
     return Reply(value, limit)
+
+
+def _check_bearer(operation: Operation, bearer: Bearer) -> None:
+    """Refuse a Bearer token unless the operation names one of its scopes."""
+    if not operation.oauth:
+        raise Refused(UNAUTHORIZED)
+    if operation.oauth != ANY_SCOPE and operation.oauth not in bearer.scopes:
+        raise Refused(MISSING_SCOPE)
 
 
 async def count(world: World, operation: Operation, who: Principal, params: Params) -> Limit | None:

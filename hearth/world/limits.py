@@ -2,7 +2,7 @@
 
 from hearth.core.errors import rate_limited
 from hearth.core.limits import Bucket, Limit, Rate
-from hearth.core.operations import Principal
+from hearth.core.operations import Bearer, Principal
 from hearth.world.home import Home
 from hearth.world.world import World
 
@@ -22,7 +22,7 @@ def count_call(
         return None
     most = max(1, int(rate.limit * world.settings.scale))
     now = world.clock.now()
-    key = bucket_name, major, who.user_id
+    key = bucket_name, major, who.user_id if who.bearer is None else _for_person(who, who.bearer)
     if rate.per < LONG_S:
         buckets = home.busy.buckets
         bucket = buckets.get(key)
@@ -43,6 +43,11 @@ def count_call(
     return limit
 
 
+def _for_person(who: Principal, bearer: Bearer) -> int:
+    """Return the key of an application's calls for a person. They leave the person's own limits."""
+    return who.user_id ^ bearer.application_id
+
+
 GLOBAL_PER_S = 50
 
 
@@ -55,11 +60,12 @@ class Everywhere:
 
     def count(self, who: Principal) -> None:
         """Count a request; raise a 429 if the user had too many within the second."""
-        bucket = self._buckets.get(who.user_id)
+        key = who.user_id if who.bearer is None else _for_person(who, who.bearer)
+        bucket = self._buckets.get(key)
         if bucket is None:
             if len(self._buckets) > 50_000:
                 self._buckets.clear()
-            bucket = self._buckets[who.user_id] = Bucket()
+            bucket = self._buckets[key] = Bucket()
         now = self._world.clock.now()
         if not bucket.count(max(1, int(GLOBAL_PER_S * self._world.settings.scale)), 1.0, now):
             raise rate_limited(
