@@ -25,9 +25,9 @@ from hearth.world.home import Home
 from tests.doors.inside import Client, Inside, token_of
 from tests.doors.oracle import PRIVATE, Oracle, plain, shown, visible
 
-WORLDS = 200
+WORLDS = 100
 STEPS = 40
-SOAK = 10 if os.environ.get("HEARTH_SOAK") == "1" else 1
+SOAK = 20 if os.environ.get("HEARTH_SOAK") == "1" else 1
 
 pytestmark = pytest.mark.timeout(120 * SOAK)
 

@@ -158,6 +158,7 @@ async def seen(look: Callable[[], Awaitable[dict[str, int]]], width: range) -> N
         raise AssertionError(f"{last} is not {width}, after {decoded} frames") from None
 
 
+@pytest.mark.soak
 async def test_people_in_firefox_and_chromium_hear_and_see_each_other(
     server: Server, browser: Browser, firefox: Firefox
 ) -> None:

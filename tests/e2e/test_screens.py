@@ -122,7 +122,11 @@ class Visit:
         assert "\n".join(self.eye.faults) == ""
 
 
-@pytest_asyncio.fixture(scope="module", loop_scope="session", params=["wide", "narrow"])
+@pytest_asyncio.fixture(
+    scope="module",
+    loop_scope="session",
+    params=["wide", pytest.param("narrow", marks=pytest.mark.soak)],
+)
 async def visit(
     request: pytest.FixtureRequest,
     chromium: Browser,

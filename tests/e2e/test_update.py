@@ -74,7 +74,7 @@ IS_BACK = (
 """Whether the first message is at its former place."""
 
 
-@pytest.mark.parametrize("workers", ["allow", "block"])
+@pytest.mark.parametrize("workers", ["allow", pytest.param("block", marks=pytest.mark.soak)])
 async def test_an_update_keeps_everything_typed(
     server: Server, browser: Browser, clients: Callable[[str], Client], tmp_path: Path, workers: str
 ) -> None:

@@ -344,7 +344,9 @@ async def test_a_camera_is_sent_only_to_viewers(
 
 
 @pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup")
-@pytest.mark.parametrize(("width", "scheme"), [(1440, "light"), (390, "dark")])
+@pytest.mark.parametrize(
+    ("width", "scheme"), [(1440, "light"), pytest.param(390, "dark", marks=pytest.mark.soak)]
+)
 async def test_a_shared_screen_is_sent_only_to_people_who_watch(
     server: Server, browser: Browser, rooms: tuple[str, str], width: int, scheme: str
 ) -> None:
@@ -571,6 +573,7 @@ async def test_voice_reconnects_after_disconnects_and_restarts(
     assert ann.faults == bob.faults == []
 
 
+@pytest.mark.soak
 async def test_calls_continue_after_a_crash_of_the_voice_process(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:

@@ -87,6 +87,7 @@ async def level(person: Speaker, wanted: Callable[[float], bool]) -> float:
     return last
 
 
+@pytest.mark.soak
 async def test_noise_suppression_keeps_the_voice(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:
@@ -337,6 +338,7 @@ SIDES = """async () => {
 """Return whether there is sound only on the left channel."""
 
 
+@pytest.mark.soak
 async def test_the_audio_of_a_shared_screen_is_stereo(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:

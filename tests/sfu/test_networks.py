@@ -2,6 +2,8 @@
 
 import asyncio
 
+import pytest
+
 from hearth.sfu import rtcp
 from tests.sfu.call import Call, virtual
 from tests.sfu.film import RATES
@@ -63,6 +65,7 @@ async def test_ten_percent_loss_both_ways_is_hardly_visible(call: Call):
 
 
 @virtual
+@pytest.mark.soak
 async def test_five_percent_random_loss_keeps_the_video_quality(call: Call):
     """The same loss does not stop the quality from rising again when there is bandwidth."""
     await call.films(11)
@@ -151,6 +154,7 @@ async def test_the_configured_bitrate_is_never_exceeded(call: Call):
 
 
 @virtual
+@pytest.mark.soak
 async def test_a_hundred_participants_hear_the_loudest_and_see_chosen_cameras(call: Call):
     loop = asyncio.get_running_loop()
     speakers = [(await call.come(11 + each, audio_slots=0))[1] for each in range(12)]
