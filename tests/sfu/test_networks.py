@@ -64,8 +64,8 @@ async def test_ten_percent_loss_both_ways_is_hardly_visible(call: Call):
     assert watch.longest_gap(began) < 1.0
 
 
-@virtual
 @pytest.mark.soak
+@virtual
 async def test_five_percent_random_loss_keeps_the_video_quality(call: Call):
     """The same loss does not stop the quality from rising again when there is bandwidth."""
     await call.films(11)
@@ -153,8 +153,8 @@ async def test_the_configured_bitrate_is_never_exceeded(call: Call):
         await call.until(lambda watch=watch: watch.layer == "f", 30)
 
 
-@virtual
 @pytest.mark.soak
+@virtual
 async def test_a_hundred_participants_hear_the_loudest_and_see_chosen_cameras(call: Call):
     loop = asyncio.get_running_loop()
     speakers = [(await call.come(11 + each, audio_slots=0))[1] for each in range(12)]
