@@ -23,6 +23,7 @@ from hearth.core.models.accounts import (
     SecondFactor,
     TokenUse,
 )
+from hearth.core.models.application_emojis import ApplicationEmoji
 from hearth.core.models.assets import Asset
 from hearth.core.models.attachments import PendingUpload, StoredFile
 from hearth.core.models.audit import AuditEntry
@@ -40,6 +41,7 @@ from hearth.core.models.notifying import Decisions
 from hearth.core.models.operators import Alert, OperatorEntry
 from hearth.core.models.presence import Presence, frugal
 from hearth.core.models.private import Recipient, as_member
+from hearth.core.models.request_log import RequestLog
 from hearth.core.models.roles import Role
 from hearth.core.models.saved import SavedMessage
 from hearth.core.models.scheduled import ScheduledMessage
@@ -73,6 +75,8 @@ Noun = (
     | UsedChallenge
     | Identity
     | Application
+    | ApplicationEmoji
+    | RequestLog
     | ReadState
     | Mention
     | AuditEntry

@@ -49,6 +49,7 @@ from hearth.core.voice_nodes import VoiceNodes
 from hearth.edge.tasks import Tasks
 from hearth.world.activity import Activity
 from hearth.world.alerting import Alerting
+from hearth.world.applications import Applications
 from hearth.world.calls import Calls
 from hearth.world.counters import Counters
 from hearth.world.counting import Counting
@@ -154,6 +155,7 @@ class World:
         self.counters = Counters()
         self.users = Users(directory)
         self.tokens = Tokens(directory, self.users)
+        self.applications = Applications(directory)
         self.ties = Ties(directory)
         self.read_marks = ReadMarks(directory, tasks)
         self.activity = Activity(clock)
@@ -456,6 +458,7 @@ class World:
         if (commit.save or commit.delete) and not is_presence:
             self.users.learn(commit)
             self.tokens.learn(commit)
+            self.applications.learn(commit)
             self.ties.learn(commit)
         home = self.homes.get(commit.home)
         before = None

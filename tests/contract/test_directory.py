@@ -77,6 +77,8 @@ async def test_saving_a_record_again_replaces_it(world: SqlDirectory) -> None:
         replace(worlds.role, permissions=0, bot_id=None),
         replace(worlds.ann_member, roles=(), nick=None, deaf=False),
         replace(worlds.ann, username="anna"),
+        replace(worlds.application_emoji, name="cross"),
+        replace(worlds.request_log, refusals=()),
         replace(worlds.token, created_at_ms=1),
         replace(worlds.credential, password_hash="x"),
         replace(worlds.application, flags=0),
@@ -167,6 +169,7 @@ async def test_deleting_a_guild_deletes_its_records(world: SqlDirectory) -> None
     left = [worlds.ann, worlds.bob, worlds.bot, worlds.credential, worlds.token, worlds.application]
     left += [worlds.token_use, worlds.account, worlds.second_factor, worlds.recovery_code]
     left += [worlds.reset_link, *worlds.SIGN_IN]
+    left += [worlds.application_emoji, worlds.request_log]
     left += [worlds.look, worlds.dm, worlds.ann_recipient, worlds.bob_recipient]
     left += [worlds.friend, worlds.note, worlds.setting, worlds.notification_settings]
     left += [
@@ -180,6 +183,8 @@ async def test_deleting_a_guild_deletes_its_records(world: SqlDirectory) -> None
     left += [worlds.device, worlds.device_use]
     assert same(await everything(world), left)
     assert {name for name, found in (await rows(world)).items() if found} == {
+        "application_emojis",
+        "request_logs",
         "users", "credentials", "tokens", "applications", "channels", "recipients",
         "operator_log", "token_uses", "accounts", "second_factors", "recovery_codes", "links",
         "alerts",

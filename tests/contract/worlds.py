@@ -13,6 +13,7 @@ from hearth.core.models.accounts import (
     SecondFactor,
     TokenUse,
 )
+from hearth.core.models.application_emojis import ApplicationEmoji
 from hearth.core.models.assets import Asset
 from hearth.core.models.attachments import Attachment, PendingUpload, StoredFile
 from hearth.core.models.audit import AuditEntry
@@ -29,6 +30,7 @@ from hearth.core.models.mentions import Mention
 from hearth.core.models.notifying import Decision, Decisions
 from hearth.core.models.operators import Alert, OperatorEntry
 from hearth.core.models.private import Recipient
+from hearth.core.models.request_log import Refusal, RequestLog
 from hearth.core.models.roles import Role
 from hearth.core.models.saved import SavedMessage
 from hearth.core.models.scheduled import ScheduledMessage
@@ -96,7 +98,24 @@ application = Application(
     flags=1 << 18,
     public_key=b"\x05\xfa",
     private_key=b"\x06\xf9",
+    description="It's a bot",
+    icon="i3",
+    cover_image="c1",
+    tags=("games",),
+    bot_public=True,
+    bot_require_code_grant=True,
+    redirect_uris=("https://bot.example.org/back",),
+    secret_hash=b"\x07\xf8",
+    interactions_endpoint_url="https://bot.example.org/interactions",
+    install_scopes=("bot",),
+    install_permissions=1 << 52,
+    custom_install_url="https://bot.example.org/add",
 )
+application_emoji = ApplicationEmoji(
+    id=961, application_id=application.id, name="tick", user_id=ANN, animated=True
+)
+refusal = Refusal(source="gateway", subject="Identify", reason="No", remedy="Yes", at_ms=3)
+request_log = RequestLog(application_id=application.id, refusals=(refusal,))
 guild = Guild(
     id=GUILD,
     name="Gärten 🌱",
@@ -416,6 +435,8 @@ WORLD: list[Struct] = [
     entry,
     operator_entry,
     alert,
+    application_emoji,
+    request_log,
     application,
     reset_link,
     recovery_code,
@@ -456,6 +477,8 @@ async def everything(directory: Directory) -> list[Struct]:
         await directory.credential(ANN),
         await directory.token(token.hash),
         await directory.application_of(BOT),
+        *await directory.application_emojis(application.id),
+        await directory.request_log(application.id),
         await directory.account(ANN),
         await directory.second_factor(ANN),
     ]

@@ -676,6 +676,7 @@ INTERNAL = {
     "renew_password_hash",
     "confirm_login",
     "make_application_keys",
+    "store_refusals",
     "set_password",
     "set_disabled",
     "set_operator",

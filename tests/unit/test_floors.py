@@ -34,7 +34,8 @@ FLOORS = {
 }
 
 # Subjects of actions/. Each may import only from those before it.
-SUBJECTS = ("messages", "voice", "guilds", "people", "notifications", "operator")
+SUBJECTS = ("messages", "voice", "guilds", "people", "webhooks", "bots", "oauth",
+            "notifications", "operator")  # fmt: skip
 
 # Pure files outside core, which follow the rules of core. A file can be listed before it exists.
 PURE = {

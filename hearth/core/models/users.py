@@ -1,5 +1,7 @@
 """Users, their credentials, tokens and bot applications (Discord reference, "User resource")."""
 
+import hashlib
+import hmac
 from functools import lru_cache
 from typing import Annotated
 
@@ -55,7 +57,9 @@ class Application(Struct, frozen=True, gc=False, kw_only=True):
     """A bot's application. `flags` has the privileged intents that it may use.
 
     The Ed25519 keys sign interactions. `private_key` is sealed with the server's key. Both are
-    None in applications of older versions until their first use.
+    None in applications of older versions until their first use. `secret_hash` is the SHA-256 of
+    the client secret, if there is one. `install_scopes` and `install_permissions` are the defaults
+    of the link that adds the bot.
     """
 
     id: int
@@ -65,6 +69,29 @@ class Application(Struct, frozen=True, gc=False, kw_only=True):
     flags: int = 0
     public_key: bytes | None = None
     private_key: bytes | None = None
+    description: str = ""
+    icon: str | None = None
+    cover_image: str | None = None
+    tags: tuple[str, ...] = ()
+    bot_public: bool = False
+    bot_require_code_grant: bool = False
+    redirect_uris: tuple[str, ...] = ()
+    secret_hash: bytes | None = None
+    interactions_endpoint_url: str | None = None
+    install_scopes: tuple[str, ...] = ()
+    install_permissions: int = 0
+    custom_install_url: str | None = None
+
+
+def hash_of_secret(secret: str) -> bytes:
+    """Return the stored form of a client secret."""
+    return hashlib.sha256(secret.encode(errors="replace")).digest()
+
+
+def is_client_secret(application: Application, secret: str) -> bool:
+    """Return whether this is the application's client secret."""
+    stored = application.secret_hash
+    return stored is not None and hmac.compare_digest(stored, hash_of_secret(secret))
 
 
 class ReadState(Struct, frozen=True, gc=False, kw_only=True):

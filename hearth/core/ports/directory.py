@@ -10,6 +10,7 @@ from msgspec import Struct
 
 from hearth.core.models.guilds import Snapshot
 from hearth.core.ports.accounts import Accounts
+from hearth.core.ports.applications import Applications
 from hearth.core.ports.devices import Devices
 from hearth.core.ports.files import Files
 from hearth.core.ports.guilds import Guilds
@@ -25,6 +26,7 @@ from hearth.core.ports.unread import Unread
 
 class Directory(
     Accounts,
+    Applications,
     Devices,
     Files,
     Guilds,

@@ -67,6 +67,7 @@ class Copies:
         """Read users and tokens, because an owner may have changed them without telling it."""
         world, gateway = self._world, self._gateway
         world.tokens.clear()
+        world.applications.clear()
         world.ties.clear()
         await world.users.read_again()
         sessions = list(gateway.sessions.values())

@@ -14,7 +14,7 @@ from hearth.store.directory.accounts import (
     TOKEN_USES,
     TOKENS,
 )
-from hearth.store.directory.applications import APPLICATIONS
+from hearth.store.directory.applications import APPLICATION_EMOJIS, APPLICATIONS, REQUEST_LOGS
 from hearth.store.directory.assets import ASSETS
 from hearth.store.directory.attachments import ATTACHMENTS, UPLOADS
 from hearth.store.directory.audit import AUDIT_LOG
@@ -63,6 +63,8 @@ TABLES: tuple[Table[Any], ...] = (
     USED_CHALLENGES,
     IDENTITIES,
     APPLICATIONS,
+    APPLICATION_EMOJIS,
+    REQUEST_LOGS,
     GUILDS,
     CHANNELS,
     ROLES,

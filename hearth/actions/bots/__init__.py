@@ -1,0 +1,1 @@
+"""Applications and their bots: settings, emojis, commands and interactions."""

@@ -1,0 +1,92 @@
+"""The request log: each process notes refusals, and the owner of the bot's home stores them."""
+
+import asyncio
+from collections.abc import Sequence
+from contextlib import suppress
+
+from msgspec import Struct
+
+from hearth.core.errors import Refused
+from hearth.core.models.request_log import Refusal, RequestLog, Source, merged
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.ports.failures import Unavailable
+from hearth.world.gate import call
+from hearth.world.scopes import OfUser
+from hearth.world.world import World
+
+GATHER_S = 1.0
+"""Seconds for which a process gathers the refusals of an application before it stores them."""
+
+MOST_CHARACTERS = 300
+"""Maximum length of each text in an entry."""
+
+MOST_DETAILS = 10
+"""Maximum wrong fields or missing permissions in an entry."""
+
+
+class Noted(Struct):
+    """Refusals that one process has gathered."""
+
+    refusals: tuple[Refusal, ...]
+
+
+def note_refusal(
+    world: World,
+    application_id: int,
+    source: Source,
+    subject: str,
+    *,
+    reason: str,
+    remedy: str,
+    code: int = 0,
+    status: int = 0,
+    details: Sequence[str] = (),
+) -> None:
+    """Add an entry to an application's request log, from any process, without waiting.
+
+    A bot has the ID of its application. `Refusal` explains the arguments. No text may hold a token
+    or something that a member wrote.
+    """
+    refusal = Refusal(
+        source=source,
+        subject=_short(subject),
+        reason=_short(reason),
+        remedy=remedy,
+        code=code,
+        status=status,
+        details=tuple(map(_short, details[:MOST_DETAILS])),
+        at_ms=world.wall_ms(),
+    )
+    waiting = world.applications.refusals
+    if application_id not in waiting:
+        with suppress(RuntimeError):  # The process is stopping.
+            world.tasks.start(_store_soon(world, application_id), name="request-log")
+    waiting[application_id] = merged([refusal, *waiting.get(application_id, ())])
+
+
+def _short(text: str) -> str:
+    """Return a text that every database can store."""
+    return text[:MOST_CHARACTERS].encode(errors="replace").decode().replace("\0", "?")
+
+
+async def _store_soon(world: World, application_id: int) -> None:
+    await asyncio.sleep(GATHER_S)
+    await store_noted(world, application_id)
+
+
+async def store_noted(world: World, application_id: int) -> None:
+    """Store what this process has noted for an application. If storage fails, it is dropped."""
+    refusals = world.applications.refusals.pop(application_id, ())
+    if refusals:
+        with suppress(Refused, Unavailable):
+            at = {"user_id": application_id}
+            await call(world, OPERATIONS["store_refusals"], SYSTEM, at, Noted(refusals))
+
+
+@operation(commits=True)
+async def store_refusals(here: OfUser, body: Noted) -> None:
+    """Add refusals to a request log, under the lock of the bot's home."""
+    world, application_id = here.world, int(here.params["user_id"])
+    log = await world.directory.request_log(application_id)
+    refusals = merged([*body.refusals, *(log.refusals if log else ())])
+    await world.write([RequestLog(application_id=application_id, refusals=refusals)])

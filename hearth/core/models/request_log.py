@@ -1,0 +1,49 @@
+"""The request log: the last refusals of an application, with their reasons and remedies."""
+
+from collections.abc import Iterable
+from typing import Literal
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+MOST_REFUSALS = 100
+"""Maximum entries in the request log of one application."""
+
+Source = Literal["rest", "gateway", "interaction"]
+
+
+class Refusal(Struct, frozen=True, gc=False, kw_only=True):
+    """One entry. It never holds a token or the text of a message.
+
+    `subject` names the request, such as "POST /channels/1/messages". `code` is the error's code or
+    the gateway's close code, and `status` the HTTP status; 0 stands for none. `details` are the
+    wrong fields or the missing permissions. An entry stands for `count` equal refusals, the last of
+    them at `at_ms`.
+    """
+
+    source: Source
+    subject: str
+    reason: str
+    remedy: str
+    code: int = 0
+    status: int = 0
+    details: tuple[str, ...] = ()
+    at_ms: int = 0
+    count: int = 1
+
+
+class RequestLog(Struct, frozen=True, gc=False, kw_only=True):
+    """The refusals of an application, the newest first."""
+
+    application_id: int
+    refusals: tuple[Refusal, ...] = ()
+
+
+def merged(refusals: Iterable[Refusal]) -> tuple[Refusal, ...]:
+    """Return the newest refusals, the newest first. Equal ones become one entry with a count."""
+    found: dict[Refusal, Refusal] = {}
+    for each in sorted(refusals, key=lambda each: -each.at_ms):
+        key = replace(each, at_ms=0, count=1)
+        newer = found.get(key)
+        found[key] = each if newer is None else replace(newer, count=newer.count + each.count)
+    return tuple(found.values())[:MOST_REFUSALS]
