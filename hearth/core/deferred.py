@@ -36,14 +36,6 @@ _FORUMS = "forum and media channels come with threads"
 _OAUTH2 = "bots gather people with the OAuth2 scope gdm.join"
 
 ROWS: tuple[Deferred, ...] = (
-    *(
-        row
-        for operation in ("create_message", "update_message")
-        for row in (
-            Deferred(operation, "components", "bots", "components come with interactions"),
-            Deferred(operation, "flags", "bots", "components come with interactions", bits=1 << 15),
-        )
-    ),
     Deferred("create_message", "poll", "community", "there are no polls yet"),
     Deferred("create_message", "shared_client_theme", "client", "themes belong to the client"),
     Deferred(

@@ -193,7 +193,7 @@ def plain_text(message: Message, name: Callable[[str, int], str], words: Notices
             return f":{found[kind]}:"
         return words.spoiler if kind == "spoiler" else ""
 
-    text = " ".join(_MARKUP.sub(plain, message.content).split())
+    text = " ".join(_MARKUP.sub(plain, message.text).split())
     if not text:
         return _without_text(message, words)
     return text if len(text) <= MOST_TEXT else f"{text[: MOST_TEXT - 1].rstrip()}…"

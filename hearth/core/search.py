@@ -145,7 +145,7 @@ def document(
 ) -> Document:
     """Return what the index keeps of a message. `replied_to` is the author of the original."""
     embeds = [] if message.embeds is None else _decode(message.embeds)
-    texts = [message.content]
+    texts = [message.text]
     if message.attachments:
         texts += [file.title or file.filename for file in own_files(message)]
     for embed in embeds:
@@ -207,7 +207,7 @@ def _tags(message: Message, home: int, author_type: str, embeds: list[_Embed]) -
         yield "e"
     if message.reference is not None and message.shows_referenced:
         yield f"q{message.reference.message_id}"
-    yield from _link_tags(message.content)
+    yield from _link_tags(message.text)
     for embed in embeds:
         yield from _embed_tags(embed)
     for file in own_files(message) if message.attachments else ():

@@ -242,7 +242,13 @@ def problems(kind: Any, value: Any, path: tuple[str | int, ...] = ()) -> Iterato
             yield path, "BASE_TYPE_REQUIRED", "This field is required"
     elif isinstance(value, dict) and (Struct in kinds or dict in kinds):
         at = kinds.index(Struct if Struct in kinds else dict)
-        yield from _in_dict(*options[at], cast("dict[str, Any]", value), path)
+        fields = cast("dict[str, Any]", value)
+        if kinds[at] is Struct and options[at][0].__struct_config__.tag is not None:
+            yield from _in_tagged(
+                [each for each, _ in options if each is not NoneType], fields, path
+            )
+        else:
+            yield from _in_dict(*options[at], fields, path)
     elif isinstance(value, list) and list in kinds:
         yield from _in_list(*options[kinds.index(list)], cast("list[Any]", value), path)
     elif not _fits(kind, value):
@@ -271,6 +277,23 @@ def _in_dict(
             yield from problems(field.type, value[name], (*path, name))
         elif field.required:
             yield (*path, name), "BASE_TYPE_REQUIRED", "This field is required"
+
+
+def _in_tagged(
+    structs: list[type[Struct]], value: dict[str, Any], path: tuple[str | int, ...]
+) -> Iterator[Problem]:
+    """Yield the problems of an object whose key `type` selects one of several Structs."""
+    tag = value.get("type")
+    by_tag = {each.__struct_config__.tag: each for each in structs}
+    if type(tag) in (int, str) and tag in by_tag:
+        yield from _in_dict(by_tag[tag], _NO_LIMITS, value, path)
+    elif "type" not in value and len(structs) == 1:
+        yield from _in_dict(structs[0], _NO_LIMITS, value, path)
+    elif tag is None:
+        yield (*path, "type"), "BASE_TYPE_REQUIRED", "This field is required"
+    else:
+        tags = ", ".join(map(repr, sorted(cast("Iterable[int]", by_tag))))
+        yield (*path, "type"), "UNION_TYPE_CHOICES", f"Value must be one of ({tags})."
 
 
 def _in_list(

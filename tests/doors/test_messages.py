@@ -277,9 +277,7 @@ async def test_allowed_mentions_apply_to_replies(den: Den) -> None:
 @pytest.mark.parametrize(
     ("name", "value"),
     [
-        ("components", [{"type": 1}]),
         ("poll", {"question": {"text": "?"}}),
-        ("flags", 1 << 15),
         ("message_reference", {"type": 1, "message_id": "5", "channel_id": "5"}),
     ],
 )

@@ -433,8 +433,10 @@ def test_each_deferred_parameter_is_refused_by_name(row: Any) -> None:
 
 def test_several_deferred_parameters_are_named_together() -> None:
     with pytest.raises(Refused) as refused:
-        refuse_deferred("create_message", make(MessageCreate, poll={"a": 1}, components=[1]))
-    assert refused.value.body["errors"].keys() == {"poll", "components"}
+        refuse_deferred(
+            "create_message", make(MessageCreate, poll={"a": 1}, shared_client_theme=[1])
+        )
+    assert refused.value.body["errors"].keys() == {"poll", "shared_client_theme"}
 
 
 # Comparison of our own validation with msgspec

@@ -10,6 +10,7 @@ import msgspec
 from msgspec import UNSET, UnsetType
 
 from hearth.actions.messages.attachments import attach, delete_files
+from hearth.actions.messages.components import require_bot
 from hearth.actions.messages.reach import open_for_all, require_reachable
 from hearth.actions.messages.reading import (
     all_readable,
@@ -24,6 +25,7 @@ from hearth.actions.messages.reading import (
 )
 from hearth.actions.messages.stickers import stickers_of
 from hearth.actions.messages.voice_messages import refuse_edit, voice_message, with_waveform
+from hearth.core.components.messages import asked_text, with_components
 from hearth.core.errors import (
     EMPTY_MESSAGE,
     MESSAGE_TOO_OLD,
@@ -106,8 +108,9 @@ async def write_message(
     if here.channel.type not in TEXT_CHANNELS:
         raise Refused(NOT_A_TEXT_CHANNEL)
     given = (trimmed(body.content), body.embeds, body.attachments, here.uploads, body.sticker_ids)
-    if not any(given) and not files:
+    if not any(given) and not files and not body.components:
         raise Refused(EMPTY_MESSAGE)
+    require_bot(here, body)
     if files:
         here.require(P.ATTACH_FILES)
     if body.embeds:
@@ -142,7 +145,7 @@ async def _create(
     voice = voice_message(here, body)
     content, nonce = trimmed(body.content), body.nonce or None
     reference, referenced = _reply(here, body)
-    mentions = await _mentions(here, content, body.allowed_mentions, referenced)
+    mentions = await _mentions(here, content or asked_text(body), body.allowed_mentions, referenced)
     if referenced is not None:
         await load_named(here.world, [referenced])
     stickers = await stickers_of(here, body.sticker_ids) if body.sticker_ids else ()
@@ -165,6 +168,7 @@ async def _create(
         attachments=attachments,
         stickers=stickers,
     )
+    message = with_components(message, body)
     _slow_down(here)
     if here.snapshot.guild is None:
         await open_for_all(here)
@@ -218,20 +222,22 @@ async def update_message(here: InMessages, message_id: int, body: MessageEdit) -
         raise Refused(SYSTEM_MESSAGE)
     own = before.author_id == here.who.user_id
     asked = (body.content, body.embeds, body.allowed_mentions, body.attachments, body.sticker_ids)
-    edits = any(value is not UNSET for value in asked) or bool(here.uploads)
+    edits = any(value is not UNSET for value in (*asked, body.components)) or bool(here.uploads)
     if not own:
         if edits:
             raise Refused(NOT_THE_AUTHOR)
         here.require(P.MANAGE_MESSAGES)
     if edits:
         refuse_edit(before)
+    require_bot(here, body)
     if body.embeds:
         here.require(P.EMBED_LINKS)
     referenced = referenced_by(here, before)
     await load_named(here.world, [before, referenced])
     values: dict[str, Any] = {}
-    if body.content is not UNSET or body.allowed_mentions is not UNSET:
-        content = before.content if body.content is UNSET else trimmed(body.content)
+    content = before.content if body.content is UNSET else trimmed(body.content)
+    content = content or asked_text(body, before)
+    if body.content is not UNSET or body.allowed_mentions is not UNSET or content != before.text:
         mentions = await _mentions(here, content, body.allowed_mentions, referenced)
         values["mentions"] = mentions.users
         values["mention_roles"] = mentions.roles
@@ -258,7 +264,11 @@ async def update_message(here: InMessages, message_id: int, body: MessageEdit) -
     if edits:
         values["edited_at_ms"] = here.world.wall_ms()
     after = keep_previews(before, msgspec.structs.replace(before, **values))
-    if not (after.content or after.embeds or after.attachments or after.stickers):
+    if own:
+        after = with_components(after, body, left_out)
+    if not (
+        after.content or after.embeds or after.attachments or after.stickers or after.components
+    ):
         raise Refused(EMPTY_MESSAGE)
     if after != before:
         entry = Entry(Kind.UPDATE, after.channel_id, after.id, encode(after))

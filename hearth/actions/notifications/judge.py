@@ -78,7 +78,7 @@ class Judge:
             roles=frozenset(message.mention_roles),
             everyone=message.mention_everyone,
             replied_to=self._replied_to(message),
-            text=folded(message.content),
+            text=folded(message.text),
             silent=bool(message.flags & MessageFlag.SUPPRESS_NOTIFICATIONS),
         )
 

@@ -95,7 +95,7 @@ async def read_messages(here: AsOperator, body: MessagesAsked) -> MessagesRead:
                 str(message.id),
                 world.user(message.author_id).username,
                 timestamp(created_ms(message.id)),
-                message.content,
+                message.text,
                 [each.title or each.filename for each in message.attachments],
             )
             for message in messages

@@ -273,10 +273,10 @@ def _stored(embed: Embed, files: Sequence[Attachment]) -> EmbedObject:
         stored.timestamp = timestamp(moment)
     author, footer = embed.author, embed.footer
     if author and (name := (author.name or "").strip()):
-        icon = _referred(author.icon_url, files)
+        icon = stored_url(author.icon_url, files)
         stored.author = EmbedAuthorObject(name=name, url=_text(author.url), icon_url=icon)
     if footer and (text := (footer.text or "").strip()):
-        stored.footer = EmbedFooterObject(text=text, icon_url=_referred(footer.icon_url, files))
+        stored.footer = EmbedFooterObject(text=text, icon_url=stored_url(footer.icon_url, files))
     if embed.fields:
         stored.fields = [
             EmbedFieldObject(
@@ -292,7 +292,7 @@ def _text(text: str | None) -> str | UnsetType:
 
 
 def _media(media: EmbedMedia | None, files: Sequence[Attachment]) -> EmbedMediaObject | UnsetType:
-    url = _referred(media.url, files) if media else UNSET
+    url = stored_url(media.url, files) if media else UNSET
     return UNSET if url is UNSET else EmbedMediaObject(url=url)
 
 
@@ -334,7 +334,7 @@ def _find(url: str, files: Sequence[F]) -> F | None:
     return next((file for file in files if file.filename in names), None)
 
 
-def _referred(url: str | None, files: Sequence[Attachment]) -> str | UnsetType:
+def stored_url(url: str | None, files: Sequence[Attachment]) -> str | UnsetType:
     """Return the stored form of a picture's address; a missing file has none."""
     ours = _OUR_FILE.search(url or "")
     if ours is not None and any(str(file.id) == ours[1] for file in files):

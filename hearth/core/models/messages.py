@@ -7,6 +7,9 @@ from typing import Annotated, Any, Literal
 
 from msgspec import UNSET, Meta, Raw, Struct, UnsetType
 
+from hearth.core.components.forms import Components
+from hearth.core.components.rules import component_problems
+from hearth.core.components.stored import components_with_files, files_in, text_of
 from hearth.core.ids import created_ms
 from hearth.core.models.attachments import (
     MOST_FILES,
@@ -60,6 +63,7 @@ class MessageFlag(IntEnum):
     SUPPRESS_EMBEDS = 1 << 2
     SUPPRESS_NOTIFICATIONS = 1 << 12
     IS_VOICE_MESSAGE = 1 << 13
+    IS_COMPONENTS_V2 = 1 << 15
 
 
 class MessageReference(Struct, frozen=True, gc=False, array_like=True):
@@ -82,7 +86,7 @@ class Message(Struct, frozen=True, gc=False, cache_hash=True, array_like=True, k
     """A message as the log stores it: IDs only, nothing that depends on the reader or the time.
 
     New fields go to the end and have a default, so that all older records stay readable. `embeds`
-    is the JSON that `embeds_json` made.
+    is the JSON that `embeds_json` made, and `components` that of `components_json`.
     """
 
     id: int
@@ -101,6 +105,12 @@ class Message(Struct, frozen=True, gc=False, cache_hash=True, array_like=True, k
     attachments: tuple[Attachment, ...] = ()
     stickers: tuple[StickerItem, ...] = ()
     call: CallRecord | None = None
+    components: bytes | None = None
+
+    @property
+    def text(self) -> str:
+        """Return the content, or the texts of the components that stand in its place."""
+        return self.content or text_of(self.components)
 
     @property
     def shows_referenced(self) -> bool:
@@ -154,7 +164,7 @@ class MessageObject(Struct, gc=False, kw_only=True):
     embeds: Raw
     flags: int
     attachments: tuple[AttachmentObject, ...] = ()
-    components: tuple[()] = ()
+    components: Raw | tuple[()] = ()
     pinned: bool = False
     reactions: list[ReactionObject] | UnsetType = UNSET
     sticker_items: list[StickerItemObject] | UnsetType = UNSET
@@ -202,8 +212,8 @@ def message_object(
 
     `mentions` come from `user_json`, in events from `mention_json`. `referenced` is the message
     that this one replies to, None if it was deleted. `files` are the attachments; those that an
-    embed shows are not listed again. Without `with_content`, the text is blank: bots without the
-    message content intent get it so.
+    embed or a component shows are not listed again. Without `with_content`, the text is blank: bots
+    without the message content intent get it so.
     """
     edited = message.edited_at_ms
     embeds = NO_EMBEDS
@@ -228,6 +238,11 @@ def message_object(
         embeds=embeds,
         flags=message.flags,
     )
+    if message.components and with_content:
+        shown.components = Raw(message.components)
+        if in_components := files_in(message.components, files):
+            shown.components = components_with_files(message.components, files)
+            files = tuple(file for file in files if file not in in_components)
     if files and with_content:
         shown.attachments = files
     if message.stickers:
@@ -312,13 +327,15 @@ class MessageFields(Form, kw_only=True):
     allowed_mentions: AllowedMentions | UnsetType | None = UNSET
     flags: Bits | UnsetType | None = UNSET
     attachments: Files | UnsetType | None = UNSET
-    components: Any = UNSET
+    components: Components | UnsetType | None = UNSET
     sticker_ids: StickerIds | UnsetType | None = UNSET
 
     def problems(self) -> Iterable[Problem]:
-        """Yield what is wrong in embeds and allowed mentions."""
+        """Yield what is wrong in embeds, components and allowed mentions."""
         if isinstance(self.embeds, list):
             yield from embed_problems(self.embeds)
+        if self.components:
+            yield from component_problems(self.components)
         if isinstance(self.allowed_mentions, AllowedMentions):
             yield from _mention_problems(self.allowed_mentions)
 

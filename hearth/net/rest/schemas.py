@@ -104,6 +104,10 @@ class Schemas:
                 schema["description"] = cleandoc(said)
             schema["properties"] = self.properties(struct, form=form)
             schema["required"] = list(_required(struct, form))
+            config = struct.__struct_config__
+            if config.tag_field is not None:
+                schema["properties"][config.tag_field] = {"enum": [config.tag]}
+                schema["required"].append(config.tag_field)
         return {"$ref": f"#/components/schemas/{name}"}
 
     def _name(self, struct: type[Struct]) -> str:

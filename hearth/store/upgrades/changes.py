@@ -123,7 +123,7 @@ def _lines(
                     "channel": name("name", "channels", message.channel_id),
                     "author_id": str(message.author_id),
                     "author": name("username", "users", message.author_id),
-                    "content": message.content,
+                    "content": message.text,
                     "attachments": [
                         {"filename": each.filename, "sha256": each.blob.hex()}
                         for each in message.attachments
