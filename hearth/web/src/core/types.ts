@@ -208,7 +208,7 @@ export interface Attachment {
   duration_secs?: number;
 }
 
-export const MessageFlag = { SUPPRESS_EMBEDS: 1 << 2, SILENT: 1 << 12, VOICE: 1 << 13 } as const;
+export const MessageFlag = { SUPPRESS_EMBEDS: 1 << 2, EPHEMERAL: 1 << 6, LOADING: 1 << 7, SILENT: 1 << 12, VOICE: 1 << 13 } as const;
 
 /** A picture of an embed; `proxy_url` is this server's copy. */
 export interface EmbedPicture {
@@ -261,6 +261,10 @@ export interface Message {
   nonce?: string | number;
   message_reference?: { channel_id: Id; message_id: Id };
   referenced_message?: Message | null;
+  /** The application whose bot or webhook sent the message. */
+  application_id?: Id;
+  /** The interaction that the message answers. Commands have a `name`. */
+  interaction_metadata?: { id: Id; type: number; user: User; name?: string; command_type?: number };
   /** People in the call that the message is about, and the time of its end. */
   call?: { participants: Id[]; ended_timestamp: string | null };
 }

@@ -1,7 +1,9 @@
 // Passes each event to the stores that handle it, in one step.
 import { batch } from "solid-js";
+import { type Message, MessageFlag } from "../core/types.ts";
 import * as audit from "./audit.ts";
 import * as channels from "./channels.ts";
+import * as ephemeral from "./ephemeral.ts";
 import type { Reducers } from "./events.ts";
 import * as guilds from "./guilds.ts";
 import * as lists from "./lists.ts";
@@ -23,7 +25,7 @@ import * as voice from "./voice.ts";
 /** The stores in the order of their handlers: stores that others read come first. */
 const STORES: { reducers: Reducers }[] = [
   session, users, settings, guilds, channels, notify, relationships, notes, messages, reads, typing, outbox, slow, lists, search,
-  audit, voice, serverAlerts,
+  audit, voice, serverAlerts, ephemeral,
 ];
 
 /** Add a store that is loaded later. Its handlers run after all others. */
@@ -33,7 +35,9 @@ export function addStore(store: { reducers: Reducers }): void {
 
 /** Apply an event, or a reply with the same content. */
 export function apply(name: string, d: unknown): void {
+  // Unread marks, alerts and the history must not take note of an ephemeral message.
+  const kind = name === "MESSAGE_CREATE" && (d as Message).flags & MessageFlag.EPHEMERAL ? "EPHEMERAL_MESSAGE_CREATE" : name;
   batch(() => {
-    for (const store of STORES) store.reducers[name]?.(d);
+    for (const store of STORES) store.reducers[kind]?.(d);
   });
 }

@@ -49,7 +49,7 @@ export function view(channelId: Id | null): void {
 
 const sorted = (ids: Iterable<Id>) => [...new Set(ids)].sort(compare);
 
-function put(list: Message[]): void {
+export function put(list: Message[]): void {
   setMessages(
     produce((all) => {
       for (const message of list) {
@@ -93,7 +93,7 @@ export function place(
   });
 }
 
-const forget = (ids: Id[]) => setMessages(produce((all) => ids.forEach((id) => delete all[id])));
+export const forget = (ids: Id[]): void => setMessages(produce((all) => ids.forEach((id) => delete all[id])));
 
 /** Drop rows at one end until `most` are left. */
 export function trim(channelId: Id, side: "old" | "new", most: number): void {

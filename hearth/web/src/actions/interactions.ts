@@ -1,0 +1,129 @@
+// Interactions with bots: run a command, use a component, submit a modal, ask for suggestions.
+import { request } from "../api/client.ts";
+import { fullName, InteractionType, type Invocation, type Modal, type Suggestion } from "../core/interactions.ts";
+import { Refusal, reasonOf } from "../core/refusal.ts";
+import { makeNonce } from "../core/snowflake.ts";
+import type { Id, Message } from "../core/types.ts";
+import { locale, language } from "../i18n/index.ts";
+import { interactions as words } from "../i18n/interactions.ts";
+import { channels } from "../store/channels.ts";
+import { type Attempt, awaitOutcome, begin, closeModal, conclude, dismiss, fail, isBusy, modal, type Outcome } from "../store/interactions.ts";
+import { session } from "../store/session.ts";
+import { upload } from "./uploads.ts";
+
+/** Time after which an interaction counts as unanswered if the server's event about it got lost. */
+const LOST_MS = 15_000;
+
+const newNonce = () => makeNonce(Date.now(), Math.random);
+
+interface Sent {
+  type: number;
+  application_id: Id;
+  channel_id: Id;
+  message_id?: Id;
+  message_flags?: number;
+  data: object;
+}
+
+/** Send an interaction. Throws `Refusal`; otherwise the result has the promise of the bot's answer. */
+async function send(sent: Sent, files: File[] = [], signal?: AbortSignal): Promise<{ outcome: Promise<Outcome> }> {
+  const uploaded = async (file: File, index: number) => ({
+    id: String(index),
+    filename: file.name || "file",
+    uploaded_filename: await upload(sent.channel_id, file, () => {}, signal ?? new AbortController().signal),
+  });
+  const data = files.length ? { ...sent.data, attachments: await Promise.all(files.map(uploaded)) } : sent.data;
+  const nonce = newNonce();
+  // The answer can arrive before the reply to the request.
+  const outcome = new Promise<Outcome>((done) => awaitOutcome(nonce, done));
+  const giveUp = () => conclude(nonce, { answered: false });
+  const place = { guild_id: channels[sent.channel_id]?.guild_id, session_id: session.sessionId, locale: locale ?? navigator.languages.find((one) => one.startsWith(language)) ?? language };
+  try {
+    await request("POST", "/interactions", { body: { ...sent, ...place, data, nonce }, signal });
+  } catch (error) {
+    giveUp();
+    throw error;
+  }
+  const timer = setTimeout(giveUp, LOST_MS);
+  return { outcome: outcome.finally(() => clearTimeout(timer)) };
+}
+
+/** Show an attempt until its bot answers, or its failure. Throws `Refusal` after it has noted the failure. */
+async function follow(attempt: Attempt, sent: Sent, files?: File[]): Promise<void> {
+  begin(attempt);
+  try {
+    const { outcome } = await send(sent, files);
+    void outcome.then(({ answered }) => (answered ? dismiss(attempt.key) : fail(attempt.key, words.noAnswer)));
+  } catch (error) {
+    fail(attempt.key, refusalWords(error));
+    throw error;
+  }
+}
+
+const refusalWords = (error: unknown) => (error instanceof Refusal && (words.code as Record<number, string>)[error.code]) || reasonOf(error);
+
+function commandRequest(type: number, { channelId, command, options, targetId }: Invocation): Sent {
+  const data = { id: command.id, version: command.version, name: command.name, type: command.type, options, target_id: targetId };
+  return { type, application_id: command.application_id, channel_id: channelId, data };
+}
+
+/**
+ * Run a command, and return when the server has taken it. Throws `Refusal`, with the wrong options in `fields`.
+ *
+ * The channel shows the command until the bot answers. If the bot does not, the person can try again, or `edit` the command.
+ */
+export async function runCommand(invocation: Invocation, edit?: () => void): Promise<void> {
+  const key = newNonce();
+  const sent = commandRequest(InteractionType.COMMAND, invocation);
+  const command = { name: fullName(invocation), type: invocation.command.type };
+  const run = () => follow({ key, channelId: invocation.channelId, command, retry, edit }, sent, invocation.files);
+  const retry = () => {
+    dismiss(key);
+    run().catch(() => {});
+  };
+  try {
+    await run();
+  } catch (error) {
+    dismiss(key);
+    throw error;
+  }
+}
+
+/** Press a button, or choose `values` in a select. `isBusy` and `failureAt` of the store tell how it goes. */
+export function useComponent(message: Message, component: { type: number; custom_id: string }, values?: string[]): void {
+  if (isBusy(message.id, component.custom_id)) return;
+  const sent = {
+    type: InteractionType.COMPONENT,
+    application_id: message.application_id ?? message.author.id,
+    channel_id: message.channel_id,
+    message_id: message.id,
+    message_flags: message.flags,
+    data: { component_type: component.type, custom_id: component.custom_id, values },
+  };
+  const retry = () => useComponent(message, component, values);
+  follow({ key: newNonce(), channelId: message.channel_id, messageId: message.id, customId: component.custom_id, retry }, sent).catch(() => {});
+}
+
+/**
+ * Submit a modal, and close it when the bot has answered. Otherwise this throws, and the modal stays open.
+ *
+ * The `values` of a file upload are indexes in `files`, as strings.
+ */
+export async function submitModal(open: Modal, components: unknown[], files?: File[]): Promise<void> {
+  const data = { id: open.id, custom_id: open.custom_id, components };
+  const sent = { type: InteractionType.MODAL, application_id: open.application.id, channel_id: open.channel_id, data };
+  const { outcome } = await send(sent, files).catch((error) => {
+    throw error instanceof Refusal ? new Refusal(error.status, error.code, refusalWords(error), error.fields) : error;
+  });
+  if (!(await outcome).answered) throw new Error(words.noAnswer);
+  if (modal()?.id === open.id) closeModal();
+}
+
+/** Return the bot's suggestions for the option that is `focused`. Throws if the bot does not answer. */
+export async function autocomplete(invocation: Invocation, signal?: AbortSignal): Promise<Suggestion[]> {
+  const { outcome } = await send(commandRequest(InteractionType.AUTOCOMPLETE, invocation), [], signal);
+  const { choices } = await outcome;
+  signal?.throwIfAborted();
+  if (!choices) throw new Error(words.noAnswer);
+  return choices;
+}

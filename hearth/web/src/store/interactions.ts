@@ -1,0 +1,81 @@
+// Interactions that wait for a bot or have failed, and the open modal. Loaded with the first interaction.
+import { createSignal } from "solid-js";
+import { createStore, produce } from "solid-js/store";
+import type { Modal, Suggestion } from "../core/interactions.ts";
+import type { Id } from "../core/types.ts";
+import { setInteracting } from "./ephemeral.ts";
+import { addStore } from "./index.ts";
+
+/** A command or the use of a component that has no answer. */
+export interface Attempt {
+  key: string;
+  channelId: Id;
+  /** The name and the type of a command. */
+  command?: { name: string; type: number };
+  /** The message and the `custom_id` of a component. */
+  messageId?: Id;
+  customId?: string;
+  /** Why there is no answer. The person then tries again or dismisses it. */
+  failed?: string;
+  retry: () => void;
+  /** Puts a command back into the composer. */
+  edit?: () => void;
+}
+
+const [attempts, setAttempts] = createStore<Attempt[]>([]);
+const [modal, setModal] = createSignal<Modal | null>(null);
+export { modal };
+
+export const closeModal = (): void => void setModal(null);
+
+/** Return the commands of a channel that wait or have failed, oldest first. */
+export const commandsIn = (channelId: Id): Attempt[] => attempts.filter((one) => one.command && one.channelId === channelId);
+
+/** Return whether a component waits for its bot. */
+export const isBusy = (messageId: Id, customId: string): boolean =>
+  attempts.some((one) => one.messageId === messageId && one.customId === customId && !one.failed);
+
+/** Return the last use of a message's components, if it failed. */
+export const failureAt = (messageId: Id): Attempt | undefined => attempts.findLast((one) => one.messageId === messageId && one.failed);
+
+/** Note an attempt. It replaces the failed ones of its message. */
+export function begin(attempt: Attempt): void {
+  setAttempts((all) => [...all.filter((one) => !(one.failed && one.messageId && one.messageId === attempt.messageId)), attempt]);
+}
+
+export function fail(key: string, why: string): void {
+  setAttempts(produce((all) => all.forEach((one) => one.key === key && (one.failed = why))));
+}
+
+/** Forget an attempt: the bot answered, or the person dismissed the failure. */
+export function dismiss(key: string): void {
+  setAttempts((all) => all.filter((one) => one.key !== key));
+}
+
+/** The end of an interaction. A bot that answered autocomplete has `choices`. */
+export interface Outcome {
+  answered: boolean;
+  choices?: Suggestion[];
+}
+
+/** The functions that wait for an outcome, by nonce. Events with other nonces belong to other windows. */
+const waiting = new Map<string, (outcome: Outcome) => void>();
+
+export function awaitOutcome(nonce: string, done: (outcome: Outcome) => void): void {
+  waiting.set(nonce, done);
+}
+
+export function conclude(nonce: string, outcome: Outcome): void {
+  waiting.get(nonce)?.(outcome);
+  waiting.delete(nonce);
+}
+
+addStore({
+  reducers: {
+    INTERACTION_SUCCESS: (d: { nonce: string }) => conclude(d.nonce, { answered: true }),
+    INTERACTION_FAILURE: (d: { nonce: string }) => conclude(d.nonce, { answered: false }),
+    APPLICATION_COMMAND_AUTOCOMPLETE_RESPONSE: (d: { nonce: string; choices: Suggestion[] }) => conclude(d.nonce, { answered: true, choices: d.choices }),
+    INTERACTION_MODAL_CREATE: (d: Modal) => waiting.has(d.nonce) && setModal(d),
+  },
+});
+setInteracting(true);
