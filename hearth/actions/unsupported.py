@@ -129,7 +129,6 @@ _give(
     """,
     P.MANAGE_GUILD,
 )
-_give([], InGuild, "get_guild_webhooks GET /guilds/{guild_id}/webhooks", P.MANAGE_WEBHOOKS)
 _give(
     {"guild_join_requests": [], "total": 0},
     InGuild,
@@ -167,7 +166,6 @@ _declare(
     0,
     200,
 )
-_give([], InChannel, "list_channel_webhooks GET /channels/{channel_id}/webhooks", P.MANAGE_WEBHOOKS)
 _give(
     _NO_THREADS,
     InChannel,
@@ -203,28 +201,8 @@ _refuse(
     errors.UNKNOWN_WEBHOOK,
     Open,
     """
-    get_webhook_by_token GET /webhooks/{webhook_id}/{webhook_token}
-    execute_webhook POST /webhooks/{webhook_id}/{webhook_token}
-    update_webhook_by_token PATCH /webhooks/{webhook_id}/{webhook_token}
-    delete_webhook_by_token DELETE /webhooks/{webhook_id}/{webhook_token}
     execute_github_compatible_webhook POST /webhooks/{webhook_id}/{webhook_token}/github
     execute_slack_compatible_webhook POST /webhooks/{webhook_id}/{webhook_token}/slack
-    get_original_webhook_message GET /webhooks/{webhook_id}/{webhook_token}/messages/@original
-    update_original_webhook_message PATCH /webhooks/{webhook_id}/{webhook_token}/messages/@original
-    delete_original_webhook_message DELETE \
-    /webhooks/{webhook_id}/{webhook_token}/messages/@original
-    get_webhook_message GET /webhooks/{webhook_id}/{webhook_token}/messages/{message_id}
-    update_webhook_message PATCH /webhooks/{webhook_id}/{webhook_token}/messages/{message_id}
-    delete_webhook_message DELETE /webhooks/{webhook_id}/{webhook_token}/messages/{message_id}
-    """,
-)
-_refuse(
-    errors.UNKNOWN_WEBHOOK,
-    SignedIn,
-    """
-    get_webhook GET /webhooks/{webhook_id}
-    update_webhook PATCH /webhooks/{webhook_id}
-    delete_webhook DELETE /webhooks/{webhook_id}
     """,
 )
 _refuse(
@@ -466,6 +444,5 @@ _refuse(
     create_thread POST /channels/{channel_id}/threads
     poll_expire POST /channels/{channel_id}/polls/{message_id}/expire
     send_soundboard_sound POST /channels/{channel_id}/send-soundboard-sound
-    create_webhook POST /channels/{channel_id}/webhooks
     """,
 )

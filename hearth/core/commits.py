@@ -56,6 +56,7 @@ from hearth.core.models.social import Note, Relationship
 from hearth.core.models.stickers import Sticker
 from hearth.core.models.users import Application, Credential, ReadState, Token, User
 from hearth.core.models.voice import Call, StageInstance, VoiceChannel, VoiceState
+from hearth.core.models.webhooks import Webhook, WebhookUse
 
 Noun = (
     Guild
@@ -86,6 +87,8 @@ Noun = (
     | Emoji
     | EmojiImage
     | Sticker
+    | Webhook
+    | WebhookUse
     | Ban
     | BanSweep
     | Invite
@@ -162,6 +165,7 @@ IN_SNAPSHOT: dict[type[Any], tuple[str, str]] = {
     Recipient: ("recipients", "user_id"),
     Emoji: ("emojis", "id"),
     Sticker: ("stickers", "id"),
+    Webhook: ("webhooks", "id"),
     VoiceState: ("voice_states", "user_id"),
     VoiceChannel: ("voice_channels", "channel_id"),
     StageInstance: ("stages", "channel_id"),

@@ -37,6 +37,15 @@ _OAUTH2 = "bots gather people with the OAuth2 scope gdm.join"
 
 ROWS: tuple[Deferred, ...] = (
     Deferred("create_message", "poll", "community", "there are no polls yet"),
+    *(
+        Deferred(operation, "poll", "community", "there are no polls yet")
+        for operation in (
+            "execute_webhook",
+            "update_webhook_message",
+            "update_original_webhook_message",
+        )
+    ),
+    Deferred("execute_webhook", "applied_tags", "community", _FORUMS),
     Deferred("create_message", "shared_client_theme", "client", "themes belong to the client"),
     Deferred(
         "create_message",

@@ -116,7 +116,7 @@ UNKNOWN_USER = Error(10013, 404, "Unknown User", "Check the user's ID.")
 UNKNOWN_EMOJI = Error(
     10014, 404, "Unknown Emoji", "Check the ID or name. The emoji may have been deleted."
 )
-UNKNOWN_WEBHOOK = Error(10015, 404, "Unknown Webhook", "Hearth has no webhooks yet.")
+UNKNOWN_WEBHOOK = Error(10015, 404, "Unknown Webhook", "Create a new one: it was deleted.")
 UNKNOWN_BAN = Error(
     10026, 404, "Unknown Ban", "Check the user's ID. The user is not banned from this guild."
 )
@@ -206,6 +206,7 @@ MAX_RECIPIENTS = Error(
     30004, 400, "Maximum number of recipients reached (10)", "Remove somebody from the group first."
 )
 MAX_ROLES = Error(30005, 400, "Maximum number of guild roles reached (250)", "Delete a role first.")
+MAX_WEBHOOKS = Error(30007, 400, "Maximum number of webhooks reached (15)", "Delete one first.")
 MAX_EMOJIS = Error(30008, 400, "Maximum number of emojis reached (50)", "Delete an emoji first.")
 MAX_REACTIONS = Error(
     30010,
@@ -230,6 +231,9 @@ MAX_MEMBERS = Error(
 )
 MAX_STICKERS = Error(
     30039, 400, "Maximum number of stickers reached (60)", "Delete a sticker first."
+)
+MAX_GUILD_WEBHOOKS = Error(
+    30058, 400, "Maximum number of webhooks per guild reached (1000)", "Delete one first."
 )
 MAX_OVERWRITES = Error(
     30060,
@@ -337,6 +341,7 @@ INVALID_OAUTH2_TOKEN = Error(
 MISSING_SCOPE = Error(
     50026, 403, "Missing required OAuth2 scope", "Request an access token with the missing scope."
 )
+INVALID_WEBHOOK_TOKEN = Error(50027, 401, "Invalid Webhook Token", "Ask for the present address.")
 INVALID_ROLE = Error(
     50028,
     400,
@@ -509,6 +514,9 @@ THREAD_LOCKED = Error(
 )
 MAX_ACTIVE_THREADS = Error(
     160006, 400, "Maximum number of active threads reached", "Archive a thread first."
+)
+NOT_A_FORUM = Error(
+    220003, 400, "Webhooks can only create threads in forum channels", "Leave out `thread_name`."
 )
 NOBODY_BANNED = Error(
     500000,

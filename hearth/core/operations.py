@@ -31,9 +31,10 @@ class Bearer(Struct, frozen=True, gc=False):
 class Principal(Struct, frozen=True, gc=False, kw_only=True):
     """The caller: a person, a bot, the operator, the server itself, or somebody unknown.
 
-    `kind` is user, bot, operator, system or anonymous. `token` is the hash of the token. `mfa`
-    tells whether the account has a second factor, and `content` whether a bot may read the contents
-    of messages in guilds. With `bearer`, an application calls for the person, and has no `token`.
+    `kind` is user, bot, webhook, operator, system or anonymous. `token` is the hash of the token.
+    `mfa` tells whether the account has a second factor, and `content` whether a bot may read the
+    contents of messages in guilds. With `bearer`, an application calls for the person, and has no
+    `token`.
     """
 
     kind: str

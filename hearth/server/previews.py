@@ -8,11 +8,12 @@ from hearth.world.world import World
 
 
 def open_previews(config: Config, world: World) -> None:
-    """Let messages get previews of their links."""
+    """Let messages get previews of their links, and webhooks the pictures that they name."""
     if config.previews.enabled:
         outside = Outside(
             config.outside.allowed_hosts,
             refused=config.previews.refused_domains,
             proxy=config.outside.proxy,
         )
-        world.preview_links = LinkPreviews(world, WebClient(outside)).add
+        previews = LinkPreviews(world, WebClient(outside))
+        world.preview_links, world.webhooks.download = previews.add, previews.picture

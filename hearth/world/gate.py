@@ -116,6 +116,8 @@ async def count(world: World, operation: Operation, who: Principal, params: Para
 def _count(
     world: World, operation: Operation, home: Home, who: Principal, params: Params
 ) -> Limit | None:
+    if operation.scope.token_in_path:
+        who = operation.scope.counted_as(home, who, params)
     if home.key:
         major = int(params.get("channel_id") or home.key)
     else:

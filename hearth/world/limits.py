@@ -18,7 +18,7 @@ def count_call(
     `major` is the channel or home that the limit belongs to. Unknown callers are counted by their
     address, which is their `major`. The operator and the server itself have no limits.
     """
-    if who.kind not in ("user", "bot") and not (who.kind == "anonymous" and major):
+    if who.kind not in ("user", "bot", "webhook") and not (who.kind == "anonymous" and major):
         return None
     most = max(1, int(rate.limit * world.settings.scale))
     now = world.clock.now()

@@ -69,10 +69,18 @@ class Scope:
     holds_guild: ClassVar[bool] = False
     """Whether the home is a guild or a private channel, and has a snapshot."""
 
+    token_in_path: ClassVar[bool] = False
+    """Whether a token in the path identifies the caller, who then arrives as anonymous."""
+
     @classmethod
     async def place(cls, world: World, who: Principal, params: Params) -> int:
         """Return the key of the home that a call belongs to; raise `Refused` if there is none."""
         raise NotImplementedError
+
+    @classmethod
+    def counted_as(cls, home: Home, who: Principal, params: Params) -> Principal:
+        """Return the caller whose rate limit a call with a token in its path counts against."""
+        return who
 
     def admit(self) -> None:
         """Check that the caller has access, and load what the scope holds."""

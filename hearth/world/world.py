@@ -61,6 +61,7 @@ from hearth.world.settings import Settings
 from hearth.world.ties import Ties
 from hearth.world.tokens import Tokens
 from hearth.world.users import Users
+from hearth.world.webhooks import Webhooks
 
 logger = logging.getLogger(__name__)
 
@@ -158,6 +159,7 @@ class World:
         self.applications = Applications(directory)
         self.ties = Ties(directory)
         self.read_marks = ReadMarks(directory, tasks)
+        self.webhooks = Webhooks(directory, tasks)
         self.activity = Activity(clock)
         self.calls = Calls()
         self.fresh_decisions: Callable[[int], Sequence[Decision]] = lambda user_id: ()

@@ -15,6 +15,7 @@ BEYOND = {
     "UserResponse": {"member"},
     "UserPIIResponse": {"bio", "pronouns", "token"},
     "MessageResponse": {"guild_id", "member"},
+    "GuildIncomingWebhookResponse": {"last_used_at"},  # Hearth's own
     "PrivateApplicationResponse": {"summary"},
 }
 

@@ -108,6 +108,8 @@ async def test_saving_a_record_again_replaces_it(world: SqlDirectory) -> None:
         replace(worlds.stored_file, size=7),
         replace(worlds.upload, blob=None),
         replace(worlds.sticker, available=True),
+        replace(worlds.webhook, avatar=None),
+        replace(worlds.webhook_use, used_at_ms=1 << 42),
         replace(worlds.decisions, data=msgspec.msgpack.encode([other])),
         replace(worlds.mail_address, verified_at_ms=None),
         replace(worlds.letter, tries=3),

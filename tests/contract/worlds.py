@@ -45,6 +45,7 @@ from hearth.core.models.sign_in import Identity, Passkey, UsedChallenge
 from hearth.core.models.social import Note, Relationship
 from hearth.core.models.stickers import Sticker, StickerItem
 from hearth.core.models.users import Application, Credential, ReadState, Token, User
+from hearth.core.models.webhooks import Webhook, WebhookUse
 from hearth.core.ports.directory import Directory
 from hearth.store.directory import SqlDirectory
 from hearth.store.directory.schema import TABLES
@@ -281,6 +282,18 @@ emoji = Emoji(
     managed=True,
     require_colons=False,
 )
+webhook = Webhook(
+    id=971,
+    guild_id=GUILD,
+    channel_id=CHANNEL,
+    name="Ann's builds",
+    token_hash=b"\x00\x08",
+    sealed_token=b"\x09\xff",
+    avatar="w1",
+    user_id=ANN,
+    application_id=7,
+)
+webhook_use = WebhookUse(webhook_id=971, used_at_ms=1 << 41)
 sticker = Sticker(
     id=1009,
     guild_id=GUILD,
@@ -411,6 +424,8 @@ WORLD: list[Struct] = [
     emoji_image,
     emoji,
     sticker,
+    webhook_use,
+    webhook,
     dismissed,
     saved_message,
     scheduled_message,
@@ -491,6 +506,9 @@ async def everything(directory: Directory) -> list[Struct]:
         found += snapshot.members.values()
         found += snapshot.emojis.values()
         found += snapshot.stickers.values()
+        found += snapshot.webhooks.values()
+        used = await directory.webhook_uses(GUILD)
+        found += [WebhookUse(webhook_id=id, used_at_ms=at) for id, at in used.items()]
     found += await directory.users([BOT, BOB, ANN, 7])
     found += await directory.audit_entries(GUILD, 100)
     found += await directory.read_states(ANN)

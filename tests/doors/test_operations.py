@@ -301,6 +301,27 @@ async def a_sticker(house: House) -> dict[str, Any]:
     return {"sticker_id": int(made.body["id"])}
 
 
+async def a_webhook(house: House) -> dict[str, Any]:
+    """Return the guild's first webhook, which is new if the last call deleted it."""
+    known = await house.do("GET", f"/guilds/{house.guild}/webhooks")
+    made = known[0] if known else None
+    if made is None:
+        made = await house.do("POST", f"/channels/{await house.channel()}/webhooks", name="hook")
+    token = {"webhook_id": made["id"], "webhook_token": made["token"]}
+    return {**token, "channel_id": made["channel_id"]}
+
+
+async def a_webhook_message(house: House) -> dict[str, Any]:
+    at = await a_webhook(house)
+    path = "/webhooks/{webhook_id}/{webhook_token}?wait=true".format(**at)
+    return {**at, "message_id": (await house.do("POST", path, content="x"))["id"]}
+
+
+def by_token(code: int) -> dict[str, int]:
+    """Return the codes of an operation with a token in its path, which needs no account."""
+    return dict.fromkeys(ROLES, code)
+
+
 PICTURES = {"emoji": an_emoji, "sticker": a_sticker}
 
 
@@ -557,6 +578,24 @@ REST: dict[str, Row] = {
     ),
     "update_guild_emoji": Row(in_guild(200), P.MANAGE_GUILD_EXPRESSIONS, {"name": "xy"}, an_emoji),
     "delete_guild_emoji": Row(in_guild(204), P.MANAGE_GUILD_EXPRESSIONS, prepare=an_emoji),
+    "get_guild_webhooks": Row(in_guild(200), P.MANAGE_WEBHOOKS, prepare=a_webhook),
+    "list_channel_webhooks": Row(in_channel(200), P.MANAGE_WEBHOOKS, prepare=a_webhook),
+    "get_webhook": Row(in_channel(200), P.MANAGE_WEBHOOKS, prepare=a_webhook),
+    "update_webhook": Row(in_channel(200), P.MANAGE_WEBHOOKS, {"name": "x"}, a_webhook),
+    "replace_webhook_token": Row(in_channel(200), P.MANAGE_WEBHOOKS, prepare=a_webhook),
+    "get_webhook_by_token": Row(by_token(200), prepare=a_webhook),
+    "update_webhook_by_token": Row(by_token(200), 0, {"name": "y"}, a_webhook),
+    "execute_webhook": Row(by_token(200), 0, {"content": "x"}, a_webhook, {"wait": "true"}),
+    "get_webhook_message": Row(by_token(200), prepare=a_webhook_message),
+    "update_webhook_message": Row(by_token(200), 0, {"content": "y"}, a_webhook_message),
+    "delete_webhook_message": Row(by_token(204), prepare=a_webhook_message),
+    # Only interactions have an original message.
+    "get_original_webhook_message": Row(by_token(10008), prepare=a_webhook),
+    "update_original_webhook_message": Row(by_token(10008), 0, {"content": "y"}, a_webhook),
+    "delete_original_webhook_message": Row(by_token(10008), prepare=a_webhook),
+    "delete_webhook": Row(in_channel(204), P.MANAGE_WEBHOOKS, prepare=a_webhook),
+    "delete_webhook_by_token": Row(by_token(204), prepare=a_webhook),
+    "create_webhook": Row(in_channel(200), P.MANAGE_WEBHOOKS, {"name": "made"}, a_webhook),
     "list_guild_stickers": Row(in_guild(200, 200)),
     "get_guild_sticker": Row(in_guild(200, 200), prepare=a_sticker),
     "get_sticker": Row(signed_in(200) | {"stranger": 10060}, prepare=a_sticker),

@@ -100,6 +100,13 @@ class Field:
         """Return the IDs and tokens of one shared guild, for operations that change nothing."""
         return self.fresh()
 
+    def webhook(self, token: str, channel: str) -> dict[str, list[str]]:
+        """Create a webhook with a message, and return their IDs by parameter name."""
+        url = self.make(token, f"/channels/{channel}/webhooks", {"name": "hook"}, "url")
+        id, secret = url.split("/")[-2:]
+        message = self.make(token, f"/webhooks/{id}/{secret}?wait=true", {"content": "a"})
+        return {"webhook_id": [id], "webhook_token": [secret], "message_id": [message]}
+
     def make(self, token: str, path: str, body: dict[str, Any], key: str = "id") -> str:
         """Create an object, and return its ID or its `key`."""
         url = f"{self.server.url}/api/v10{path}"
@@ -126,6 +133,8 @@ def test_an_operation_answers_as_described(field: Field, name: str) -> None:
     modes = [(GenerationMode.POSITIVE, RIGHT)]
     if OPERATIONS[name].body is not None or OPERATIONS[name].query is not None:
         modes.append((GenerationMode.NEGATIVE, WRONG))
+    if "{webhook_id}" in OPERATIONS[name].path:
+        ids = ids | field.webhook(tokens[0], ids["channel_id"][0])
     for mode, examples in modes:
         call_all(field, field.operations[name], mode, examples, ids, tokens)
 

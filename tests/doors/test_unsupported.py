@@ -36,7 +36,6 @@ READS = {
     "get_guild_join_requests",
     "get_guild_new_member_welcome",
     "get_guild_vanity_url",
-    "get_guild_webhooks",
     "get_guild_welcome_screen",
     "get_guild_widget_settings",
     "get_guilds_onboarding",
@@ -44,7 +43,6 @@ READS = {
     "get_sku_subscriptions",
     "list_application_emojis",
     "list_auto_moderation_rules",
-    "list_channel_webhooks",
     "list_guild_application_command_permissions",
     "list_guild_application_commands",
     "list_guild_integrations",
@@ -191,5 +189,5 @@ async def test_anonymous_requests_count_against_no_user(house: House) -> None:
     assert answer.headers["X-RateLimit-Remaining"]
     anonymous = Client(house.server, 0, "", name="anonymous")
     house.clients.append(anonymous)
-    answer = await call(anonymous, "execute_webhook", house)
+    answer = await anonymous.call("POST", "/webhooks/1/secret", json={"content": "x"})
     assert (answer.status, answer.code) == (404, 10015)

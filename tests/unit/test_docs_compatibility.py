@@ -62,6 +62,7 @@ These differences are intended:
 - Applications still have the field `summary`, because interactions.py needs it to log in.
 - `GET /gateway/bot` always recommends one shard. 16 shards can identify at the same time.
 - Presences in IDENTIFY and opcode 3 are never refused. The page on events says how they are read.
+- Webhooks have the further field `last_used_at` for those who manage them.
 - Code 20024 means that registration is closed. Only people's clients can get it.
 - Parameters that Hearth does not support yet are refused with code 40006. They are listed below.
 

@@ -47,7 +47,8 @@ def test_each_operation_is_described_completely(name: str) -> None:
     assert in_path == re.findall(r"{(\w+)}", operation.path)
     assert str(operation.status) in shown["responses"]
     assert {"400", "404", "429"} <= shown["responses"].keys()
-    assert ("401" in shown["responses"]) == (shown["security"] != [{}])
+    needs_token = shown["security"] != [{}] or operation.scope.token_in_path
+    assert ("401" in shown["responses"]) == needs_token
     assert ("requestBody" in shown) == (operation.body is not None)
     good = shown["responses"][str(operation.status)]
     assert ("content" in good) == (operation.status != 204)

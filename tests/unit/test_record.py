@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from msgspec import structs
 
 from hearth.core.models.attachments import Attachment
-from hearth.core.models.messages import CallRecord, Message, MessageReference
+from hearth.core.models.messages import CallRecord, Message, MessageReference, Via
 from hearth.core.models.stickers import StickerItem
 from hearth.core.record import BadRecord, decode, encode, protect, verify
 
@@ -97,6 +97,8 @@ BUTTONS = structs.replace(
     b'"label":"A"}]}]',
 )
 
+HOOKED = structs.replace(PLAIN, via=Via(3, 1 << 62, "Grüße", "a_0f"))
+
 PLAIN_KEY = struct.pack(">QQ", PLAIN.channel_id, PLAIN.id)
 
 # Never remove a row or its file, because stored data of that form exists.
@@ -113,6 +115,7 @@ WRITTEN = {
     "message-v1-spoken.bin": SPOKEN,
     "message-v1-preview.bin": PREVIEWED,
     "message-v1-components.bin": BUTTONS,
+    "message-v1-webhook.bin": HOOKED,
     # The shortest array of version 1. It has only the fields without a default.
     "message-v1-short.bin": PLAIN,
 }
@@ -124,6 +127,7 @@ TODAY = {
     "message-v1-spoken.bin",
     "message-v1-preview.bin",
     "message-v1-components.bin",
+    "message-v1-webhook.bin",
 }
 
 

@@ -23,6 +23,7 @@ BEYOND = {
     "schedule_message": "at a time that they choose",
     "update_scheduled_message": "and change them",
     "delete_scheduled_message": "or delete them before that time",
+    "replace_webhook_token": "a leaked webhook gets a new address",
     "count_messages": "clients show how many messages are new, also if they have loaded few",
     "create_attachments": "people's clients and bots send files before their message",
     "delete_attachment": "and take them back",
@@ -136,7 +137,12 @@ def test_operations_use_all_parameters_of_their_path(name: str) -> None:
     # The scope of an operation uses the other parameters. Operations without a path get theirs from
     # the calling code.
     assert {*operation.parameters} <= {*in_path} or not operation.path
-    assert {*in_path} - {*operation.parameters} <= {"guild_id", "channel_id"}
+    assert {*in_path} - {*operation.parameters} <= {
+        "guild_id",
+        "channel_id",
+        "webhook_id",
+        "webhook_token",
+    }
     assert operation.status in {
         HTTPStatus.OK,
         HTTPStatus.CREATED,

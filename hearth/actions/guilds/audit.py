@@ -7,6 +7,7 @@ from hearth.core.models.audit import (
     audit_entry_object,
 )
 from hearth.core.models.users import user_object
+from hearth.core.models.webhooks import webhook_object
 from hearth.core.operations import operation
 from hearth.core.permissions import P
 from hearth.world.scopes import InGuild
@@ -32,7 +33,12 @@ async def list_guild_audit_log_entries(here: InGuild, query: AuditLogQuery) -> A
         if entry.target_id is not None and entry.action_type in TARGETS_USER
     }
     await world.load_users(named)
+    # A webhook can be the target of an entry, act with its token, or be the author of a message.
+    ids = named | {entry.target_id for entry in entries}
+    webhooks = [each for each in here.snapshot.webhooks.values() if each.id in ids]
+    named -= {each.id for each in webhooks}
     return AuditLogObject(
         audit_log_entries=[audit_entry_object(entry) for entry in entries],
         users=[user_object(world.user(user_id)) for user_id in sorted(named)],
+        webhooks=tuple(webhook_object(each) for each in webhooks),
     )

@@ -43,6 +43,7 @@ from hearth.core.models.channels import (
 )
 from hearth.core.models.guilds import Snapshot
 from hearth.core.models.private import PrivateChannelObject
+from hearth.core.models.webhooks import in_channel
 from hearth.core.operations import operation
 from hearth.core.patch import Change, changes
 from hearth.core.permissions import ALL, P
@@ -201,6 +202,7 @@ async def delete_channel(here: InChannel) -> ChannelObject | PrivateChannelObjec
                 freed = replace(child, parent_id=None)
                 save.append(freed)
                 tell.append(ChannelUpdate(freed))
+    delete += in_channel(here.snapshot.webhooks.values(), channel.id)
     await here.commit(
         save=save,
         delete=delete,

@@ -3,7 +3,8 @@
 import asyncio
 import hashlib
 import logging
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from functools import partial
 from typing import Any
 
 import msgspec
@@ -13,6 +14,7 @@ from hearth.actions.messages.attachments import attach, delete_files
 from hearth.actions.messages.components import require_bot
 from hearth.actions.messages.reach import open_for_all, require_reachable
 from hearth.actions.messages.reading import (
+    WEBHOOK,
     all_readable,
     load_named,
     message_of,
@@ -62,11 +64,13 @@ from hearth.core.models.messages import (
     BulkDelete,
     Message,
     MessageEdit,
+    MessageFields,
     MessageFlag,
     MessageObject,
     MessageReference,
     MessagesQuery,
     MessageType,
+    Via,
     message_object,
 )
 from hearth.core.models.messages import MessageCreate as MessageCreateBody
@@ -88,6 +92,9 @@ SETTABLE_FLAGS = (
 
 _NOBODY = Mentions(False, (), ())
 
+_USERS_ONLY = AllowedMentions(parse=["users"])
+"""The mentions of webhooks and interactions that send no `allowed_mentions`."""
+
 
 @operation(
     "POST",
@@ -105,6 +112,40 @@ async def write_message(
     here: InMessages, body: MessageCreateBody, files: tuple[Attachment, ...] = ()
 ) -> MessageObject:
     """Write a message, also with `files` that were stored when it was scheduled."""
+    _check(here, body, files)
+    if here.snapshot.guild is None:
+        await require_reachable(here)
+    key, nonce = _nonce_key(here, body), body.nonce or None
+    if key is None:
+        return await send_message(here, *await _compose(here, body, files), nonce)
+    # Calls with the same nonce run one after the other, so that later ones find the message.
+    while (other := here.home.busy.inflight.get(key)) is not None:
+        await asyncio.wait([other])
+    earlier = _sent_with_nonce(here, key)
+    if earlier is not None:
+        return await _answer(here, earlier, nonce, new=False)
+    # Look the table up again: the home may have dropped the old one while this call waited.
+    inflight = here.home.busy.inflight
+    inflight[key] = asyncio.get_running_loop().create_future()
+    try:
+        return await send_message(here, *await _compose(here, body, files), nonce, key)
+    finally:
+        inflight.pop(key).set_result(None)
+
+
+async def compose_message(
+    here: InChannel, body: MessageCreateBody, via: Via
+) -> tuple[Message, Message | None]:
+    """Return a new message that comes through a webhook, and the one that it replies to.
+
+    The author is `here.who`, who need not be a member. Files are stored; `send_message` posts.
+    """
+    _check(here, body, ())
+    return await _compose(here, body, (), via)
+
+
+def _check(here: InChannel, body: MessageCreateBody, files: tuple[Attachment, ...]) -> None:
+    """Refuse an empty message, and parts that the caller may not send."""
     if here.channel.type not in TEXT_CHANNELS:
         raise Refused(NOT_A_TEXT_CHANNEL)
     given = (trimmed(body.content), body.embeds, body.attachments, here.uploads, body.sticker_ids)
@@ -117,35 +158,15 @@ async def write_message(
         here.require(P.EMBED_LINKS)
     if body.tts:
         here.require(P.SEND_TTS_MESSAGES)
-    if here.snapshot.guild is None:
-        await require_reachable(here)
-    key = _nonce_key(here, body)
-    if key is None:
-        return await _create(here, body, None, files)
-    # Calls with the same nonce run one after the other, so that later ones find the message.
-    while (other := here.home.busy.inflight.get(key)) is not None:
-        await asyncio.wait([other])
-    earlier = _sent_with_nonce(here, key)
-    if earlier is not None:
-        return await _answer(here, earlier, body.nonce or None, new=False)
-    # Look the table up again: the home may have dropped the old one while this call waited.
-    inflight = here.home.busy.inflight
-    inflight[key] = asyncio.get_running_loop().create_future()
-    try:
-        return await _create(here, body, key, files)
-    finally:
-        inflight.pop(key).set_result(None)
 
 
-async def _create(
-    here: InChannel, body: MessageCreateBody, key: bytes | None, files: tuple[Attachment, ...]
-) -> MessageObject:
-    assert here.member is not None
-    author = here.member.user_id
+async def _compose(
+    here: InChannel, body: MessageCreateBody, files: tuple[Attachment, ...], via: Via | None = None
+) -> tuple[Message, Message | None]:
     voice = voice_message(here, body)
-    content, nonce = trimmed(body.content), body.nonce or None
+    content = trimmed(body.content)
     reference, referenced = _reply(here, body)
-    mentions = await _mentions(here, content or asked_text(body), body.allowed_mentions, referenced)
+    mentions = await _mentions(here, content or asked_text(body), body, referenced, via)
     if referenced is not None:
         await load_named(here.world, [referenced])
     stickers = await stickers_of(here, body.sticker_ids) if body.sticker_ids else ()
@@ -155,7 +176,7 @@ async def _create(
     message = Message(
         id=here.world.make_id(),
         channel_id=here.channel.id,
-        author_id=author,
+        author_id=here.who.user_id,
         type=MessageType.DEFAULT if reference is None else MessageType.REPLY,
         content=content,
         flags=body.flags & SETTABLE_FLAGS if body.flags else 0,
@@ -167,16 +188,32 @@ async def _create(
         reference=reference,
         attachments=attachments,
         stickers=stickers,
+        via=via,
     )
-    message = with_components(message, body)
+    return with_components(message, body, interactive=_is_answered(message)), referenced
+
+
+def _is_answered(message: Message) -> bool:
+    """Return whether an application would answer the buttons of a message."""
+    return message.via is None or message.via.application_id is not None
+
+
+async def send_message(
+    here: InChannel,
+    message: Message,
+    referenced: Message | None = None,
+    nonce: str | int | None = None,
+    key: bytes | None = None,
+) -> MessageObject:
+    """Store and publish a new message; return it as its author sees it."""
     _slow_down(here)
     if here.snapshot.guild is None:
         await open_for_all(here)
     entry = Entry(Kind.CREATE, message.channel_id, message.id, encode(message), nonce=key)
     await here.world.post(here.home, entry, MessageCreate(message, referenced, nonce))
     here.world.preview_links(here.home, message)
-    user = here.world.known_user(author)
-    if user is not None and reference is None and not mentions.users and not attachments:
+    user = WEBHOOK if message.by_webhook else here.world.known_user(message.author_id)
+    if user is not None and not (message.reference or message.mentions or message.attachments):
         return message_object(message, user, nonce=nonce)  # The message refers to nothing else.
     return await _answer(here, message, nonce, new=True)
 
@@ -217,7 +254,19 @@ async def get_message(here: InMessages, message_id: int) -> MessageObject:
 )
 async def update_message(here: InMessages, message_id: int, body: MessageEdit) -> MessageObject:
     """Edit your own message. With MANAGE_MESSAGES, suppress the embeds of others."""
-    before = message_of(here, message_id)
+    return await send_edit(
+        here, *await compose_edit(here, body, partial(message_of, here, message_id))
+    )
+
+
+async def compose_edit(
+    here: InChannel, body: MessageEdit, current: Callable[[], Message]
+) -> tuple[Message, Message]:
+    """Return a message before and after an edit. `current` returns it as it is at that moment.
+
+    Store the result with `send_edit` before anything else awaits, or another edit could be lost.
+    """
+    before = current()
     if before.type not in WRITTEN:
         raise Refused(SYSTEM_MESSAGE)
     own = before.author_id == here.who.user_id
@@ -238,7 +287,7 @@ async def update_message(here: InMessages, message_id: int, body: MessageEdit) -
     content = before.content if body.content is UNSET else trimmed(body.content)
     content = content or asked_text(body, before)
     if body.content is not UNSET or body.allowed_mentions is not UNSET or content != before.text:
-        mentions = await _mentions(here, content, body.allowed_mentions, referenced)
+        mentions = await _mentions(here, content, body, referenced, before.via)
         values["mentions"] = mentions.users
         values["mention_roles"] = mentions.roles
         values["mention_everyone"] = mentions.everyone
@@ -247,7 +296,7 @@ async def update_message(here: InMessages, message_id: int, body: MessageEdit) -
     if body.sticker_ids is not UNSET:
         values["stickers"] = await stickers_of(here, body.sticker_ids or ())
     # Read the message again, because another edit may have come in. Nothing awaits from here on.
-    before = message_of(here, message_id)
+    before = current()
     if body.flags is not UNSET:
         changed = (body.flags or 0) & MessageFlag.SUPPRESS_EMBEDS
         values["flags"] = before.flags & ~MessageFlag.SUPPRESS_EMBEDS | changed
@@ -265,14 +314,19 @@ async def update_message(here: InMessages, message_id: int, body: MessageEdit) -
         values["edited_at_ms"] = here.world.wall_ms()
     after = keep_previews(before, msgspec.structs.replace(before, **values))
     if own:
-        after = with_components(after, body, left_out)
+        after = with_components(after, body, left_out, interactive=_is_answered(after))
     if not (
         after.content or after.embeds or after.attachments or after.stickers or after.components
     ):
         raise Refused(EMPTY_MESSAGE)
+    return before, after
+
+
+async def send_edit(here: InChannel, before: Message, after: Message) -> MessageObject:
+    """Store and publish an edited message; return it as the caller sees it."""
     if after != before:
         entry = Entry(Kind.UPDATE, after.channel_id, after.id, encode(after))
-        await _post(here, entry, MessageUpdate(after, referenced))
+        await _post(here, entry, MessageUpdate(after, referenced_by(here, after)))
         here.world.preview_links(here.home, after)
         kept = {each.id for each in after.attachments}
         await delete_files(here.world, [each for each in before.attachments if each.id not in kept])
@@ -292,14 +346,19 @@ async def delete_message(here: InMessages, message_id: int) -> None:
     own = message.author_id == here.who.user_id
     if not own:
         here.require(P.MANAGE_MESSAGES)
-    entry = Entry(Kind.DELETE, message.channel_id, message.id, None)
-    await _post(here, entry, MessageDelete(message.channel_id, message.id))
-    await delete_files(here.world, message.attachments)
+    await remove_message(here, message)
     if not own and here.snapshot.guild is not None:
         options = {"channel_id": str(here.channel.id), "count": "1"}
         await here.write_audit(
             Audit(AuditAction.MESSAGE_DELETE, message.author_id, options=options)
         )
+
+
+async def remove_message(here: InChannel, message: Message) -> None:
+    """Delete a message with its files, and tell its readers."""
+    entry = Entry(Kind.DELETE, message.channel_id, message.id, None)
+    await _post(here, entry, MessageDelete(message.channel_id, message.id))
+    await delete_files(here.world, message.attachments)
 
 
 @operation(
@@ -429,18 +488,19 @@ def _reply(
 async def _mentions(
     here: InChannel,
     content: str,
-    asked: AllowedMentions | UnsetType | None,
+    body: MessageFields,
     referenced: Message | None,
+    via: Via | None,
 ) -> Mentions:
     """Return who is mentioned, without unknown users. The others are in memory afterwards."""
     if referenced is None and "@" not in content:
         return _NOBODY
     mentions = find(
         content,
-        allowed(asked or None),
+        allowed(body.allowed_mentions or (None if via is None else _USERS_ONLY)),
         here.snapshot.roles,
         here.permissions,
-        None if referenced is None else referenced.author_id,
+        None if referenced is None or referenced.by_webhook else referenced.author_id,
     )
     if not mentions.users:
         return mentions

@@ -19,7 +19,7 @@ from hearth.core.errors import Refused
 from hearth.core.events.messages import MessageUpdate
 from hearth.core.media import content_of
 from hearth.core.models.attachments import Attachment
-from hearth.core.models.embeds import EmbedObject, EmbedProviderObject
+from hearth.core.models.embeds import WEB, EmbedObject, EmbedProviderObject, url_problem
 from hearth.core.models.messages import Message
 from hearth.core.operations import SYSTEM
 from hearth.core.permissions import P, resolve
@@ -88,6 +88,13 @@ class LinkPreviews:
         self.waiting += 1
         self._world.tasks.start(self._add(message, urls), name=f"previews-{message.id}")
 
+    async def picture(self, url: str, author_id: int) -> bytes | None:
+        """Return the blob of the picture at a URL, or None. This is `Webhooks.download`."""
+        if url_problem(url, WEB) or self._is_here(url) or self.waiting >= MOST_WAITING:
+            return None
+        preview = await self._preview(url, author_id)
+        return None if preview is None or preview.picture is None else preview.picture.blob
+
     def _is_here(self, url: str) -> bool:
         """Return whether a link leads to a place in Hearth. The client shows these as cards."""
         return url.startswith(self._world.settings.origin + "/") or _DISCORD.match(url) is not None
@@ -98,8 +105,10 @@ class LinkPreviews:
             return False
         author = snapshot.members.get(message.author_id)
         channel = snapshot.channels.get(message.channel_id)
-        if author is None or channel is None or not channel.link_previews:
+        if channel is None or not channel.link_previews:
             return False
+        if author is None:
+            return message.by_webhook
         return bool(resolve(snapshot, author, channel, self._world.wall_ms()) & P.EMBED_LINKS)
 
     async def _add(self, message: Message, urls: list[str]) -> None:

@@ -13,13 +13,16 @@ from hearth.core.errors import UNKNOWN_MESSAGE, Refused
 from hearth.core.events.messages import concerns
 from hearth.core.models.messages import Message, MessageObject, message_json, message_object
 from hearth.core.models.reactions import FAMILY, emoji_of, reaction_object
-from hearth.core.models.users import user_json
+from hearth.core.models.users import User, user_json
 from hearth.core.ports.message_log import Attached
 from hearth.core.record import BadRecord, decode
 from hearth.world.scopes import InChannel, InGuild
 from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
+
+WEBHOOK = User(id=0, username="webhook")
+"""Stands in for the author of a webhook's message, whose record has the name and the picture."""
 
 
 def readable(record: bytes | None) -> Message | None:
@@ -76,10 +79,15 @@ def reads_content(here: InGuild) -> bool:
     return who.kind != "bot" or who.content or here.snapshot.guild is None
 
 
+def author_ids(messages: Iterable[Message]) -> set[int]:
+    """Return the users who wrote these messages. Webhooks are none."""
+    return {each.author_id for each in messages if each.via is None or not each.by_webhook}
+
+
 async def load_named(world: World, messages: Iterable[Message | None]) -> None:
     """Load the authors and the mentioned users of these messages into memory."""
     there = [message for message in messages if message is not None]
-    await world.load_users({i for each in there for i in (each.author_id, *each.mentions)})
+    await world.load_users(author_ids(there).union(*(each.mentions for each in there)))
 
 
 async def page(
@@ -91,11 +99,9 @@ async def page(
     """
     world = here.world
     ids: list[int] = []
-    authors: set[int] = set()
     plain = reads_content(here)
     for message in messages:
         ids.append(message.id)
-        authors.add(message.author_id)
         if message.reference is not None:
             plain = False
             if message.shows_referenced:
@@ -103,17 +109,18 @@ async def page(
         elif message.mentions:
             plain = False
     attached = await world.log.attached(here.channel.id, ids, here.who.user_id, cold=cold)
+    authors = author_ids(messages)
     known = {i: user for i in authors if (user := world.known_user(i)) is not None}
     if plain and len(known) == len(authors):
         # Most pages are of this kind. Messages without extras come from a cache of encoded JSON.
         return [
-            message_json(message, known[message.author_id])
+            message_json(message, known.get(message.author_id, WEBHOOK))
             if message.id not in attached and not message.attachments
             else _attach(
                 here,
                 message_object(
                     message,
-                    known[message.author_id],
+                    known.get(message.author_id, WEBHOOK),
                     files=world.files(message.channel_id, message.attachments),
                 ),
                 attached.get(message.id),

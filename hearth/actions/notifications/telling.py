@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 from hearth.core.ids import created_ms
 from hearth.core.languages.texts import Texts
-from hearth.core.models.messages import Message
+from hearth.core.models.messages import Message, author_of
 from hearth.core.notices import Place, Told, icon_of, plain_text
 from hearth.world.home import Home
 
@@ -49,10 +49,11 @@ def told_of(home: Home, message: Message, sees: Callable[[int], bool], texts: Te
         found = (snapshot.roles if kind == "role" else snapshot.channels).get(id)
         return (found and found.name) or words.unknown
 
+    author = author_of(message, home.user(message.author_id))
     return Told(
         message_id=message.id,
         at_ms=created_ms(message.id),
-        author=name_in(home, message.author_id),
+        author=author.username if message.by_webhook else name_in(home, author.id),
         text=plain_text(message, name, words),
-        icon=icon_of(home.user(message.author_id)),
+        icon=icon_of(author),
     )

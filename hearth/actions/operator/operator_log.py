@@ -7,6 +7,7 @@ from msgspec import Meta, Struct
 from hearth.actions.messages.reading import readable
 from hearth.core.errors import UNKNOWN_CHANNEL, Refused
 from hearth.core.ids import created_ms
+from hearth.core.models.messages import author_of
 from hearth.core.models.operators import OperatorEntry
 from hearth.core.operations import operation
 from hearth.core.wire import Snowflake, timestamp
@@ -93,7 +94,7 @@ async def read_messages(here: AsOperator, body: MessagesAsked) -> MessagesRead:
         [
             MessageRead(
                 str(message.id),
-                world.user(message.author_id).username,
+                author_of(message, world.user(message.author_id)).username,
                 timestamp(created_ms(message.id)),
                 message.text,
                 [each.title or each.filename for each in message.attachments],

@@ -12,6 +12,7 @@ from hearth.core.events import (
     social,
     users,
     voice,
+    webhooks,
 )
 from hearth.core.events.base import EVENTS
 
@@ -29,4 +30,5 @@ MODULES = (
     social,
     users,
     voice,
+    webhooks,
 )

@@ -6,6 +6,7 @@ from typing import Annotated, Any
 from msgspec import UNSET, Meta, Raw, Struct, UnsetType
 
 from hearth.core.models.users import UserObject
+from hearth.core.models.webhooks import WebhookObject
 from hearth.core.wire import Snowflake
 
 
@@ -33,6 +34,9 @@ class AuditAction(IntEnum):
     INVITE_CREATE = 40
     INVITE_UPDATE = 41
     INVITE_DELETE = 42
+    WEBHOOK_CREATE = 50
+    WEBHOOK_UPDATE = 51
+    WEBHOOK_DELETE = 52
     EMOJI_CREATE = 60
     EMOJI_UPDATE = 61
     EMOJI_DELETE = 62
@@ -115,7 +119,7 @@ class AuditLogObject(Struct, gc=False, kw_only=True):
     audit_log_entries: list[AuditEntryObject]
     users: list[UserObject]
     integrations: tuple[Any, ...] = ()
-    webhooks: tuple[Any, ...] = ()
+    webhooks: tuple[WebhookObject, ...] = ()
     guild_scheduled_events: tuple[Any, ...] = ()
     threads: tuple[Any, ...] = ()
     application_commands: tuple[Any, ...] = ()

@@ -13,6 +13,7 @@ from hearth.core.models.roles import Role, RoleObject, role_object
 from hearth.core.models.stickers import Sticker, StickerObject, sticker_object
 from hearth.core.models.users import User
 from hearth.core.models.voice import Call, StageInstance, VoiceChannel, VoiceState
+from hearth.core.models.webhooks import Webhook
 from hearth.core.wire import Snowflake
 
 
@@ -64,6 +65,7 @@ class Snapshot(Struct, kw_only=True):
     recipients: dict[int, Recipient] = {}
     emojis: dict[int, Emoji] = {}
     stickers: dict[int, Sticker] = {}
+    webhooks: dict[int, Webhook] = {}
     voice_states: dict[int, VoiceState] = {}
     voice_channels: dict[int, VoiceChannel] = {}
     stages: dict[int, StageInstance] = {}

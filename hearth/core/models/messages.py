@@ -82,6 +82,18 @@ class CallRecord(Struct, frozen=True, gc=False, array_like=True, kw_only=True):
     ended_at_ms: int | None = None
 
 
+class Via(Struct, frozen=True, gc=False, array_like=True):
+    """The webhook that a message came through. The answer to an interaction has the application's.
+
+    With a `name`, the author is the webhook itself, under this name and with the picture `avatar`.
+    """
+
+    webhook_id: int
+    application_id: int | None = None
+    name: str | None = None
+    avatar: str | None = None
+
+
 class Message(Struct, frozen=True, gc=False, cache_hash=True, array_like=True, kw_only=True):
     """A message as the log stores it: IDs only, nothing that depends on the reader or the time.
 
@@ -106,6 +118,12 @@ class Message(Struct, frozen=True, gc=False, cache_hash=True, array_like=True, k
     stickers: tuple[StickerItem, ...] = ()
     call: CallRecord | None = None
     components: bytes | None = None
+    via: Via | None = None
+
+    @property
+    def by_webhook(self) -> bool:
+        """Return whether the author is a webhook. No user has its ID then."""
+        return self.via is not None and self.via.name is not None
 
     @property
     def text(self) -> str:
@@ -175,6 +193,8 @@ class MessageObject(Struct, gc=False, kw_only=True):
     member: PartialMemberObject | UnsetType = UNSET
     channel_type: int | UnsetType = UNSET
     call: CallRecordObject | UnsetType = UNSET
+    webhook_id: str | UnsetType = UNSET
+    application_id: str | UnsetType = UNSET
 
 
 NO_EMBEDS = Raw(b"[]")
@@ -198,6 +218,21 @@ def mention_json(user: User, member: Member | None) -> UserObject:
     )
 
 
+def author_of(message: Message, user: User) -> User:
+    """Return the author as readers see it: `user`, or a webhook with this message's name."""
+    via = message.via
+    if via is None or via.name is None:
+        return user
+    return User(id=via.webhook_id, username=via.name, avatar=via.avatar, bot=True)
+
+
+@lru_cache(2048)
+def _webhook_json(via: Via) -> UserObject:
+    """Return a webhook as the author of a message, as cached JSON."""
+    name, id = via.name or "", str(via.webhook_id)
+    return raw(UserObject(id=id, username=name, avatar=via.avatar, discriminator="0000", bot=True))
+
+
 def message_object(
     message: Message,
     author: User,
@@ -215,7 +250,7 @@ def message_object(
     embed or a component shows are not listed again. Without `with_content`, the text is blank: bots
     without the message content intent get it so.
     """
-    edited = message.edited_at_ms
+    edited, via = message.edited_at_ms, message.via
     embeds = NO_EMBEDS
     if message.embeds and with_content and not message.flags & MessageFlag.SUPPRESS_EMBEDS:
         embeds = Raw(message.embeds)
@@ -227,7 +262,7 @@ def message_object(
         id=str(message.id),
         type=message.type,
         channel_id=str(message.channel_id),
-        author=user_json(author),
+        author=user_json(author) if via is None or via.name is None else _webhook_json(via),
         content=message.content if with_content else "",
         timestamp=timestamp(created_ms(message.id)),
         edited_timestamp=None if edited is None else timestamp(edited),
@@ -245,6 +280,10 @@ def message_object(
             files = tuple(file for file in files if file not in in_components)
     if files and with_content:
         shown.attachments = files
+    if via is not None:
+        shown.webhook_id = str(via.webhook_id)
+        if via.application_id is not None:
+            shown.application_id = str(via.application_id)
     if message.stickers:
         shown.sticker_items = [sticker_item(each) for each in message.stickers]
     if message.call is not None:

@@ -22,6 +22,7 @@ from hearth.core.ports.saved import Saved
 from hearth.core.ports.scheduled import Scheduled
 from hearth.core.ports.sign_in import SignIn
 from hearth.core.ports.unread import Unread
+from hearth.core.ports.webhooks import Webhooks
 
 
 class Directory(
@@ -38,6 +39,7 @@ class Directory(
     Scheduled,
     SignIn,
     Unread,
+    Webhooks,
     Protocol,
 ):
     """The metadata. An SQL database is its durable form."""

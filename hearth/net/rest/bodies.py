@@ -13,7 +13,7 @@ from multidict import MultiDict
 from hearth.actions.messages.attachments import receive
 from hearth.core.errors import Refused, invalid_form
 from hearth.core.models.attachments import MOST_FILES, Upload
-from hearth.core.operations import Operation, Principal
+from hearth.core.operations import Operation
 from hearth.core.ports.blobs import PIECE_BYTES
 from hearth.core.wire import decode, decode_query
 from hearth.net.rest.replies import JSON
@@ -31,23 +31,24 @@ Files = tuple[Upload, ...]
 
 async def read_body(
     world: World,
-    who: Principal,
+    sender: int,
     request: web.BaseRequest,
     operation: Operation,
     check: Check,
 ) -> tuple[Any, Files]:
-    """Return the request's body as the operation's form, and the files that `who` sent with it.
+    """Return the request's body as the operation's form, and the files that came with it.
 
-    An absent body is {}, or [] for a list. Files are stored while they arrive; `check` runs before
-    the first one and refuses callers who may not send files. Raises 50035 and 50109 as `decode`
-    does, and 50035 for other content types.
+    An absent body is {}, or [] for a list. Files are stored while they arrive, and count against
+    the limit of `sender`, a user or webhook. `check` runs before the first one and refuses callers
+    who may not send files. Raises 50035 and 50109 as `decode` does, and 50035 for other content
+    types.
     """
     form, most = operation.body, operation.body_bytes
     kind = JSON if request.headers.get(CONTENT_TYPE) == JSON else request.content_type
     if get_origin(form) is list:
         return decode(form, await _whole(request, most) or b"[]"), ()
     if kind == "multipart/form-data":
-        return await _read_multipart(world, who, request, operation, check)
+        return await _read_multipart(world, sender, request, operation, check)
     raw = await _whole(request, most)
     if not raw:
         return decode(form, b"{}"), ()
@@ -81,13 +82,13 @@ def _bad_type(message: str) -> Refused:
 
 async def _read_multipart(
     world: World,
-    who: Principal,
+    sender: int,
     request: web.BaseRequest,
     operation: Operation,
     check: Check,
 ) -> tuple[Struct, Files]:
     try:
-        fields, files = await _parts(world, who, request, operation, check)
+        fields, files = await _parts(world, sender, request, operation, check)
     except (ValueError, AssertionError, LookupError, RuntimeError, HttpProcessingError):
         # aiohttp raises these for incomplete parts, and for unknown charsets and encodings.
         raise _bad_type("multipart body is malformed") from None
@@ -99,7 +100,7 @@ async def _read_multipart(
 
 async def _parts(
     world: World,
-    who: Principal,
+    sender: int,
     request: web.BaseRequest,
     operation: Operation,
     check: Check,
@@ -125,8 +126,8 @@ async def _parts(
                 raise invalid_form((("files",), "BASE_TYPE_MAX_LENGTH", text))
             if not files:
                 await check(operation.files)
-            said, me = part.headers.get("Content-Type"), who.user_id
-            files.append(await receive(world, me, name, part.filename, said, _chunks(part)))
+            said = part.headers.get("Content-Type")
+            files.append(await receive(world, sender, name, part.filename, said, _chunks(part)))
         else:
             text = await part.text()
             left -= len(text)

@@ -79,7 +79,9 @@ class Files:
     async def _found(self, request: web.BaseRequest, path: str) -> web.StreamResponse:
         found = _PICTURE.match(path) or _EXPRESSION.match(path)
         if found is not None:
-            asset = await self._world.directory.asset(found[1])
+            find = self._world.directory.asset
+            # A webhook has many pictures, each with its hash in the path.
+            asset = await find(found[1]) or await find(f"{found[1]}/{found[2]}")
             # Emojis and stickers have no hash, in the database and in the path.
             if asset is not None and (asset.hash or "") == found[2]:
                 return await self._picture(request, asset, _TYPES[found[3]])

@@ -17,6 +17,7 @@ from hearth.core.events.base import ALWAYS, EVENTS, Intent
 from hearth.core.models.search import FoundObject
 from hearth.core.operations import OPERATIONS, File, Operation
 from hearth.core.permissions import names
+from hearth.net.rest.routes import is_text
 from hearth.net.rest.schemas import ID, Json, Schemas
 from hearth.world.scopes import AsBot, AsPerson, Open, Scope
 
@@ -194,7 +195,7 @@ def _security(scope: type[Scope]) -> list[dict[str, list[str]]]:
 
 def _in_path(operation: Operation) -> Iterator[Json]:
     for name in re.findall(r"{(\w+)}", operation.path):
-        text = operation.parameters.get(name) is str
+        text = is_text(operation, name)
         schema: Json = {"type": "string", "minLength": 1} if text else ID
         yield {"name": name, "in": "path", "required": True, "schema": schema}
 
@@ -224,7 +225,7 @@ def _responses(operation: Operation, schemas: Schemas) -> Json:
         schema = schemas.reply(operation.reply)
         good |= {"description": "The reply.", "content": {"application/json": {"schema": schema}}}
     possible = {400, 403, 404, 429, 503}
-    if not issubclass(operation.scope, Open):
+    if operation.scope.token_in_path or not issubclass(operation.scope, Open):
         possible.add(401)
     if operation.body is not None:
         possible.add(413)

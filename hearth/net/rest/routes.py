@@ -78,9 +78,14 @@ class Routes:
 def parameters(operation: Operation, values: Mapping[str, str]) -> dict[str, Any]:
     """Return the path's parameters with their types. Raises 50035 for invalid IDs."""
     return {
-        name: value if operation.parameters.get(name) is str else path_id(name, value)
+        name: value if is_text(operation, name) else path_id(name, value)
         for name, value in values.items()
     }
+
+
+def is_text(operation: Operation, name: str) -> bool:
+    """Return whether a parameter of the path is a text and no ID. Scopes read the tokens."""
+    return operation.parameters.get(name) is str or name.endswith("_token")
 
 
 _known_names: dict[str, list[str]] = {}

@@ -259,9 +259,10 @@ class Rest:
     async def _api(
         self, request: web.BaseRequest, operation: Operation, values: Mapping[str, str]
     ) -> web.StreamResponse:
-        who = await self._who(request, operation)
+        by_path = operation.scope.token_in_path
+        who = ANONYMOUS if by_path else await self._who(request, operation)
         params: dict[str, Any] = parameters(operation, values)
-        if issubclass(operation.scope, Open):
+        if not by_path and issubclass(operation.scope, Open):
             params["address"] = counted_as(self.client(request))
         if operation.op is None and operation.name in _WANT_DOOR:
             params["gateway_url"] = self.gateway_url(request)
@@ -278,7 +279,7 @@ class Rest:
                 sent.query = decode_query(operation.query, request.query)
             if operation.body is not None:
                 sent.body, sent.uploads = await read_body(
-                    self.world, who, request, operation, check
+                    self.world, params.get("webhook_id", who.user_id), request, operation, check
                 )
                 if self.world.direct is not None:
                     await take_in_named(self.world, who.user_id, sent.body)
@@ -498,5 +499,5 @@ def _reason(request: web.BaseRequest) -> str | None:
 
 
 def _shape(path: str) -> str:
-    """Return a path without IDs, for the log."""
-    return re.sub(r"\d{6,}", "#", path)
+    """Return a path without IDs and tokens, for the log."""
+    return re.sub(r"[\w.-]{40,}|\d{6,}", "#", path)

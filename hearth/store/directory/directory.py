@@ -35,6 +35,7 @@ from hearth.store.directory.sign_in import SignInQueries
 from hearth.store.directory.social import SocialQueries
 from hearth.store.directory.stickers import StickerQueries
 from hearth.store.directory.users import UserQueries
+from hearth.store.directory.webhooks import WebhookQueries
 from hearth.store.sql.database import Connection, Database, Engine, Instant
 from hearth.store.sql.migrate import migrate, migrations
 from hearth.store.sql.sqlite import Sqlite
@@ -67,6 +68,7 @@ class SqlDirectory(
     SocialQueries,
     StickerQueries,
     UserQueries,
+    WebhookQueries,
 ):
     """The `Directory` port, which describes each method. Each call is one transaction."""
 

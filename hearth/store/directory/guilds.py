@@ -14,6 +14,7 @@ from hearth.store.directory.queries import Queries
 from hearth.store.directory.roles import ROLES
 from hearth.store.directory.stickers import STICKERS
 from hearth.store.directory.tables import Table
+from hearth.store.directory.webhooks import WEBHOOKS
 from hearth.store.sql.database import Connection
 
 GUILDS = Table(Guild, "guilds", ids=["id"])
@@ -32,6 +33,7 @@ def snapshot(connection: Connection, guild_id: int) -> Snapshot | None:
         return {row.id: row for row in rows}
 
     members, users = of_guild(connection, guild_id)
+    webhooks = WEBHOOKS.few(connection, "WHERE guild_id = ? ORDER BY id", (guild_id,))
     return Snapshot(
         guild=guild,
         channels=parts(CHANNELS),
@@ -41,6 +43,7 @@ def snapshot(connection: Connection, guild_id: int) -> Snapshot | None:
         presences={},
         emojis=parts(EMOJIS),
         stickers=parts(STICKERS),
+        webhooks={each.id: each for each in webhooks},
     )
 
 

@@ -46,6 +46,7 @@ from hearth.store.directory.social import (
 from hearth.store.directory.stickers import STICKERS
 from hearth.store.directory.tables import Table
 from hearth.store.directory.users import USERS
+from hearth.store.directory.webhooks import WEBHOOK_USES, WEBHOOKS
 from hearth.store.sql.database import Connection
 
 # A new stored type needs a row here, a Table in its resource's file, and a migration. Rows are
@@ -78,6 +79,8 @@ TABLES: tuple[Table[Any], ...] = (
     EMOJIS,
     EMOJI_IMAGES,
     STICKERS,
+    WEBHOOKS,
+    WEBHOOK_USES,
     BANS,
     BAN_SWEEPS,
     INVITES,

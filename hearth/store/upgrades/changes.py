@@ -122,7 +122,8 @@ def _lines(
                     "channel_id": str(message.channel_id),
                     "channel": name("name", "channels", message.channel_id),
                     "author_id": str(message.author_id),
-                    "author": name("username", "users", message.author_id),
+                    "author": (message.via and message.via.name)
+                    or name("username", "users", message.author_id),
                     "content": message.text,
                     "attachments": [
                         {"filename": each.filename, "sha256": each.blob.hex()}

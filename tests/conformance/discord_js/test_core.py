@@ -412,7 +412,6 @@ async def test_more_empty_lists(den: Den) -> None:
 async def test_creating_unsupported_objects_is_refused(den: Den) -> None:
     node = await den.node()
     for code in (
-        "channel.createWebhook({name: 'hook'})",
         "channel.threads.create({name: 'thread'})",
         "client.application.commands.set([])",
     ):

@@ -96,7 +96,6 @@ async def test_creating_unsupported_objects_is_refused(den: Den) -> None:
     bot = await den.bot()
     tree = discord.app_commands.CommandTree(bot)
     for call in (
-        den.text(bot).create_webhook(name="hook"),
         den.text(bot).create_thread(name="thread", type=discord.ChannelType.public_thread),
         tree.sync(),
     ):

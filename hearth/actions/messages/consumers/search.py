@@ -13,7 +13,7 @@ from collections.abc import Container, Sequence
 from msgspec.structs import replace
 
 from hearth.actions.messages.consumers.follow import STEP, messages_at, next_rows, places_of, rest
-from hearth.actions.messages.reading import all_readable, readable
+from hearth.actions.messages.reading import all_readable, author_ids, readable
 from hearth.core.models.messages import WRITTEN, Message
 from hearth.core.ports.failures import StorageFull
 from hearth.core.ports.message_log import JournalRow, Kind
@@ -142,7 +142,7 @@ async def _documents(
 ) -> list[Document]:
     """Return the documents of these messages. System messages have none."""
     found: list[Document] = []
-    await world.load_users({each.author_id for each in messages})
+    await world.load_users(author_ids(messages))
     for i, message in enumerate(messages):
         if i and not i % STEP:
             await asyncio.sleep(0)
@@ -166,7 +166,7 @@ async def _documents(
 
 
 def _author_type(world: World, message: Message) -> str:
-    if getattr(message, "webhook_id", None):
+    if message.by_webhook:
         return "webhook"
     user = world.known_user(message.author_id)
     return "bot" if user is not None and user.bot else "user"

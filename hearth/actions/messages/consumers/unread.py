@@ -56,7 +56,8 @@ async def derive(world: World, rows: list[JournalRow]) -> tuple[list[Noun], list
             channel_id = message.channel_id
             home = world.known_home_of(channel_id) or await world.home_of(channel_id)
             if home is not None:
-                read[message.author_id, channel_id] = message.id
+                if message.via is None:
+                    read[message.author_id, channel_id] = message.id
                 save += _mentions(message, home)
     await world.load_users({user_id for user_id, _ in read})
     for (user_id, channel_id), message_id in read.items():

@@ -1,0 +1,1 @@
+"""Webhooks: secret addresses through which other services post messages."""

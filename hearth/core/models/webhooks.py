@@ -1,0 +1,165 @@
+"""Webhooks as they are stored, asked for and shown (Discord reference, "Webhook resource")."""
+
+from collections.abc import Iterable
+from typing import Annotated, Any, Literal
+
+from msgspec import UNSET, Meta, Struct, UnsetType
+
+from hearth.core.display_names import limits
+from hearth.core.models.messages import MessageCreate, MessageEdit, MessageFields
+from hearth.core.models.users import UserObject
+from hearth.core.wire import Snowflake
+
+MOST_IN_CHANNEL, MOST_IN_GUILD = 15, 1000
+"""Maximum webhooks."""
+
+NAME_LENGTH = 80
+"""Maximum characters in the name of a webhook."""
+
+
+class Webhook(Struct, frozen=True, gc=False, kw_only=True):
+    """A secret address that posts into a channel. `user_id` created it.
+
+    `token_hash` is the SHA-256 of the token, which checks callers. `sealed_token` is the token
+    encrypted with the server's key, because the API must return it.
+    """
+
+    id: int
+    guild_id: int
+    channel_id: int
+    name: str
+    token_hash: bytes
+    sealed_token: bytes
+    avatar: str | None = None
+    user_id: int | None = None
+    application_id: int | None = None
+
+
+class WebhookUse(Struct, frozen=True, gc=False, kw_only=True):
+    """The time at which a webhook last posted or changed a message."""
+
+    webhook_id: int
+    used_at_ms: int
+
+
+class WebhookObject(Struct, gc=False, kw_only=True):
+    """A webhook. `last_used_at` is Hearth's own field, for those who manage webhooks."""
+
+    id: str
+    type: int
+    guild_id: str
+    channel_id: str
+    name: str
+    avatar: str | None
+    application_id: str | None
+    user: UserObject | UnsetType = UNSET
+    token: str | UnsetType = UNSET
+    url: str | UnsetType = UNSET
+    last_used_at: str | UnsetType | None = UNSET
+
+
+def webhook_object(webhook: Webhook) -> WebhookObject:
+    """Return a webhook without its token and its creator."""
+    return WebhookObject(
+        id=str(webhook.id),
+        type=1,
+        guild_id=str(webhook.guild_id),
+        channel_id=str(webhook.channel_id),
+        name=webhook.name,
+        avatar=webhook.avatar,
+        application_id=None if webhook.application_id is None else str(webhook.application_id),
+    )
+
+
+def in_channel(webhooks: Iterable[Webhook], channel_id: int) -> list[Webhook]:
+    """Return the webhooks that post into a channel."""
+    return [each for each in webhooks if each.channel_id == channel_id]
+
+
+# Requests
+
+Name = Annotated[str, limits(1, NAME_LENGTH)]
+
+
+class WebhookCreate(Struct, kw_only=True):
+    """Body of create_webhook. `avatar` is a data URI."""
+
+    name: Name
+    avatar: str | None = None
+
+
+class WebhookLook(Struct, kw_only=True):
+    """Body of update_webhook_by_token."""
+
+    name: Name | UnsetType = UNSET
+    avatar: str | UnsetType | None = UNSET
+
+
+class WebhookPatch(WebhookLook, kw_only=True):
+    """Body of update_webhook."""
+
+    channel_id: Snowflake | None = None
+
+
+class ThreadQuery(Struct, kw_only=True):
+    """Query of the operations with a token. discord.py sends an empty `thread_id`."""
+
+    thread_id: Snowflake | Literal[""] | None = None
+
+
+class WaitQuery(ThreadQuery, kw_only=True):
+    """Query of the operations that post. Without `wait`, execute_webhook returns no message."""
+
+    wait: bool | None = None
+
+
+class EditQuery(ThreadQuery, kw_only=True):
+    """Query of update_webhook_message."""
+
+    with_components: bool | None = None
+
+
+class ExecuteQuery(WaitQuery, kw_only=True):
+    """Query of execute_webhook."""
+
+    with_components: bool | None = None
+
+
+class WebhookEdit(MessageFields, kw_only=True):
+    """Body of update_webhook_message. Webhooks send no stickers."""
+
+    poll: Any = UNSET
+
+    def as_edit(self) -> MessageEdit:
+        """Return the same change as a body of update_message."""
+        return MessageEdit(
+            content=self.content,
+            embeds=self.embeds,
+            allowed_mentions=self.allowed_mentions,
+            flags=self.flags,
+            attachments=self.attachments,
+            components=self.components,
+        )
+
+
+class WebhookExecute(MessageFields, kw_only=True):
+    """Body of execute_webhook. `username` and `avatar_url` apply to this message only."""
+
+    username: Annotated[str, limits(0, NAME_LENGTH)] | None = None
+    avatar_url: Annotated[str, Meta(max_length=2048)] | None = None
+    tts: bool | None = None
+    thread_name: Annotated[str, Meta(max_length=100)] | None = None
+    applied_tags: Any = UNSET
+    poll: Any = UNSET
+
+    def as_message(self) -> MessageCreate:
+        """Return the same message as a body of create_message."""
+        return MessageCreate(
+            content=self.content,
+            embeds=self.embeds,
+            allowed_mentions=self.allowed_mentions,
+            flags=self.flags,
+            attachments=self.attachments,
+            components=self.components,
+            tts=self.tts,
+        )

@@ -1,0 +1,15 @@
+"""The directory's reads of webhooks. Snapshots hold the webhooks themselves."""
+
+from typing import Protocol
+
+
+class Webhooks(Protocol):
+    """Reads of webhooks."""
+
+    async def guild_of_webhook(self, webhook_id: int) -> int | None:
+        """Return the ID of a webhook's guild, or None for an unknown webhook."""
+        ...
+
+    async def webhook_uses(self, guild_id: int) -> dict[int, int]:
+        """Return the time of the last use of each webhook of a guild that was used."""
+        ...

@@ -1,0 +1,26 @@
+"""Webhooks in SQL."""
+
+from hearth.core.models.webhooks import Webhook, WebhookUse
+from hearth.store.directory.queries import Queries
+from hearth.store.directory.tables import Table
+
+WEBHOOKS = Table(Webhook, "webhooks", ids=["id"])
+WEBHOOK_USES = Table(
+    WebhookUse,
+    "webhook_uses",
+    ["webhook_id"],
+    follows=[("webhooks", "webhook_id")],
+    grows="used_at_ms",
+)
+
+
+class WebhookQueries(Queries):
+    """Reads of webhooks."""
+
+    async def guild_of_webhook(self, webhook_id: int) -> int | None:
+        return await self._value("SELECT guild_id FROM webhooks WHERE id = ?", webhook_id)
+
+    async def webhook_uses(self, guild_id: int) -> dict[int, int]:
+        rest = "WHERE webhook_id IN (SELECT id FROM webhooks WHERE guild_id = ?)"
+        uses = await self._few(WEBHOOK_USES, rest, guild_id)
+        return {each.webhook_id: each.used_at_ms for each in uses}
