@@ -79,9 +79,6 @@ _give(
     [],
     AsBot,
     """
-    list_guild_application_commands GET /applications/{application_id}/guilds/{guild_id}/commands
-    list_guild_application_command_permissions GET \
-    /applications/{application_id}/guilds/{guild_id}/commands/permissions
     get_entitlements GET /applications/{application_id}/entitlements
     list_skus GET /applications/{application_id}/skus
     get_application_role_connections_metadata GET \
@@ -210,29 +207,6 @@ _refuse(
     Open,
     """
     create_interaction_response POST /interactions/{interaction_id}/{interaction_token}/callback
-    """,
-)
-_refuse(
-    errors.UNKNOWN_APPLICATION_COMMAND,
-    AsBot,
-    """
-    get_application_command GET /applications/{application_id}/commands/{command_id}
-    update_application_command PATCH /applications/{application_id}/commands/{command_id}
-    delete_application_command DELETE /applications/{application_id}/commands/{command_id}
-    get_guild_application_command GET \
-    /applications/{application_id}/guilds/{guild_id}/commands/{command_id}
-    update_guild_application_command PATCH \
-    /applications/{application_id}/guilds/{guild_id}/commands/{command_id}
-    delete_guild_application_command DELETE \
-    /applications/{application_id}/guilds/{guild_id}/commands/{command_id}
-    """,
-)
-_refuse(
-    errors.UNKNOWN_COMMAND_PERMISSIONS,
-    AsBot,
-    """
-    get_guild_application_command_permissions GET \
-    /applications/{application_id}/guilds/{guild_id}/commands/{command_id}/permissions
     """,
 )
 _refuse(
@@ -384,13 +358,6 @@ _refuse(
     update_application PATCH /applications/{application_id}
     update_my_application PATCH /applications/@me
     upload_application_attachment POST /applications/{application_id}/attachment
-    create_application_command POST /applications/{application_id}/commands
-    bulk_set_application_commands PUT /applications/{application_id}/commands
-    create_guild_application_command POST /applications/{application_id}/guilds/{guild_id}/commands
-    bulk_set_guild_application_commands PUT \
-    /applications/{application_id}/guilds/{guild_id}/commands
-    set_guild_application_command_permissions PUT \
-    /applications/{application_id}/guilds/{guild_id}/commands/{command_id}/permissions
     create_application_emoji POST /applications/{application_id}/emojis
     create_entitlement POST /applications/{application_id}/entitlements
     update_application_role_connections_metadata PUT \

@@ -29,6 +29,7 @@ from hearth.core.models.attachments import PendingUpload, StoredFile
 from hearth.core.models.audit import AuditEntry
 from hearth.core.models.bans import Ban, BanSweep
 from hearth.core.models.channels import Channel
+from hearth.core.models.commands import Command, CommandPermissions
 from hearth.core.models.devices import DeviceUse, StoredDevice
 from hearth.core.models.emojis import Emoji, EmojiImage
 from hearth.core.models.exports import Harvest
@@ -78,6 +79,8 @@ Noun = (
     | Application
     | ApplicationEmoji
     | RequestLog
+    | Command
+    | CommandPermissions
     | ReadState
     | Mention
     | AuditEntry

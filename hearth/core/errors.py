@@ -131,13 +131,16 @@ UNKNOWN_STICKER = Error(
 UNKNOWN_STICKER_PACK = Error(10061, 404, "Unknown Sticker Pack", "Hearth has no sticker packs.")
 UNKNOWN_INTERACTION = Error(10062, 404, "Unknown Interaction", "Hearth has no interactions yet.")
 UNKNOWN_APPLICATION_COMMAND = Error(
-    10063, 404, "Unknown Application Command", "Hearth has no application commands yet."
+    10063, 404, "Unknown Application Command", "Check the ID. The command may have been deleted."
 )
 UNKNOWN_VOICE_STATE = Error(
     10065, 404, "Unknown Voice State", "Try again when the user is in a voice channel."
 )
 UNKNOWN_COMMAND_PERMISSIONS = Error(
-    10066, 404, "Unknown Application Command Permissions", "Hearth has no application commands yet."
+    10066,
+    404,
+    "Unknown Application Command Permissions",
+    "Do nothing: the command has no overwrites.",
 )
 UNKNOWN_STAGE_INSTANCE = Error(
     10067, 404, "Unknown Stage Instance", "Start the stage first: it is not live."
@@ -228,6 +231,18 @@ MAX_MEMBERS = Error(
     400,
     "Maximum number of server members reached",
     "Wait until a member leaves: the guild is full.",
+)
+MAX_COMMANDS = Error(
+    30032,
+    400,
+    "Maximum number of application commands reached",
+    "Keep to 100 slash, 15 user and 15 message commands. Subcommands do not count.",
+)
+MAX_DAILY_COMMANDS = Error(
+    30034,
+    400,
+    "Max number of daily application command creates has been reached (200)",
+    "Wait for `retry_after` seconds. Replace commands with PUT instead of deleting them first.",
 )
 MAX_STICKERS = Error(
     30039, 400, "Maximum number of stickers reached (60)", "Delete a sticker first."

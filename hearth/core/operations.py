@@ -50,11 +50,16 @@ SYSTEM = Principal(kind="system")
 ANONYMOUS = Principal(kind="anonymous")
 
 
+class Created(Struct, gc=False):
+    """Marks the result of an operation with `creates` as a new object."""
+
+
 class Reply(Struct, gc=False):
     """The result of a call, and the state of the caller's rate limit, if there is one."""
 
     value: Any
     limit: Limit | None = None
+    created: bool = False
 
 
 class File(Struct, gc=False, kw_only=True):
@@ -93,6 +98,7 @@ class Operation(Struct, frozen=True, kw_only=True):
     verb: Verb
     body_bytes: int = BODY_BYTES
     files: int = 0
+    creates: bool = False
     oauth: str = ""
 
     @property
@@ -123,6 +129,7 @@ def operation(
     status: int | None = None,
     body_bytes: int = BODY_BYTES,
     files: int = 0,
+    creates: bool = False,
     oauth: str = "",
 ) -> Callable[[Verb], Verb]:
     """Declare the function below as an operation. Its name is Discord's operationId.
@@ -130,7 +137,8 @@ def operation(
     The type of the first parameter is the scope. `body` and `query` are the request's Structs, and
     the other parameters come from the path. `needs` are permissions. With `commits`, the gate holds
     the lock of the home. Operations with the same `bucket` share a rate limit. `files` is the
-    permission for files in the body; without it, files are refused. `oauth` is the OAuth2 scope
+    permission for files in the body; without it, files are refused. With `creates`, a result that
+    is `Created` has the status 201. `oauth` is the OAuth2 scope
     that a Bearer token needs; without it, Bearer tokens are refused.
     """
 
@@ -160,6 +168,7 @@ def operation(
             verb=verb,
             body_bytes=body_bytes,
             files=files,
+            creates=creates,
             oauth=oauth,
         )
         return verb

@@ -10,7 +10,7 @@ from hearth.core.deferred import refuse_deferred
 from hearth.core.errors import MISSING_SCOPE, UNAUTHORIZED, Refused
 from hearth.core.limits import Limit
 from hearth.core.models.attachments import Upload
-from hearth.core.operations import ANY_SCOPE, Bearer, Operation, Principal, Reply
+from hearth.core.operations import ANY_SCOPE, Bearer, Created, Operation, Principal, Reply
 from hearth.world.activity import DEEDS
 from hearth.world.home import Home
 from hearth.world.limits import count_call
@@ -96,7 +96,7 @@ async def call(
     except Refused as refused:
         refused.limit = limit
         raise
-    return Reply(value, limit)
+    return Reply(value, limit, isinstance(value, Created))
 
 
 def _check_bearer(operation: Operation, bearer: Bearer) -> None:

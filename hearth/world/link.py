@@ -42,6 +42,7 @@ class _Answer(Struct, array_like=True):
     value: bytes | None
     limit: Limit | None
     refused: tuple[str, dict[str, Any], dict[str, str]] | None
+    created: bool = False
 
 
 _encode = msgspec.msgpack.encode
@@ -93,7 +94,7 @@ async def answer(
     except Refused as refused:
         row = _ROW_NAMES[id(refused.error)], dict(refused.more), dict(refused.headers)
         return _encode(_Answer(None, refused.limit, row))
-    return _encode(_Answer(msgspec.json.encode(reply.value), reply.limit, None))
+    return _encode(_Answer(msgspec.json.encode(reply.value), reply.limit, None, reply.created))
 
 
 def _decoded(raw: bytes | None, form: type[Struct] | None) -> Struct | None:
@@ -123,7 +124,7 @@ def unpack_reply(name: str, frame: bytes) -> Reply:
         value = None
     elif not operation.path or operation.returns is File:
         value = msgspec.json.decode(value, type=operation.returns)
-    return Reply(value, told.limit)
+    return Reply(value, told.limit, told.created)
 
 
 def pack_snapshot(snapshot: Snapshot | None, n: int) -> bytes:

@@ -51,6 +51,7 @@ from hearth.world.activity import Activity
 from hearth.world.alerting import Alerting
 from hearth.world.applications import Applications
 from hearth.world.calls import Calls
+from hearth.world.command_lists import CommandLists
 from hearth.world.counters import Counters
 from hearth.world.counting import Counting
 from hearth.world.home import Home
@@ -162,6 +163,7 @@ class World:
         self.webhooks = Webhooks(directory, tasks)
         self.activity = Activity(clock)
         self.calls = Calls()
+        self.command_lists = CommandLists()
         self.fresh_decisions: Callable[[int], Sequence[Decision]] = lambda user_id: ()
         """Return a person's decisions about notifications that are not saved yet."""
 

@@ -205,15 +205,19 @@ def test_the_comparison_finds_differences() -> None:
 
 LACKS = {
     ("create_guild_sticker", "file"): "a file is no field of the form",
-    ("list_application_commands", "with_localizations"): "there are no commands",
+    **{
+        (f"{verb}{place}_application_command{plural}", "handler"): "only activities have one"
+        for verb, plural in (("create", ""), ("update", ""), ("bulk_set", "s"))
+        for place in ("", "_guild")
+    },
 }
 """Keys of Discord's requests that Hearth does not have, and the reasons."""
 
 
 def keys_of(form: Any) -> set[str]:
     """Return the JSON keys of a request, or of each item of a list."""
-    if get_origin(form) is list:
-        (form,) = get_args(form)
+    while get_origin(form) is not None:
+        form = get_args(form)[0]
     return set() if form is None else {each.encode_name for each in fields(form)}
 
 

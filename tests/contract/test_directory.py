@@ -82,6 +82,8 @@ async def test_saving_a_record_again_replaces_it(world: SqlDirectory) -> None:
         replace(worlds.token, created_at_ms=1),
         replace(worlds.credential, password_hash="x"),
         replace(worlds.application, flags=0),
+        replace(worlds.command, nsfw=False),
+        replace(worlds.command_permissions, overwrites=()),
         replace(worlds.entry, changes=None),
         replace(worlds.read_state, last_message_id=400),
         replace(worlds.emoji, name="waves", available=True),

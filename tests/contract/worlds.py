@@ -19,6 +19,13 @@ from hearth.core.models.attachments import Attachment, PendingUpload, StoredFile
 from hearth.core.models.audit import AuditEntry
 from hearth.core.models.bans import Ban, BanSweep
 from hearth.core.models.channels import Channel, Overwrite
+from hearth.core.models.commands import (
+    Choice,
+    Command,
+    CommandOverwrite,
+    CommandPermissions,
+    Option,
+)
 from hearth.core.models.devices import DeviceUse, StoredDevice
 from hearth.core.models.emojis import Emoji, EmojiImage
 from hearth.core.models.exports import Harvest
@@ -407,8 +414,37 @@ device = StoredDevice(
 )
 device_use = DeviceUse(device_id=998, sent_at_ms=1_760_000_000_012, fault="The key is wrong.")
 
+command = Command(
+    id=961,
+    application_id=application.id,
+    guild_id=GUILD,
+    version=962,
+    type=1,
+    name="roll",
+    description="Roll a die",
+    name_localizations={"de": "würfeln"},
+    description_localizations={"de": "Wirf einen Würfel"},
+    options=(
+        Option(type=10, name="n", description="Sides", choices=(Choice(name="6", value=6.5),)),
+    ),
+    default_member_permissions=1 << 52,
+    dm_permission=False,
+    contexts=(0, 1),
+    integration_types=(0, 1),
+    nsfw=True,
+)
+command_permissions = CommandPermissions(
+    guild_id=GUILD,
+    id=961,
+    application_id=application.id,
+    command_id=961,
+    overwrites=(CommandOverwrite(ROLE, 1, permission=False),),
+)
+COMMANDS = [command_permissions, command]
+
 WORLD: list[Struct] = [
     # The order is wrong on purpose: references come before the records that they refer to.
+    *COMMANDS,
     decisions,
     device_use,
     device,
@@ -525,6 +561,7 @@ async def everything(directory: Directory) -> list[Struct]:
     found += [*own.relationships, *own.notes, *own.settings, *own.notification_settings]
     found += [*own.pin_acks, *own.dismissed_mentions]
     found += await directory.saved_messages(ANN)
+    found += [await directory.command(961), *await directory.command_permissions(GUILD)]
     found += await directory.scheduled_messages(ANN)
     found += [*await directory.harvests(), *await directory.ban_sweeps()]
     if last := await directory.decisions(ANN):

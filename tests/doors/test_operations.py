@@ -166,6 +166,42 @@ def people(status: int) -> dict[str, int]:
     return dict.fromkeys(ROLES, status) | {"anonymous": 401, "bot": 20001}
 
 
+def of_bot(status: int) -> dict[str, int]:
+    """Return the codes of an operation for an application's bot and its owner."""
+    return dict.fromkeys(ROLES, 50001) | {"anonymous": 401, "owner": status, "bot": status}
+
+
+SIDES = {"type": 4, "name": "sides", "description": "Sides", "choices": [{"name": "6", "value": 6}]}
+ROLL = {
+    "name": "roll",
+    "description": "Roll",
+    "name_localizations": {"de": "w"},
+    "options": [SIDES],
+}
+
+
+async def a_command(house: House, place: str = "") -> dict[str, Any]:
+    bot = house.people["bot"].id
+    made = await house.do("POST", f"/applications/{bot}{place}/commands", **ROLL)
+    return {"application_id": bot, "command_id": made["id"]}
+
+
+async def a_guild_command(house: House) -> dict[str, Any]:
+    return await a_command(house, f"/guilds/{house.guild}")
+
+
+async def all_commands(house: House) -> dict[str, Any]:
+    return {"application_id": house.people["bot"].id, "json": [ROLL]}
+
+
+async def a_limited_command(house: House) -> dict[str, Any]:
+    made = await a_command(house)
+    path = OPERATIONS["set_guild_application_command_permissions"].path
+    nowhere = {"id": house.guild - 1, "type": 3, "permission": False}
+    await house.do("PUT", path.format(guild_id=house.guild, **made), permissions=[nowhere])
+    return made
+
+
 async def a_claim(house: House) -> dict[str, Any]:
     code = house.server.operate("create_claim_link")["link"].partition("#claim=")[2]
     name = f"claimer{next(_claimers)}"
@@ -438,7 +474,31 @@ REST: dict[str, Row] = {
     "list_my_guilds": Row(signed_in(200)),
     "get_my_application": Row(BOTS),
     "get_my_oauth2_application": Row(BOTS),
-    "list_application_commands": Row(BOTS, prepare=a_bot),
+    "list_application_commands": Row(of_bot(200), prepare=a_command),
+    "get_application_command": Row(of_bot(200), prepare=a_command),
+    "create_application_command": Row(of_bot(200), body=ROLL, prepare=a_command),
+    "bulk_set_application_commands": Row(of_bot(200), prepare=all_commands),
+    "update_application_command": Row(of_bot(200), body={"nsfw": True}, prepare=a_command),
+    "delete_application_command": Row(of_bot(204), prepare=a_command),
+    "list_guild_application_commands": Row(of_bot(200), prepare=a_guild_command),
+    "get_guild_application_command": Row(of_bot(200), prepare=a_guild_command),
+    "create_guild_application_command": Row(
+        of_bot(200) | {"owner": 201}, body={"name": "Hug", "type": 2}, prepare=a_guild_command
+    ),
+    "bulk_set_guild_application_commands": Row(of_bot(200), prepare=all_commands),
+    "update_guild_application_command": Row(of_bot(200), body=ROLL, prepare=a_guild_command),
+    "delete_guild_application_command": Row(of_bot(204), prepare=a_guild_command),
+    "list_guild_application_command_permissions": Row(
+        in_guild(200) | {"bot": 200}, P.MANAGE_GUILD, prepare=a_limited_command
+    ),
+    "get_guild_application_command_permissions": Row(
+        in_guild(200) | {"bot": 200}, P.MANAGE_GUILD, prepare=a_limited_command
+    ),
+    "set_guild_application_command_permissions": Row(
+        in_guild(200) | {"bot": 20001}, P.MANAGE_GUILD | P.MANAGE_ROLES, {}, a_limited_command
+    ),
+    "get_guild_command_index": Row(in_guild(200, 200)),
+    "get_dm_command_index": Row(in_channel(50024, 50024), prepare=a_channel),
     "get_soundboard_default_sounds": Row(signed_in(200)),
     "list_sticker_packs": Row(signed_in(200)),
     "list_voice_regions": Row(signed_in(200)),
@@ -685,6 +745,7 @@ COMMANDS = {
 """Operations of the gateway with their opcodes."""
 
 INTERNAL = {
+    "announce_commands",
     "confirm_address",
     "announce_presence",
     "find_presence",

@@ -24,6 +24,8 @@ BEYOND = {
     "update_scheduled_message": "and change them",
     "delete_scheduled_message": "or delete them before that time",
     "replace_webhook_token": "a leaked webhook gets a new address",
+    "get_guild_command_index": "clients offer the commands of a guild's bots",
+    "get_dm_command_index": "and those of the bot in a DM",
     "count_messages": "clients show how many messages are new, also if they have loaded few",
     "create_attachments": "people's clients and bots send files before their message",
     "delete_attachment": "and take them back",

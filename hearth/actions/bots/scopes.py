@@ -15,6 +15,8 @@ from hearth.world.world import World
 
 def controls(who: Principal, application: Application) -> bool:
     """Return whether the caller is the application's bot, its owner, or the server itself."""
+    if who.bearer is not None and who.bearer.application_id != application.id:
+        return False
     if who.kind == "bot":
         return who.user_id == application.bot_id
     if who.kind == "user":

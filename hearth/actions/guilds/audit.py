@@ -2,10 +2,12 @@
 
 from hearth.core.models.audit import (
     TARGETS_USER,
+    AuditAction,
     AuditLogObject,
     AuditLogQuery,
     audit_entry_object,
 )
+from hearth.core.models.commands import command_object
 from hearth.core.models.users import user_object
 from hearth.core.models.webhooks import webhook_object
 from hearth.core.operations import operation
@@ -37,7 +39,11 @@ async def list_guild_audit_log_entries(here: InGuild, query: AuditLogQuery) -> A
     ids = named | {entry.target_id for entry in entries}
     webhooks = [each for each in here.snapshot.webhooks.values() if each.id in ids]
     named -= {each.id for each in webhooks}
+    limited = AuditAction.APPLICATION_COMMAND_PERMISSION_UPDATE
+    ids = {entry.target_id or 0 for entry in entries if entry.action_type == limited}
+    commands = [await world.directory.command(id) for id in sorted(ids)]
     return AuditLogObject(
+        application_commands=tuple(command_object(each) for each in commands if each),
         audit_log_entries=[audit_entry_object(entry) for entry in entries],
         users=[user_object(world.user(user_id)) for user_id in sorted(named)],
         webhooks=tuple(webhook_object(each) for each in webhooks),

@@ -79,9 +79,3 @@ async def get_soundboard_default_sounds(here: SignedIn) -> list[Any]:
 async def list_sticker_packs(here: SignedIn) -> dict[str, list[Any]]:
     """Return an empty list: Hearth has no sticker packs."""
     return {"sticker_packs": []}
-
-
-@operation("GET", "/applications/{application_id}/commands")
-async def list_application_commands(here: AsBot, application_id: int) -> list[Any]:
-    """Return an empty list: Hearth has no application commands yet."""
-    return []

@@ -1,6 +1,7 @@
 """Every event. Import `EVENTS` from here: each module adds its events when it is imported."""
 
 from hearth.core.events import (
+    commands,
     guilds,
     messages,
     notifying,
@@ -19,6 +20,7 @@ from hearth.core.events.base import EVENTS
 __all__ = ["EVENTS", "MODULES"]
 
 MODULES = (
+    commands,
     guilds,
     messages,
     notifying,

@@ -5,6 +5,7 @@ from typing import Annotated, Any
 
 from msgspec import UNSET, Meta, Raw, Struct, UnsetType
 
+from hearth.core.models.commands import CommandObject
 from hearth.core.models.users import UserObject
 from hearth.core.models.webhooks import WebhookObject
 from hearth.core.wire import Snowflake
@@ -50,6 +51,7 @@ class AuditAction(IntEnum):
     STICKER_CREATE = 90
     STICKER_UPDATE = 91
     STICKER_DELETE = 92
+    APPLICATION_COMMAND_PERMISSION_UPDATE = 121
     VOICE_CHANNEL_STATUS_UPDATE = 192
     VOICE_CHANNEL_STATUS_DELETE = 193
 
@@ -122,7 +124,7 @@ class AuditLogObject(Struct, gc=False, kw_only=True):
     webhooks: tuple[WebhookObject, ...] = ()
     guild_scheduled_events: tuple[Any, ...] = ()
     threads: tuple[Any, ...] = ()
-    application_commands: tuple[Any, ...] = ()
+    application_commands: tuple[CommandObject, ...] = ()
     auto_moderation_rules: tuple[Any, ...] = ()
 
 

@@ -11,6 +11,7 @@ from msgspec import Struct
 from hearth.core.models.guilds import Snapshot
 from hearth.core.ports.accounts import Accounts
 from hearth.core.ports.applications import Applications
+from hearth.core.ports.commands import Commands
 from hearth.core.ports.devices import Devices
 from hearth.core.ports.files import Files
 from hearth.core.ports.guilds import Guilds
@@ -28,6 +29,7 @@ from hearth.core.ports.webhooks import Webhooks
 class Directory(
     Accounts,
     Applications,
+    Commands,
     Devices,
     Files,
     Guilds,

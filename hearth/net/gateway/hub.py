@@ -5,11 +5,13 @@ from collections.abc import Callable, Iterable
 
 from hearth.core.commits import Commit
 from hearth.core.events.base import Event
+from hearth.core.events.commands import CommandIndexUpdate
 from hearth.core.events.guilds import (
     ChannelCreate,
     ChannelDelete,
     GuildBanAdd,
     GuildDelete,
+    GuildMemberAdd,
     GuildMemberRemove,
     Removal,
 )
@@ -185,6 +187,7 @@ class Hub:
                 return
         elif guild is None:
             self.copies.tell_waiting(home, commit.n)
+        events = commit.tell
         if (commit.save or commit.delete) and not commit.is_presence:
             if home is not None and guild is not None:
                 if home.snapshot is not None:
@@ -196,7 +199,9 @@ class Hub:
             self.voices.note(commit)
             self._note_tokens(commit)
             guild = self.guilds.get(commit.home)
-        for event in commit.tell:
+            if home is not None and _moves_bots(home, commit):
+                events = [*events, CommandIndexUpdate()]
+        for event in events:
             if isinstance(event, VoiceServerUpdate):
                 self.voices.tell_session(event)
             elif event.to == "user":
@@ -315,6 +320,14 @@ class Hub:
         operation = OPERATIONS["show_presence"]
         params: dict[str, int | str] = {"user_id": session.user_id, "guild_id": guild_id}
         await call(self.world, operation, SYSTEM, params)
+
+
+def _moves_bots(home: Home, commit: Commit) -> bool:
+    """Return whether a bot joins or leaves a guild, and takes its commands along."""
+    return any(
+        type(event) in (GuildMemberAdd, GuildMemberRemove) and home.user(event.user_id).bot
+        for event in commit.tell
+    )
 
 
 def _removal(user_id: int, commit: Commit) -> Removal | None:

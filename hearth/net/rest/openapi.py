@@ -232,6 +232,8 @@ def _responses(operation: Operation, schemas: Schemas) -> Json:
     if operation.returns is FoundObject:
         possible.add(202)
     answers = {str(operation.status): good}
+    if operation.creates:
+        answers["201"] = good | {"description": "The new object."}
     if operation.reply is not operation.returns:
         answers["204"] = {
             "description": "There is no such object.",

@@ -298,11 +298,11 @@ class Rest:
             return await self._files.download(
                 request, reply.value, self._limit_headers(reply.limit)
             )
-        body = encode(reply.value)
+        body, status = encode(reply.value), 201 if reply.created else operation.status
         if is_ordinary(request):
             lines = limit_lines(reply.limit, self.world.clock.wall())
-            return JsonReply(operation.status, body, lines)
-        return self._respond(operation.status, body, limit=reply.limit)
+            return JsonReply(status, body, lines)
+        return self._respond(status, body, limit=reply.limit)
 
     async def _upload(self, request: web.BaseRequest, name: str) -> web.Response:
         """Store the bytes of an announced file. POST says that they are in the bucket."""

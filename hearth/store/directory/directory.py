@@ -16,6 +16,7 @@ from hearth.store.directory.attachments import AttachmentQueries
 from hearth.store.directory.audit import AuditQueries
 from hearth.store.directory.bans import BanQueries
 from hearth.store.directory.channels import ChannelQueries
+from hearth.store.directory.commands import CommandQueries
 from hearth.store.directory.consumers import CursorQueries
 from hearth.store.directory.devices import DeviceQueries
 from hearth.store.directory.emojis import EmojiQueries
@@ -49,6 +50,7 @@ class SqlDirectory(
     AuditQueries,
     BanQueries,
     ChannelQueries,
+    CommandQueries,
     CursorQueries,
     DeviceQueries,
     EmojiQueries,

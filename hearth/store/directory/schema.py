@@ -20,6 +20,7 @@ from hearth.store.directory.attachments import ATTACHMENTS, UPLOADS
 from hearth.store.directory.audit import AUDIT_LOG
 from hearth.store.directory.bans import BAN_SWEEPS, BANS
 from hearth.store.directory.channels import CHANNELS
+from hearth.store.directory.commands import COMMAND_PERMISSIONS, COMMANDS
 from hearth.store.directory.devices import DEVICE_USES, DEVICES
 from hearth.store.directory.emojis import EMOJI_IMAGES, EMOJIS
 from hearth.store.directory.exports import HARVESTS
@@ -70,6 +71,8 @@ TABLES: tuple[Table[Any], ...] = (
     CHANNELS,
     ROLES,
     MEMBERS,
+    COMMANDS,
+    COMMAND_PERMISSIONS,
     AUDIT_LOG,
     READ_STATES,
     MENTIONS,

@@ -94,10 +94,8 @@ async def test_lists_of_unsupported_features_are_empty(den: Den) -> None:
 
 async def test_creating_unsupported_objects_is_refused(den: Den) -> None:
     bot = await den.bot()
-    tree = discord.app_commands.CommandTree(bot)
     for call in (
         den.text(bot).create_thread(name="thread", type=discord.ChannelType.public_thread),
-        tree.sync(),
     ):
         with pytest.raises(discord.Forbidden) as caught:
             await call

@@ -1,0 +1,376 @@
+"""Requests that register application commands, and their limits."""
+
+import unicodedata
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Annotated, Any, Literal, get_args
+
+from msgspec import UNSET, Meta, Struct, UnsetType
+from msgspec.structs import replace
+
+from hearth.core.models.commands import (
+    BRANCHES,
+    GUILD_INSTALL,
+    LARGEST_NUMBER,
+    MOST_TEXT,
+    Choice,
+    Command,
+    CommandType,
+    Option,
+    OptionType,
+    Translations,
+)
+from hearth.core.models.guild_forms import Locale
+from hearth.core.wire import Bits, Form, Problem, Snowflake
+
+MOST_COMMANDS = {CommandType.SLASH: 100, CommandType.USER: 15, CommandType.MESSAGE: 15}
+"""Maximum commands of an application by type: globally, and again in each guild."""
+
+MOST_CHARACTERS = 8000
+"""Maximum characters of all names, descriptions and choices of one command."""
+
+LOCALES: frozenset[str] = frozenset(get_args(Locale))
+
+Path = tuple[str | int, ...]
+
+Name = Annotated[str, Meta(min_length=1, max_length=32)]
+Description = Annotated[str, Meta(min_length=1, max_length=100)]
+Names = dict[str, Name | None]
+Descriptions = dict[str, Annotated[str, Meta(max_length=100)] | None]
+"""Libraries send missing translations as null or as empty text."""
+
+ChannelKind = Literal[0, 1, 2, 3, 4, 5, 10, 11, 12, 13, 14, 15, 16]
+
+
+class ChoiceForm(Struct, kw_only=True):
+    """A choice of an option."""
+
+    name: Description
+    name_localizations: Descriptions | None = None
+    value: str | int | float
+
+
+class OptionForm(Struct, kw_only=True):
+    """An option. Fields that its type does not have are ignored, because libraries send them."""
+
+    type: Literal[1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11]
+    name: Name
+    name_localizations: Names | None = None
+    description: Description
+    description_localizations: Descriptions | None = None
+    required: bool | None = None
+    autocomplete: bool | None = None
+    choices: Annotated[list[ChoiceForm], Meta(max_length=25)] | None = None
+    channel_types: Annotated[list[ChannelKind], Meta(max_length=25)] | None = None
+    min_value: int | float | None = None
+    max_value: int | float | None = None
+    min_length: Annotated[int, Meta(ge=0, le=MOST_TEXT)] | None = None
+    max_length: Annotated[int, Meta(ge=1, le=MOST_TEXT)] | None = None
+
+    @property
+    def inner(self) -> "Sequence[OptionForm]":
+        """The options of a subcommand, or the subcommands of a group."""
+        return (getattr(self, "options", None) or ()) if self.type in BRANCHES else ()
+
+
+class SubcommandForm(OptionForm, kw_only=True):
+    """A subcommand of a group, or an option of a subcommand."""
+
+    options: Annotated[list[OptionForm], Meta(max_length=25)] | None = None
+
+
+class TopOptionForm(OptionForm, kw_only=True):
+    """An option, a subcommand or a group of a command."""
+
+    options: Annotated[list[SubcommandForm], Meta(max_length=25)] | None = None
+
+
+Options = Annotated[list[TopOptionForm], Meta(max_length=25)]
+Contexts = Annotated[list[Literal[0, 1, 2]], Meta(max_length=10)]
+IntegrationTypes = Annotated[list[Literal[0, 1]], Meta(max_length=10)]
+
+
+class CommandPatch(Struct, kw_only=True):
+    """Body of update_application_command. Each field that is given replaces the stored one."""
+
+    name: Name | UnsetType | None = UNSET
+    name_localizations: Names | UnsetType | None = UNSET
+    description: Annotated[str, Meta(max_length=100)] | UnsetType | None = UNSET
+    description_localizations: Descriptions | UnsetType | None = UNSET
+    options: Options | UnsetType | None = UNSET
+    default_member_permissions: Bits | UnsetType | None = UNSET
+    default_permission: bool | None = None
+    """The older form of `default_member_permissions`: false means administrators only."""
+    dm_permission: bool | UnsetType | None = UNSET
+    contexts: Contexts | UnsetType | None = UNSET
+    integration_types: IntegrationTypes | UnsetType | None = UNSET
+    nsfw: bool | UnsetType | None = UNSET
+
+
+class CommandCreate(CommandPatch, kw_only=True):
+    """Body of create_application_command."""
+
+    name: Name  # pyright: ignore[reportIncompatibleVariableOverride, reportGeneralTypeIssues]
+    type: Literal[1, 2, 3] | None = None
+
+    @property
+    def key(self) -> tuple[int, str]:
+        """The type and the name, which identify a command among those of its application."""
+        return self.type or CommandType.SLASH, self.name
+
+
+class CommandOfList(CommandCreate, kw_only=True):
+    """A command in the body of bulk_set_application_commands. With `id`, it can get a new name."""
+
+    id: Snowflake | None = None
+
+
+CommandList = Annotated[list[CommandOfList], Meta(max_length=sum(MOST_COMMANDS.values()))]
+
+
+class CommandsQuery(Struct, kw_only=True):
+    """Query of list_application_commands."""
+
+    with_localizations: bool = False
+
+
+class IndexQuery(Struct, kw_only=True):
+    """Query of a command index. The default of `locale` is the caller's setting."""
+
+    locale: Locale | None = None
+
+
+class CommandOverwriteForm(Struct, kw_only=True):
+    """An overwrite for a role (1), a user (2) or a channel (3)."""
+
+    id: Snowflake
+    type: Literal[1, 2, 3]
+    permission: bool
+
+
+class PermissionsPut(Form, kw_only=True):
+    """Body of set_guild_application_command_permissions."""
+
+    permissions: Annotated[list[CommandOverwriteForm], Meta(max_length=100)] | None = None
+
+    def problems(self) -> Iterable[Problem]:
+        """Check that no role, user or channel has two overwrites."""
+        seen: set[int] = set()
+        for at, each in enumerate(self.permissions or ()):
+            if each.id in seen:
+                text = "Each role, user and channel can have one overwrite."
+                yield ("permissions", at, "id"), "SET_TYPE_ALREADY_CONTAINS_VALUE", text
+            seen.add(each.id)
+
+
+# From a request to a command
+
+
+def patched(command: Command, form: CommandPatch) -> Command:
+    """Return `command` with the fields that `form` has. `command_problems` checks the result."""
+    given: dict[str, Any] = {
+        "name": form.name or command.name,
+        "name_localizations": _translations(form.name_localizations) or None,
+        "description": (form.description or "").strip(),
+        "description_localizations": _translations(form.description_localizations) or None,
+        "options": tuple(map(_option, form.options or ())),
+        "default_member_permissions": form.default_member_permissions,
+        "nsfw": bool(form.nsfw),
+    }
+    if command.guild_id is None:
+        given["dm_permission"] = form.dm_permission is not False
+        given["contexts"] = _distinct(form.contexts) or None
+        given["integration_types"] = _distinct(form.integration_types) or (GUILD_INSTALL,)
+    command = replace(
+        command,
+        **{name: value for name, value in given.items() if getattr(form, name) is not UNSET},
+    )
+    if form.default_permission is False and command.default_member_permissions is None:
+        return replace(command, default_member_permissions=0)
+    return command
+
+
+def _distinct(values: Sequence[int] | UnsetType | None) -> tuple[int, ...]:
+    return tuple(dict.fromkeys(values or ()))
+
+
+def _translations(given: Mapping[str, str | None] | UnsetType | None) -> Translations:
+    return {locale: text for locale, text in (given or {}).items() if text}
+
+
+def _option(form: OptionForm) -> Option:
+    fields: dict[str, Any] = {
+        "name_localizations": _translations(form.name_localizations) or None,
+        "description_localizations": _translations(form.description_localizations) or None,
+    }
+    if form.type in BRANCHES:
+        fields["options"] = tuple(map(_option, form.inner)) or None
+    else:
+        fields["required"] = form.required or None
+    if form.type in (OptionType.STRING, OptionType.INTEGER, OptionType.NUMBER):
+        fields["autocomplete"] = form.autocomplete or None
+        fields["choices"] = tuple(_choice(form.type, each) for each in form.choices or ()) or None
+    if form.type == OptionType.STRING:
+        fields |= {"min_length": form.min_length, "max_length": form.max_length}
+    elif form.type in (OptionType.INTEGER, OptionType.NUMBER):
+        for name in ("min_value", "max_value"):
+            if (limit := getattr(form, name)) is not None:
+                fields[name] = as_value(form.type, limit)
+    elif form.type == OptionType.CHANNEL:
+        fields["channel_types"] = _distinct(form.channel_types) or None
+    return Option(
+        type=form.type,
+        name=form.name,
+        description=form.description,
+        **{name: value for name, value in fields.items() if value is not None},
+    )
+
+
+def _choice(kind: int, form: ChoiceForm) -> Choice:
+    return Choice(
+        name=form.name,
+        value=as_value(kind, form.value),
+        name_localizations=_translations(form.name_localizations) or UNSET,
+    )
+
+
+def as_value(kind: int, value: str | float) -> str | int | float:
+    """Return a value in the type of a string, integer or number option, as far as it can be."""
+    if kind == OptionType.STRING:
+        return str(value)
+    try:
+        number = float(value) if isinstance(value, str) else value
+    except ValueError:
+        return value
+    whole = kind == OptionType.INTEGER and isinstance(number, float) and number.is_integer()
+    return int(number) if whole else number
+
+
+def number_problem(kind: int, value: str | float) -> tuple[str, str] | None:
+    """Return the code and the message if a result of `as_value` does not fit its option's type."""
+    name, fits = ("int", (int,)) if kind == OptionType.INTEGER else ("float", (int, float))
+    if not isinstance(value, fits) or value != value:
+        return "NUMBER_TYPE_COERCE", f'Value "{str(value)[:100]}" is not {name}.'
+    if abs(value) > LARGEST_NUMBER:
+        return "NUMBER_TYPE_MAX", f"Must be between {-LARGEST_NUMBER} and {LARGEST_NUMBER}."
+    return None
+
+
+# Limits
+
+
+def command_problems(command: Command, path: Path = ()) -> Iterator[Problem]:
+    """Yield everything that is wrong with a command, by the paths of its request."""
+    slash = command.type == CommandType.SLASH
+    yield from _text_problems(command, path, slash=slash)
+    if slash and not command.description:
+        yield (*path, "description"), "BASE_TYPE_REQUIRED", "This field is required"
+    if not slash and command.description:
+        text = "Context menu commands cannot have description"
+        yield (*path, "description"), "APPLICATION_COMMAND_CONTEXT_MENU_DESCRIPTION_INVALID", text
+    if not slash and command.options:
+        text = "Context menu commands cannot have options"
+        yield (*path, "options"), "APPLICATION_COMMAND_CONTEXT_MENU_OPTIONS_INVALID", text
+    yield from _list_problems(command.options, None, (*path, "options"))
+    if _characters(command) > MOST_CHARACTERS:
+        text = f"Command exceeds maximum size ({MOST_CHARACTERS})"
+        yield path, "APPLICATION_COMMAND_TOO_LARGE", text
+
+
+def _is_word(name: str) -> bool:
+    """Return whether a name has only lowercase letters, numbers and the signs of its script."""
+    return name == name.lower() and all(
+        each in "-_'"
+        or unicodedata.category(each)[0] in "LN"
+        or unicodedata.name(each, "").startswith(("DEVANAGARI", "THAI"))
+        for each in name
+    )
+
+
+def _name_problems(name: str, path: Path, *, slash: bool) -> Iterator[Problem]:
+    if slash and not _is_word(name):
+        text = "Command name is invalid. Use lowercase letters, numbers, - and _ only."
+        yield path, "APPLICATION_COMMAND_INVALID_NAME", text
+    elif name.isspace() or any(unicodedata.category(each) == "Cc" for each in name):
+        text = "Command name is invalid. Use visible characters."
+        yield path, "APPLICATION_COMMAND_INVALID_NAME", text
+
+
+def _locale_problems(texts: Translations | UnsetType | None, path: Path) -> Iterator[Problem]:
+    for locale in texts or ():
+        if locale not in LOCALES:
+            yield path, "ENUM_TYPE_COERCE", f'Value "{locale[:100]}" is not a valid locale.'
+
+
+def _text_problems(named: Command | Option, path: Path, *, slash: bool) -> Iterator[Problem]:
+    yield from _name_problems(named.name, (*path, "name"), slash=slash)
+    for locale, name in (named.name_localizations or {}).items():
+        yield from _name_problems(name, (*path, "name_localizations", locale[:100]), slash=slash)
+    for field in ("name_localizations", "description_localizations"):
+        yield from _locale_problems(getattr(named, field), (*path, field))
+
+
+def _list_problems(options: Sequence[Option], parent: int | None, path: Path) -> Iterator[Problem]:
+    """Check the options of a command, or of an option of the type `parent`."""
+    names: set[str] = set()
+    optional = False
+    for at, option in enumerate(options):
+        here = (*path, at)
+        if text := _misplaced(option, parent, options[0]):
+            yield (*here, "type"), "APPLICATION_COMMAND_OPTIONS_TYPE_INVALID", text
+        if option.name in names:
+            text = f"Option name {option.name} is already used in these options"
+            yield (*here, "name"), "APPLICATION_COMMAND_OPTIONS_NAME_ALREADY_EXISTS", text
+        if option.required and optional:
+            text = "Required options must be placed before non-required options"
+            yield (*here, "required"), "APPLICATION_COMMAND_OPTIONS_REQUIRED_INVALID", text
+        names.add(option.name)
+        optional = optional or not option.required
+        yield from _text_problems(option, here, slash=True)
+        yield from _value_problems(option, here)
+        yield from _list_problems(option.options or (), option.type, (*here, "options"))
+
+
+def _misplaced(option: Option, parent: int | None, first: Option) -> str | None:
+    if parent == OptionType.GROUP:
+        return None if option.type == OptionType.SUBCOMMAND else "A group has only subcommands"
+    if parent == OptionType.SUBCOMMAND:
+        return "A subcommand cannot have subcommands" if option.type in BRANCHES else None
+    if (option.type in BRANCHES) != (first.type in BRANCHES):
+        return "Sub-command and sub-command group option types are mutually exclusive to all others"
+    return None
+
+
+def _value_problems(option: Option, path: Path) -> Iterator[Problem]:
+    if option.autocomplete and option.choices:
+        text = "Autocomplete cannot be used with choices"
+        yield (*path, "autocomplete"), "APPLICATION_COMMAND_OPTION_AUTOCOMPLETE_INVALID", text
+    for at, choice in enumerate(option.choices or ()):
+        here = (*path, "choices", at)
+        yield from _locale_problems(choice.name_localizations, (*here, "name_localizations"))
+        if option.type != OptionType.STRING:
+            if problem := number_problem(option.type, choice.value):
+                yield (*here, "value"), *problem
+        elif len(str(choice.value)) > 100:
+            yield (*here, "value"), "BASE_TYPE_MAX_LENGTH", "Must be 100 or fewer in length."
+    for name in ("min_value", "max_value"):
+        limit = getattr(option, name)
+        if limit is not UNSET and (problem := number_problem(option.type, limit)):
+            yield (*path, name), *problem
+    for low, high in (("min_value", "max_value"), ("min_length", "max_length")):
+        least, most = getattr(option, low), getattr(option, high)
+        if least is not UNSET and most is not UNSET and least > most:
+            yield (*path, high), "NUMBER_TYPE_MIN", f"Must be greater than or equal to {low}."
+
+
+def _characters(part: Command | Option | Choice) -> int:
+    """Return the size of a command. Of the translations of each text, the longest counts."""
+    size = _longest(part.name, part.name_localizations)
+    if isinstance(part, Choice):
+        return size + len(str(part.value))
+    size += _longest(part.description, part.description_localizations)
+    choices = part.choices if isinstance(part, Option) else ()
+    return size + sum(map(_characters, (*(part.options or ()), *(choices or ()))))
+
+
+def _longest(text: str, translations: Translations | UnsetType | None) -> int:
+    return max(map(len, (text, *(translations or {}).values())))

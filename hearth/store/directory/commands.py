@@ -1,0 +1,54 @@
+"""Application commands and their permissions in SQL."""
+
+from hearth.core.models.commands import Command, CommandPermissions, CommandSet
+from hearth.store.directory.queries import Queries
+from hearth.store.directory.tables import Table
+from hearth.store.sql.database import Value
+
+COMMANDS = Table(Command, "commands", ids=["version"])
+COMMAND_PERMISSIONS = Table(CommandPermissions, "command_permissions", ["guild_id", "id"])
+
+_BOTS_OF_GUILD = (
+    "SELECT a.id FROM applications a"
+    " WHERE EXISTS (SELECT 1 FROM members m WHERE m.guild_id = ? AND m.user_id = a.bot_id)"
+)
+
+
+class CommandQueries(Queries):
+    """Reads of commands."""
+
+    async def command(self, command_id: int) -> Command | None:
+        return await self._one(COMMANDS, "id = ?", command_id)
+
+    async def commands(self, application_id: int, guild_id: int | None) -> list[Command]:
+        if guild_id is None:
+            rest = "WHERE application_id = ? AND guild_id IS NULL ORDER BY id"
+            return await self._many(COMMANDS, rest, application_id)
+        rest = "WHERE application_id = ? AND guild_id = ? ORDER BY id"
+        return await self._many(COMMANDS, rest, application_id, guild_id)
+
+    async def command_set(self, application_id: int) -> CommandSet | None:
+        found = await self._sets("application_id = ? AND guild_id IS NULL", application_id)
+        return found[0] if found else None
+
+    async def command_sets(self, guild_id: int) -> list[CommandSet]:
+        where = f"application_id IN ({_BOTS_OF_GUILD}) AND (guild_id IS NULL OR guild_id = ?)"
+        return await self._sets(where, guild_id, guild_id)
+
+    async def _sets(self, where: str, *parameters: Value) -> list[CommandSet]:
+        columns = ["application_id", "guild_id", "size", "newest"]
+        source = (
+            "FROM (SELECT application_id, guild_id, count(*) AS size, max(version) AS newest"  # noqa: S608
+            f" FROM commands WHERE {where} GROUP BY application_id, guild_id) AS sets"
+            " ORDER BY application_id, newest"
+        )
+        rows = await self._database.read(lambda c: c.bulk(columns, source, parameters))
+        return [CommandSet(*row) for row in rows]
+
+    async def command_permissions(
+        self, guild_id: int, application_id: int | None = None
+    ) -> list[CommandPermissions]:
+        if application_id is None:
+            return await self._many(COMMAND_PERMISSIONS, "WHERE guild_id = ? ORDER BY id", guild_id)
+        rest = "WHERE guild_id = ? AND application_id = ? ORDER BY id"
+        return await self._many(COMMAND_PERMISSIONS, rest, guild_id, application_id)
