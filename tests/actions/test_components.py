@@ -126,13 +126,14 @@ async def test_a_file_stays_as_long_as_a_component_shows_it(house: House) -> Non
 
 async def test_texts_mention_notify_and_are_found(house: House) -> None:
     words = [text(f"**Lunch** for <@{ANN}>"), container(text("at https://menu.example/"))]
+    words.append(container(text("and ||cake||"), spoiler=True))
     shown = await post(house, components=words, flags=V2)
     assert [each["id"] for each in shown["mentions"]] == [str(ANN)]
     assert await found(house, content="lunch", has="link") == [int(shown["id"])]
     message = readable(house.owner.log.get(TEXT, int(shown["id"])))
     assert message is not None
     notice = plain_text(message, lambda kind, _: kind, ENGLISH.notices)
-    assert notice == "Lunch for @user at https://menu.example/"
+    assert notice == f"Lunch for @user at https://menu.example/ {ENGLISH.notices.spoiler}"
     edited = await edit(house, shown, components=[text(f"Dinner, <@{CAT}>")])
     assert [each["id"] for each in edited["mentions"]] == [str(CAT)]
     assert await found(house, content="lunch") == []

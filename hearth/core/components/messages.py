@@ -2,12 +2,11 @@
 
 from collections.abc import Iterator, Sequence
 
-from msgspec import UNSET
+from msgspec import UNSET, to_builtins
 from msgspec.structs import replace
 
-from hearth.core.components.forms import TextDisplay, walk
 from hearth.core.components.rules import interactive_problems, version_1_problems
-from hearth.core.components.stored import components_json, files_in, text_of
+from hearth.core.components.stored import components_json, files_in, paragraphs, text_of
 from hearth.core.errors import EMPTY_MESSAGE, Refused, invalid_form
 from hearth.core.models.attachments import Attachment
 from hearth.core.models.messages import Message, MessageFields, MessageFlag
@@ -63,5 +62,4 @@ def asked_text(body: MessageFields, before: Message | None = None) -> str:
     """Return the texts that the components of a message have after `body`, for its mentions."""
     if not body.components:
         return text_of(before.components) if before and body.components is UNSET else ""
-    found = walk(body.components)
-    return "\n\n".join(each.content for _, each in found if isinstance(each, TextDisplay))
+    return paragraphs(to_builtins(body.components))

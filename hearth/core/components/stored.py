@@ -114,9 +114,17 @@ def nested(components: Sequence[Json], path: Path = ("components",)) -> Iterator
 
 def text_of(components: bytes | None) -> str:
     """Return the texts of stored components as paragraphs. Version 1 has none."""
-    if components is None or b'"content"' not in components:
-        return ""
-    return "\n\n".join(e["content"] for _, e in nested(decode(components)) if "content" in e)
+    return paragraphs(decode(components)) if components and b'"content"' in components else ""
+
+
+def paragraphs(components: Sequence[Json]) -> str:
+    """Return the texts of components. Those of a hidden container are marked as spoilers."""
+    return "\n\n".join(
+        f"||{each['content'].replace('||', '')}||" if top.get("spoiler") else each["content"]
+        for top in components
+        for _, each in nested([top])
+        if "content" in each
+    )
 
 
 # Files

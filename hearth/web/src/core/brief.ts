@@ -1,10 +1,12 @@
 // The text of a message, or a few words if it has none.
 import { messages } from "../i18n/messages.ts";
+import { textOf } from "./components.ts";
 import { type Message, MessageFlag } from "./types.ts";
 
 /** Return a message's text in Markdown, or words for what it has instead. */
 export function brief(message: Message): string {
-  if (message.content) return message.content;
+  const text = textOf(message);
+  if (text) return text;
   const sticker = message.sticker_items?.[0];
   if (sticker) return messages.brief.sticker({ name: sticker.name });
   if (message.flags & MessageFlag.VOICE) return messages.brief.voice;

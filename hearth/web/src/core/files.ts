@@ -2,7 +2,7 @@
 import type { Attachment } from "./types.ts";
 
 const SPOILER = "SPOILER_";
-const IS_SPOILER = 1 << 3;
+export const IS_SPOILER = 1 << 3;
 
 /** Return a file's name as its sender wrote it, with its ending. */
 export function fileName(file: Pick<Attachment, "filename" | "title">): string {

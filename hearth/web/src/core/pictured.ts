@@ -1,5 +1,6 @@
 // The pictures that a message shows.
 import { avatarUrl, emojiUrl, hereUrl, stickerUrl } from "./cdn.ts";
+import type { Component, Media } from "./components.ts";
 import { isPicture } from "./files.ts";
 import type { Message } from "./types.ts";
 
@@ -7,6 +8,14 @@ const EMOJI = /<(a?):\w+:(\d+)>/g;
 
 /** Return the first of these addresses that leads to this server. Pictures of others are not shown. */
 const own = (...urls: (string | undefined)[]) => urls.map((url) => url && hereUrl(url)).find((url) => url?.startsWith("/"));
+
+function mediaIn(components: Component[]): Media[] {
+  return components.flatMap((one) => {
+    if (one.type === 9 || one.type === 17) return mediaIn(one.type === 9 ? [one.accessory] : one.components);
+    const items = one.type === 11 ? [one] : one.type === 12 ? one.items : [];
+    return items.map((item) => item.media).filter((media) => !media.attachment_id || media.content_type?.startsWith("image/"));
+  });
+}
 
 /** Return the addresses of a message's pictures, as the client shows them. */
 export function picturesOf(message: Message): string[] {
@@ -23,6 +32,7 @@ export function picturesOf(message: Message): string[] {
       own(by?.proxy_icon_url, by?.icon_url),
       own(footer?.proxy_icon_url, footer?.icon_url),
     ]),
+    ...mediaIn(message.components ?? []).map((one) => own(one.proxy_url)),
     ...stickers.map(stickerUrl),
     ...[...emojis, ...reacted].map(emojiUrl),
   ].filter((url) => url !== undefined);

@@ -1,4 +1,5 @@
 // Discord's objects as the client uses them, with the names of the API. IDs are strings.
+import type { Component } from "./components.ts";
 
 export type Id = string;
 
@@ -208,7 +209,7 @@ export interface Attachment {
   duration_secs?: number;
 }
 
-export const MessageFlag = { SUPPRESS_EMBEDS: 1 << 2, EPHEMERAL: 1 << 6, LOADING: 1 << 7, SILENT: 1 << 12, VOICE: 1 << 13 } as const;
+export const MessageFlag = { SUPPRESS_EMBEDS: 1 << 2, EPHEMERAL: 1 << 6, LOADING: 1 << 7, SILENT: 1 << 12, VOICE: 1 << 13, COMPONENTS_V2: 1 << 15 } as const;
 
 /** A picture of an embed; `proxy_url` is this server's copy. */
 export interface EmbedPicture {
@@ -254,6 +255,7 @@ export interface Message {
   mention_roles: Id[];
   attachments: Attachment[];
   embeds: Embed[];
+  components?: Component[];
   sticker_items?: StickerItem[];
   reactions?: Reaction[];
   pinned: boolean;

@@ -124,7 +124,7 @@ function FileLink(props: { file: Attachment; unplayable?: boolean }): JSX.Elemen
       <span class={styles.name}>
         <bdi class="cut">{name()}</bdi>
         <span class="soft small">
-          {bytes(props.file.size)}
+          {Number.isNaN(props.file.size) ? "" : bytes(props.file.size)}
           <Show when={props.unplayable}> · {words.noPlay}</Show>
         </span>
       </span>

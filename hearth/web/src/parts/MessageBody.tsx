@@ -2,12 +2,13 @@
 import { createMemo, createSignal, type JSX, Show, untrack } from "solid-js";
 import { createdMs } from "../core/snowflake.ts";
 import { full, stamp } from "../core/time.ts";
-import type { Channel, Message } from "../core/types.ts";
+import { type Channel, type Message, MessageFlag } from "../core/types.ts";
 import { messages as words } from "../i18n/messages.ts";
 import { editing, setEditing } from "../store/place.ts";
 import { isBlocked } from "../store/relationships.ts";
 import { Button } from "../ui/Button.tsx";
 import { Attachments } from "./Attachments.tsx";
+import { ComponentsHost } from "./ComponentsHost.tsx";
 import { Editor } from "./Editor.tsx";
 import { Linked } from "./Linked.tsx";
 import { Markdown } from "./Markdown.tsx";
@@ -86,25 +87,28 @@ function Text(props: Place): JSX.Element {
   const guildId = () => props.channel.guild_id;
   /** Whether there is more than text. One question for all kinds, because most messages have none. */
   const more = createMemo(() => {
-    const { edited_timestamp, attachments, sticker_items, embeds, content } = props.message;
-    return Boolean(edited_timestamp || attachments?.length || sticker_items?.length || embeds?.length || content.includes("://"));
+    const { edited_timestamp, attachments, sticker_items, embeds, components, content } = props.message;
+    return Boolean(edited_timestamp || attachments?.length || sticker_items?.length || embeds?.length || components?.length || content.includes("://"));
   });
+  /** Whether the bot lays the message out. It then shows only the files that it names, and changes at each press. */
+  const laidOut = () => props.message.flags & MessageFlag.COMPONENTS_V2;
   const text = createMemo(() => props.message.content);
   return (
     <>
       {text() ? <Markdown class={styles.text} text={text()} guildId={guildId()} /> : null}
       {more() ? (
         <>
-          <Show when={props.message.edited_timestamp}>
+          <Show when={!laidOut() && props.message.edited_timestamp}>
             {(time) => (
               <span class={styles.edited} title={full(Date.parse(time()))}>
                 {words.edited}
               </span>
             )}
           </Show>
-          <Attachments list={props.message.attachments} />
+          <Attachments list={laidOut() ? [] : props.message.attachments} />
           <Stickers list={props.message.sticker_items} />
           <Linked message={props.message} guildId={guildId()} />
+          <ComponentsHost message={props.message} />
         </>
       ) : null}
     </>

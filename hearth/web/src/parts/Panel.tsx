@@ -90,7 +90,7 @@ export function MessageCard(
         <b class="cut">{name()}</b>
         <time class="soft small">{stamp(createdMs(own.message.id), Date.now())}</time>
       </p>
-      <Show when={own.message.content || !(own.message.attachments.length || own.message.sticker_items?.length)}>
+      <Show when={own.message.content || own.message.components?.length || !(own.message.attachments.length || own.message.sticker_items?.length)}>
         <Markdown text={brief(own.message)} guildId={guildId()} marker={own.marker} />
       </Show>
       <Stickers list={own.message.sticker_items} size={96} />

@@ -1,6 +1,7 @@
 // The actions of a person on a message, for its toolbar, its menu and its keys.
 import { createSignal } from "solid-js";
 import * as actions from "../actions/messages.ts";
+import { textOf } from "../core/components.ts";
 import { type Channel, type Emoji, type Id, type Message, MessageFlag } from "../core/types.ts";
 import { messages as words } from "../i18n/messages.ts";
 import { channels, may } from "../store/channels.ts";
@@ -98,7 +99,7 @@ export function menuOf(message: Message, of: Channel, row: Element): MenuItem[] 
     list.push({ text: words.save, icon: "bookmark", run: can.later });
     list.push({ text: words.remind, icon: "clock", run: () => openDialog({ kind: "remind", message }) });
   }
-  if (message.content) list.push({ text: words.copyText, icon: "copy", run: () => void copy(message.content) });
+  if (textOf(message)) list.push({ text: words.copyText, icon: "copy", run: () => void copy(textOf(message)) });
   list.push({ text: words.copyLink, icon: "link", run: () => void copy(linkTo(message, of.guild_id)) });
   if (can.remove) list.push({ text: words.delete, icon: "trash", bad: true, apart: true, run: can.remove });
   return list;

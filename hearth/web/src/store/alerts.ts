@@ -1,4 +1,5 @@
 // Decides which new messages an open page notifies of. The server has the same rules for people who are away.
+import { textOf } from "../core/components.ts";
 import { createStore, reconcile } from "solid-js/store";
 import { hasKeyword, isQuiet, type QuietHours } from "../core/quiet.ts";
 import { type Id, type Message, MessageFlag } from "../core/types.ts";
@@ -64,6 +65,6 @@ export function alertOf(message: Message, wallMs: number): "mention" | "message"
   const held = memberOf(guildId, myId())?.roles ?? [];
   if (message.mention_roles.some((id) => held.includes(id)) && !suppressed(guildId, "roles")) return "mention";
   if (message.mention_everyone && !suppressed(guildId, "everyone")) return "mention";
-  if (hasKeyword(message.content, preferences.keywords)) return "mention";
+  if (hasKeyword(textOf(message), preferences.keywords)) return "mention";
   return level === Level.ALL ? "message" : null;
 }

@@ -4,6 +4,7 @@ import { lookForCall } from "../actions/voice.ts";
 import { common } from "../i18n/common.ts";
 import { shell } from "../i18n/shell.ts";
 import { Composer } from "../parts/Composer/Composer.tsx";
+import { ModalHost } from "../parts/ComponentsHost.tsx";
 import { Connection } from "../parts/Connection.tsx";
 import { ChannelTree } from "../parts/ChannelTree.tsx";
 import { Dialogs } from "../parts/Dialogs.tsx";
@@ -283,6 +284,7 @@ export default function Shell(): JSX.Element {
       <ProfileHost />
       <EmojiPickerHost />
       <ViewerHost />
+      <ModalHost />
       <Show when={ringing().length}>
         <Suspense>
           <Ringing />
