@@ -10,6 +10,8 @@ from collections.abc import Callable
 from types import NoneType
 from typing import Any
 
+from msgspec.structs import replace
+
 from hearth.core import errors
 from hearth.core.errors import FEATURE_DISABLED, Error, Refused
 from hearth.core.operations import DEFAULT_RATE, UNSUPPORTED, Operation
@@ -96,6 +98,10 @@ _give(
     list_my_connections GET /users/@me/connections
     """,
 )
+# Many dashboards ask for this scope along with others.
+UNSUPPORTED["list_my_connections"] = replace(
+    UNSUPPORTED["list_my_connections"], oauth="connections"
+)
 _give(
     {"metadata": {}},
     SignedIn,
@@ -104,7 +110,6 @@ _give(
     /users/@me/applications/{application_id}/role-connection
     """,
 )
-_give({"keys": []}, Open, "get_public_keys GET /oauth2/keys")
 _give(
     [],
     InGuild,
@@ -121,7 +126,6 @@ _give(
     InGuild,
     """
     list_auto_moderation_rules GET /guilds/{guild_id}/auto-moderation/rules
-    list_guild_integrations GET /guilds/{guild_id}/integrations
     list_guild_templates GET /guilds/{guild_id}/templates
     """,
     P.MANAGE_GUILD,
@@ -261,11 +265,6 @@ _refuse(
 /{guild_scheduled_event_exception_id}/users
     """,
 )
-_refuse(
-    errors.UNKNOWN_INTEGRATION,
-    InGuild,
-    "delete_guild_integration DELETE /guilds/{guild_id}/integrations/{integration_id}",
-)
 _refuse(errors.UNKNOWN_GUILD_TEMPLATE, SignedIn, "get_guild_template GET /guilds/templates/{code}")
 _refuse(
     errors.UNKNOWN_GUILD_TEMPLATE,
@@ -368,8 +367,6 @@ _refuse(
     FEATURE_DISABLED,
     SignedIn,
     """
-    get_my_oauth2_authorization GET /oauth2/@me
-    get_openid_connect_userinfo GET /oauth2/userinfo
     update_application_user_role_connection PUT \
     /users/@me/applications/{application_id}/role-connection
     delete_application_user_role_connection DELETE \

@@ -34,11 +34,13 @@ from hearth.core.models.devices import DeviceUse, StoredDevice
 from hearth.core.models.emojis import Emoji, EmojiImage
 from hearth.core.models.exports import Harvest
 from hearth.core.models.guilds import Guild, Snapshot
+from hearth.core.models.integrations import Integration
 from hearth.core.models.invites import Invite
 from hearth.core.models.mail import Digest, KnownDevice, MailAddress, QueuedLetter
 from hearth.core.models.members import Member
 from hearth.core.models.mentions import Mention
 from hearth.core.models.notifying import Decisions
+from hearth.core.models.oauth import AccessToken, Authorization, AuthorizationCode, SigningKey
 from hearth.core.models.operators import Alert, OperatorEntry
 from hearth.core.models.presence import Presence, frugal
 from hearth.core.models.private import Recipient, as_member
@@ -95,6 +97,11 @@ Noun = (
     | Ban
     | BanSweep
     | Invite
+    | Authorization
+    | AuthorizationCode
+    | AccessToken
+    | SigningKey
+    | Integration
     | Relationship
     | Note
     | Setting
@@ -122,7 +129,7 @@ Noun = (
 """Every type that can be stored or published. A new stored type needs a row here."""
 
 
-_SIGHT = frozenset({Guild, Channel, Role})
+_SIGHT = frozenset({Guild, Channel, Role, Integration})
 
 
 class Commit(Struct, gc=False):
@@ -166,6 +173,7 @@ IN_SNAPSHOT: dict[type[Any], tuple[str, str]] = {
     User: ("users", "id"),
     Presence: ("presences", "user_id"),
     Recipient: ("recipients", "user_id"),
+    Integration: ("integrations", "bot_id"),
     Emoji: ("emojis", "id"),
     Sticker: ("stickers", "id"),
     Webhook: ("webhooks", "id"),
@@ -178,6 +186,22 @@ IN_SNAPSHOT: dict[type[Any], tuple[str, str]] = {
 
 _CHANGED_IN_PLACE = {"members", "users", "presences", "recipients"}
 """Tables that are too large to copy at each commit (see `Snapshot`)."""
+
+
+def with_capped_bots(
+    before: Snapshot | None, save: Sequence[Noun], delete: Sequence[Noun]
+) -> Sequence[Noun]:
+    """Return `save`, and the integrations of capped bots whose sponsors change or leave.
+
+    These bots may see other channels afterwards. A saved integration makes every process look.
+    """
+    if before is None or before.guild is None or not before.guild.bots_capped:
+        return save
+    nouns = (*save, *delete)
+    changed = {noun.user_id for noun in nouns if isinstance(noun, Member)}
+    named = {noun.bot_id for noun in nouns if isinstance(noun, Integration)}
+    kept = (each for each in before.integrations.values() if each.bot_id not in named)
+    return [*save, *(each for each in kept if each.user_id in changed)]
 
 
 def apply(before: Snapshot, commit: Commit) -> Snapshot:

@@ -33,7 +33,6 @@ class Deferred(Struct, frozen=True, gc=False):
 
 
 _FORUMS = "forum and media channels come with threads"
-_OAUTH2 = "bots gather people with the OAuth2 scope gdm.join"
 
 ROWS: tuple[Deferred, ...] = (
     Deferred("create_message", "poll", "community", "there are no polls yet"),
@@ -72,12 +71,7 @@ ROWS: tuple[Deferred, ...] = (
     Deferred("update_channel", "auto_archive_duration", "community", "there are no threads yet"),
     Deferred("update_channel", "applied_tags", "community", _FORUMS),
     Deferred("update_channel", "flags", "community", _FORUMS),
-    Deferred("create_dm", "access_tokens", "bots", _OAUTH2),
-    Deferred("create_dm", "nicks", "bots", _OAUTH2),
-    Deferred("add_group_dm_user", "access_token", "bots", _OAUTH2),
-    Deferred("add_group_dm_user", "nick", "bots", _OAUTH2),
     Deferred("update_guild", "home_header", "community", "headers come with the server guide"),
-    Deferred("add_guild_member", "access_token", "bots", "OAuth2 comes with bots"),
     *(
         Deferred(
             "create_channel_invite", parameter, "community", "targeted invites come with community"

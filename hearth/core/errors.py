@@ -54,6 +54,8 @@ UNAUTHORIZED = Error(
 FORBIDDEN = Error(
     0, 403, "403: Forbidden", "Use another kind of account: this operation is not open to yours."
 )
+OAUTH2_REFUSED = Error(0, 400, "400: Bad Request", "Read `error` and `error_description` (OAuth2).")
+INVALID_CLIENT = Error(0, 401, "Invalid client", "Check the client ID and the client secret.")
 ROUTE_NOT_FOUND = Error(
     0, 404, "404: Not Found", "Check the path. Hearth may not have this operation yet."
 )
@@ -91,7 +93,7 @@ UNKNOWN_CHANNEL = Error(
     10003, 404, "Unknown Channel", "Check the ID. The channel may have been deleted."
 )
 UNKNOWN_GUILD = Error(10004, 404, "Unknown Guild", "Check the ID. You may have left the guild.")
-UNKNOWN_INTEGRATION = Error(10005, 404, "Unknown Integration", "Hearth has no integrations yet.")
+UNKNOWN_INTEGRATION = Error(10005, 404, "Unknown Integration", "Check the application's ID.")
 UNKNOWN_INVITE = Error(
     10006,
     404,

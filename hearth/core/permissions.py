@@ -266,6 +266,7 @@ class Rule(IntEnum):
     MUTE = 10
     DISCONNECTED = 11
     TIMEOUT = 12
+    SPONSOR = 13
 
 
 # Globals are faster than members of an enum.
@@ -303,13 +304,14 @@ def resolve(
     channel: Channel | None,
     wall_ms: int,
     trace: list[Step] | None = None,
+    capped: bool = True,
 ) -> int:
     """Return the permissions of `member` in `channel`, or in the guild if `channel` is None.
 
     In a thread, SEND_MESSAGES has the value of SEND_MESSAGES_IN_THREADS, so one bit always says who
     may post. A category has only its own overwrites: its channels have copies of them (reference,
     "Permission syncing"). If `trace` is given, it receives every step; overwrites appear in the
-    order of the channel.
+    order of the channel. Without `capped`, the sponsor of a bot does not count.
     """
     guild = snapshot.guild
     user_id = member.user_id
@@ -320,6 +322,14 @@ def resolve(
         if trace is not None:
             trace.append(Step(Rule.OWNER, user_id, ALL))
         return ALL
+    if guild.bots_capped and capped and user_id in snapshot.integrations:
+        own = resolve(snapshot, member, channel, wall_ms, trace, capped=False)
+        sponsor_id = snapshot.integrations[user_id].user_id
+        sponsor = snapshot.members.get(sponsor_id)
+        most = 0 if sponsor is None else resolve(snapshot, sponsor, channel, wall_ms)
+        if trace is not None:
+            trace.append(Step(Rule.SPONSOR, sponsor_id, 0, own & ~most))
+        return own & most
 
     roles = snapshot.roles
     held = member.roles
@@ -420,8 +430,6 @@ def has_message_access(snapshot: Snapshot, member: Member, channel: Channel, bit
     """
     if channel.type not in _VOICE_TYPES or bits & _CONNECT:
         return bool(bits & _VIEW)
-    if member.communication_disabled_until_ms is None:
-        return False
     return bool(resolve(snapshot, member, channel, _AFTER_TIMEOUTS) & _CONNECT)
 
 
@@ -502,6 +510,8 @@ def _sentence(snapshot: Snapshot, name: str, step: Step, touched: int) -> str:
             return f"CONNECT is missing, and required here for {what}"
         case Rule.TIMEOUT:
             return f"{name} is timed out and keeps only {_listed(_TIMED_OUT)}"
+        case Rule.SPONSOR:
+            return f"the person who added {name} lacks {what}, and this guild caps its bots"
         case Rule.MEMBER_OVERWRITE:
             who = f"the overwrite for {name}"
         case _:
@@ -544,9 +554,14 @@ def top_role(snapshot: Snapshot, member: Member) -> tuple[int, int]:
 def outranks(snapshot: Snapshot, actor: Member, target: Member | Role) -> bool:
     """Return whether `actor` ranks above a member or role, and may change it.
 
-    The owner ranks above all. Nobody ranks above the owner or above themselves.
+    The owner ranks above all. Nobody ranks above the owner or above themselves. A capped bot ranks
+    no higher than its sponsor.
     """
     owner_id = snapshot.the_guild.owner_id
+    if snapshot.the_guild.bots_capped and actor.user_id in snapshot.integrations:
+        sponsor = snapshot.members.get(snapshot.integrations[actor.user_id].user_id)
+        if sponsor is None or not outranks(snapshot, sponsor, target):
+            return False
     if isinstance(target, Member):
         if target.user_id == owner_id:
             return False

@@ -30,7 +30,7 @@ class Views(Struct, frozen=True):
     `channel_ids` are ascending, so a new channel keeps the bits of older ones. `voice` are the
     voice and stage channels, whose messages need CONNECT as well. `private` are the private
     threads, and `started` those that a user started. `alone` are users whose view depends on more
-    than their roles.
+    than their roles. `sponsors` has for each capped bot the member who added it, if there is one.
     """
 
     channel_ids: tuple[int, ...]
@@ -46,6 +46,7 @@ class Views(Struct, frozen=True):
     private: int
     started: dict[int, int]
     alone: frozenset[int]
+    sponsors: dict[int, Member | None] = {}
 
     def bit(self, channel_id: int) -> int:
         """Return the bit of a channel, or 0 for an unknown channel."""
@@ -85,6 +86,7 @@ def tables(snapshot: Snapshot) -> Views:
         for overwrite in channel.overwrites:
             if overwrite.type == OverwriteType.MEMBER:
                 alone.add(overwrite.id)
+    sponsors = {bot: snapshot.members.get(user) for bot, user in snapshot.sponsors().items()}
     return Views(
         channel_ids=channel_ids,
         indices={channel_id: i for i, channel_id in enumerate(channel_ids)},
@@ -100,7 +102,8 @@ def tables(snapshot: Snapshot) -> Views:
         manage_threads=_table(snapshot, channel_ids, P.MANAGE_THREADS, private),
         private=private,
         started=started,
-        alone=frozenset(alone | started.keys()),
+        alone=frozenset(alone | started.keys() | sponsors.keys()),
+        sponsors=sponsors,
     )
 
 
@@ -182,6 +185,14 @@ def sight(views: Views, roles: frozenset[int] | tuple[int, ...], user_id: int) -
 
     The answer equals VIEW_CHANNEL of `resolve` in every channel. Timeouts hide no channels.
     """
+    seen = _own_sight(views, roles, user_id)
+    if user_id not in views.sponsors:
+        return seen
+    sponsor = views.sponsors[user_id]
+    return 0 if sponsor is None else seen & _own_sight(views, sponsor.roles, sponsor.user_id)
+
+
+def _own_sight(views: Views, roles: frozenset[int] | tuple[int, ...], user_id: int) -> int:
     if _has_everything(views, roles, user_id):
         return views.everything
     seen = _where(views.view, roles, user_id)
@@ -199,6 +210,8 @@ def message_access(
 
     Equal to `permissions.has_message_access` in every channel.
     """
+    if (sponsor := views.sponsors.get(user_id)) is not None:
+        seen = message_access(views, sponsor.roles, sponsor.user_id, seen)
     voice = seen & views.voice
     if not voice or _has_everything(views, roles, user_id):
         return seen

@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable, Iterable, Sequence
 
 from msgspec import Struct
 
-from hearth.core.commits import Commit, Noun, apply
+from hearth.core.commits import Commit, Noun, apply, with_capped_bots
 from hearth.core.errors import STORAGE_FULL, Refused
 from hearth.core.events.base import Event
 from hearth.core.events.messages import MessageAck
@@ -131,6 +131,8 @@ class World:
         """Finished data exports, if they are in a bucket."""
         self.exporting = asyncio.Lock()
         """Held while a data export is written or deleted."""
+        self.keying = asyncio.Lock()
+        """Held while the key for ID tokens is created."""
         self.collecting = asyncio.Lock()
         """Held while unused files are deleted, and while a backup needs them."""
 
@@ -360,7 +362,7 @@ class World:
             await self.write([*save, *beside], delete)
         except Refused as refused:
             return refused
-        self.publish(home, save, delete, tell)
+        self.publish(home, with_capped_bots(home.snapshot, save, delete), delete, tell)
         return None
 
     async def write(self, save: Sequence[Noun], delete: Sequence[Noun] = ()) -> None:

@@ -7,6 +7,7 @@ import pytest
 
 from hearth.actions.guilds.members import SLICE
 from hearth.core.errors import (
+    BOTS_ONLY,
     FEATURE_DISABLED,
     INVALID_FORM,
     MISSING_ACCESS,
@@ -118,7 +119,7 @@ async def test_unsupported_fields_are_named_in_the_error(house: House) -> None:
     refused = await house.refused(FEATURE_DISABLED, "update_guild", ANN, body, guild_id=GUILD)
     assert list(refused.more["errors"]) == list(body)
     where = {"guild_id": GUILD, "user_id": 5}
-    await house.refused(FEATURE_DISABLED, "add_guild_member", ANN, {"access_token": "x"}, **where)
+    await house.refused(BOTS_ONLY, "add_guild_member", ANN, {"access_token": "x"}, **where)
 
 
 # The audit log

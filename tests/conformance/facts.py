@@ -17,6 +17,7 @@ BEYOND = {
     "MessageResponse": {"guild_id", "member"},
     "GuildIncomingWebhookResponse": {"last_used_at"},  # Hearth's own
     "PrivateApplicationResponse": {"summary"},
+    "IntegrationApplicationResponse": {"summary"},
 }
 
 # Values that are in the documentation, but not in the OpenAPI document: media channels.

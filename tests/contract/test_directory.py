@@ -119,6 +119,11 @@ async def test_saving_a_record_again_replaces_it(world: SqlDirectory) -> None:
         replace(worlds.known_device, seen_at_ms=13),
         replace(worlds.passkey, used_at_ms=None),
         replace(worlds.used_challenge, expires_at_ms=14),
+        replace(worlds.authorization, scopes=("email",)),
+        replace(worlds.authorization_code, used=False),
+        replace(worlds.access_token, refresh_hash=None),
+        replace(worlds.signing_key, private_key=b"other"),
+        replace(worlds.integration, user_id=BOB),
         replace(worlds.identity, subject="a-2"),
         replace(worlds.device, name="Phone"),
         replace(worlds.device_use, fault=None),
@@ -172,7 +177,7 @@ async def test_deleting_a_guild_deletes_its_records(world: SqlDirectory) -> None
     await world.commit([], [worlds.guild])
     left = [worlds.ann, worlds.bob, worlds.bot, worlds.credential, worlds.token, worlds.application]
     left += [worlds.token_use, worlds.account, worlds.second_factor, worlds.recovery_code]
-    left += [worlds.reset_link, *worlds.SIGN_IN]
+    left += [worlds.reset_link, *worlds.SIGN_IN, *worlds.OAUTH]
     left += [worlds.application_emoji, worlds.request_log]
     left += [worlds.look, worlds.dm, worlds.ann_recipient, worlds.bob_recipient]
     left += [worlds.friend, worlds.note, worlds.setting, worlds.notification_settings]
@@ -196,6 +201,7 @@ async def test_deleting_a_guild_deletes_its_records(world: SqlDirectory) -> None
         "saved_messages", "scheduled_messages", "harvests", "notification_decisions",
         "assets", "mail_addresses", "letters", "digests", "known_devices",
         "passkeys", "used_challenges", "identities",
+        "authorizations", "authorization_codes", "access_tokens", "signing_keys",
         "devices", "device_uses",
     }  # fmt: skip
 
@@ -223,6 +229,7 @@ async def test_owners_cannot_be_deleted_before_their_guilds(world: SqlDirectory)
         await world.commit([], [worlds.ann])
     await world.commit([], [worlds.ann, worlds.guild, worlds.application])
     left = [worlds.bob, worlds.bot, worlds.look, worlds.alert, worlds.dm_icon]
+    left.append(worlds.signing_key)
     assert same(await everything(world), left)
 
 

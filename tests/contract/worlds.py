@@ -1,6 +1,7 @@
 """Test data in which no field has its default, and helpers to read it."""
 
 from collections.abc import Iterable
+from typing import Any
 
 import msgspec
 from msgspec import Struct
@@ -30,11 +31,13 @@ from hearth.core.models.devices import DeviceUse, StoredDevice
 from hearth.core.models.emojis import Emoji, EmojiImage
 from hearth.core.models.exports import Harvest
 from hearth.core.models.guilds import Guild
+from hearth.core.models.integrations import Integration
 from hearth.core.models.invites import Invite
 from hearth.core.models.mail import Digest, KnownDevice, MailAddress, QueuedLetter
 from hearth.core.models.members import Member
 from hearth.core.models.mentions import Mention
 from hearth.core.models.notifying import Decision, Decisions
+from hearth.core.models.oauth import AccessToken, Authorization, AuthorizationCode, SigningKey
 from hearth.core.models.operators import Alert, OperatorEntry
 from hearth.core.models.private import Recipient
 from hearth.core.models.request_log import Refusal, RequestLog
@@ -125,6 +128,7 @@ application_emoji = ApplicationEmoji(
 refusal = Refusal(source="gateway", subject="Identify", reason="No", remedy="Yes", at_ms=3)
 request_log = RequestLog(application_id=application.id, refusals=(refusal,))
 guild = Guild(
+    bots_capped=True,
     id=GUILD,
     name="Gärten 🌱",
     owner_id=ANN,
@@ -170,6 +174,7 @@ channel = Channel(
     flags=1 << 15,
     owner_id=ANN,
     link_previews=False,
+    nicks=((ANN, "Keeper"),),
 )
 everyone = Role(id=GUILD, guild_id=GUILD, name="@everyone", permissions=(1 << 53) - 1)
 role = Role(
@@ -400,6 +405,31 @@ used_challenge = UsedChallenge(user_id=ANN, challenge=b"\x07\xf9", expires_at_ms
 identity = Identity(id=972, user_id=ANN, issuer="https://login.example.org", subject="a-1")
 SIGN_IN = [passkey, used_challenge, identity]
 
+_GRANT: dict[str, Any] = {"user_id": ANN, "application_id": application.id, "scopes": ("openid",)}
+authorization = Authorization(**_GRANT, created_at_ms=14)
+authorization_code = AuthorizationCode(
+    **_GRANT,
+    hash=b"\x09\xf7",
+    expires_at_ms=15,
+    redirect_uri="https://a.example/b",
+    nonce="n",
+    redirect_named=False,
+    challenge="c",
+    guild_id=GUILD,
+    permissions=1 << 52,
+    installs=True,
+    channel_id=CHANNEL,
+    used=True,
+)
+access_token = AccessToken(
+    **_GRANT, hash=b"\x0a\xf6", expires_at_ms=16, refresh_hash=b"\x0b\xf5", code_hash=b"\x09\xf7"
+)
+signing_key = SigningKey(id=973, private_key=b"\x0c\xf4")
+OAUTH = [access_token, authorization_code, authorization, signing_key]
+integration = Integration(
+    guild_id=GUILD, application_id=application.id, bot_id=BOT, user_id=ANN, scopes=("bot",)
+)
+
 device = StoredDevice(
     id=998,
     user_id=ANN,
@@ -452,6 +482,8 @@ WORLD: list[Struct] = [
     ban_sweep,
     *MAIL,
     *SIGN_IN,
+    *OAUTH,
+    integration,
     *ASSETS,
     stored_file,
     upload,
@@ -570,6 +602,10 @@ async def everything(directory: Directory) -> list[Struct]:
     found += [*await directory.due_letters(8, 10), *await directory.known_devices(ANN)]
     found += [*await directory.passkeys(ANN), *await directory.identities(ANN)]
     found += await directory.used_challenges(ANN)
+    found += [*await directory.authorizations(ANN), *await directory.signing_keys()]
+    found += await directory.authorization_codes(ANN, application.id)
+    found += await directory.access_tokens(ANN, application.id)
+    found += await directory.integrations_of(application.id)
     found += [*await directory.devices(ANN), *(await directory.device_uses(ANN)).values()]
     return [noun for noun in found if noun is not None]
 

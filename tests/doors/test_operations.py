@@ -392,6 +392,24 @@ async def no_way_in(house: House) -> dict[str, Any]:
     return {"passkey_id": 1, "identity_id": 1}
 
 
+async def a_link(house: House) -> dict[str, Any]:
+    bot = house.people["bot"].id
+    return {"query": {"client_id": bot, "scope": "bot"}, "application_id": bot, "user_id": bot}
+
+
+async def an_answer(house: House) -> dict[str, Any]:
+    return {**await a_link(house), "json": {"authorize": True, "guild_id": house.guild}}
+
+
+async def an_integration(house: House) -> dict[str, Any]:
+    wish = {"username": f"added{next(_claimers)}", "owner": "owner"}
+    id = house.server.operate("create_bot", wish)["application_id"]
+    path = f"/oauth2/authorize?client_id={id}&scope=bot"
+    await house.do("POST", path, authorize=True, guild_id=house.guild)
+    return {"integration_id": id}
+
+
+NO_MANAGER = {"stranger": 50001} | dict.fromkeys(("member", "below", "above", "blind"), 50013)
 NO_PASSKEY = {"ticket": "x", "credential": "{}"}
 NO_VISIT = {"ticket": "x", "provider": "x", "code": "x", "state": "x"}
 IMAGE = data_uri(still())
@@ -591,7 +609,23 @@ REST: dict[str, Row] = {
     "update_my_nick": Row(in_guild(200), P.CHANGE_NICKNAME, {"nick": "myself"}),
     "list_guild_members": Row(in_guild(200, 200)),
     "search_guild_members": Row(in_guild(200, 200), query={"query": "v"}),
-    "add_guild_member": Row(in_guild(40006, 40006), body={"access_token": "x"}, prepare=somebody),
+    "add_guild_member": Row(
+        in_guild(20002), P.CREATE_INSTANT_INVITE, {"access_token": "x"}, somebody
+    ),
+    "get_oauth2_request": Row(people(50035) | {"owner": 200}, prepare=a_link),
+    "answer_oauth2_request": Row(people(50035) | {"owner": 200, **NO_MANAGER}, prepare=an_answer),
+    "create_oauth2_token": Row(dict.fromkeys(ROLES, 401), body={"client_id": "1"}),
+    "revoke_oauth2_token": Row(dict.fromkeys(ROLES, 401), body={"client_id": "1"}),
+    "get_my_oauth2_authorization": Row(dict.fromkeys(ROLES, 401)),
+    "get_openid_connect_userinfo": Row(dict.fromkeys(ROLES, 401)),
+    "get_public_keys": Row(dict.fromkeys(ROLES, 200)),
+    "list_my_authorizations": Row(people(200)),
+    "delete_my_authorization": Row(people(10002), prepare=a_link),
+    "list_guild_integrations": Row(in_guild(200), P.MANAGE_GUILD),
+    "delete_guild_integration": Row(in_guild(204), P.MANAGE_GUILD, prepare=an_integration),
+    "list_guild_bots": Row(in_guild(200), P.MANAGE_GUILD),
+    "get_guild_bot": Row(in_guild(200, 200), prepare=a_link),
+    "update_guild_bots": Row(in_guild(204), P.ADMINISTRATOR, {"capped": False}),
     "list_guild_bans": Row(in_guild(200), P.BAN_MEMBERS, prepare=a_ban),
     "get_guild_ban": Row(in_guild(200), P.BAN_MEMBERS, prepare=a_ban),
     "ban_user_from_guild": Row(in_guild(204, below=50013), P.BAN_MEMBERS, prepare=a_free_member),
@@ -787,6 +821,10 @@ INTERNAL = {
     "delete_messages_of",
     "delete_damaged_message",
     "open_private_channel",
+    "install_application",
+    "create_incoming_webhook",
+    "store_oauth2_token",
+    "end_authorization",
     "request_call_state",
     "enter_voice",
     "restore_voice",
@@ -882,7 +920,7 @@ async def test_http_requests_of_each_role(house: House, name: str) -> None:
             headers["Authorization"] = made["token"]
         json = fresh.pop("json", row.body)
         more: dict[str, Any] = {} if json is None else {"json": json}
-        more["params"] = row.query
+        more["params"] = fresh.get("query", row.query)
         answer = await house.people[role].call(operation.method, path, headers=headers, **more)
         got[role] = outcome(answer)
         if answer.status in (200, 201):

@@ -2,6 +2,7 @@
 
 from contextlib import suppress
 
+from hearth.actions.guilds.departing_bots import belongings
 from hearth.actions.messages.messages import delete_messages
 from hearth.actions.messages.reading import readable
 from hearth.core.commits import Noun
@@ -157,11 +158,13 @@ async def _add(here: InGuild, user_ids: list[int], sweeps: list[BanSweep], delet
             delete.append(member)
             tell.append(GuildMemberRemove(member))
         tell.append(GuildBanAdd(ban))
+    audit = [Audit(AuditAction.MEMBER_BAN_ADD, user_id, options=options) for user_id in user_ids]
+    more = await belongings(here, user_ids)
     await here.commit(
-        save=bans,
-        delete=delete,
-        audit=[Audit(AuditAction.MEMBER_BAN_ADD, user_id, options=options) for user_id in user_ids],
-        tell=tell,
+        save=[*bans, *more.save],
+        delete=[*delete, *more.delete],
+        audit=[*audit, *more.audit],
+        tell=[*tell, *more.tell],
         beside=sweeps,
     )
 

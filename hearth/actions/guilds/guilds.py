@@ -6,6 +6,7 @@ from typing import Any
 from msgspec import UNSET, Struct
 from msgspec.structs import replace
 
+from hearth.actions.guilds.departing_bots import belongings
 from hearth.actions.messages.assets import PICTURE_BODY_BYTES, set_picture
 from hearth.core.commits import Noun
 from hearth.core.errors import (
@@ -222,7 +223,9 @@ async def leave_guild(here: InGuild) -> None:
     member = here.member
     if member is None or member.user_id == here.guild.owner_id:
         raise Refused(INVALID_GUILD)
-    await here.commit(delete=[member], tell=[GuildMemberRemove(member)])
+    more = await belongings(here, [member.user_id])
+    tell = [GuildMemberRemove(member), *more.tell]
+    await here.commit(save=more.save, delete=[member, *more.delete], audit=more.audit, tell=tell)
 
 
 async def _delete(here: InGuild) -> None:

@@ -192,7 +192,7 @@ async def accept_invite(here: AsGuest, code: str) -> InviteObject:
         raise Refused(UNKNOWN_INVITE)
     counts = len(here.snapshot.members), len(here.snapshot.presences)
     if here.member is None:
-        await _may_join(here, me)
+        await check_join(here, me)
         await world.load_users([me])
         here.tell((), save=[world.user(me)])
         member = Member(
@@ -255,7 +255,8 @@ async def greet(here: InGuild, member: Member) -> None:
         await world.post(here.home, entry, MessageCreate(message))
 
 
-async def _may_join(here: InGuild, user_id: int) -> None:
+async def check_join(here: InGuild, user_id: int) -> None:
+    """Raise a refusal if a person is banned, or if a limit keeps them out of the guild."""
     directory = here.world.directory
     if await directory.bans_among(here.guild.id, [user_id]):
         raise Refused(BANNED)

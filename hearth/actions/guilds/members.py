@@ -8,13 +8,13 @@ from typing import Any
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from hearth.actions.guilds.departing_bots import belongings
 from hearth.actions.guilds.roles import check_role_change, role_audit
 from hearth.actions.messages.assets import PICTURE_BODY_BYTES, set_picture
 from hearth.actions.voice.voice import Moderated
 from hearth.core.commits import Noun
 from hearth.core.errors import (
     CANNOT_TIME_OUT,
-    FEATURE_DISABLED,
     MISSING_ACCESS,
     MISSING_PERMISSIONS,
     UNKNOWN_MEMBER,
@@ -30,7 +30,6 @@ from hearth.core.models.members import (
     Member,
     MemberObject,
     MemberPatch,
-    MemberPut,
     MemberSearchQuery,
     MembersQuery,
     MyMemberPatch,
@@ -73,10 +72,7 @@ async def update_guild_member(here: InGuild, user_id: int, body: MemberPatch) ->
         here.require(P.MODERATE_MEMBERS)
         values["communication_disabled_until_ms"] = _timeout(here, member, body)
     if body.flags is not UNSET:
-        if not here.permissions & (P.MANAGE_GUILD | P.MANAGE_ROLES) and not here.may(
-            P.MODERATE_MEMBERS | P.KICK_MEMBERS | P.BAN_MEMBERS
-        ):
-            raise Refused(MISSING_PERMISSIONS)
+        may_set_flags(here)
         # Clients can set only the flag BYPASSES_VERIFICATION.
         values["flags"] = (member.flags & ~4) | ((body.flags or 0) & 4)
     given, taken = [], []
@@ -108,11 +104,21 @@ async def delete_guild_member(here: InGuild, user_id: int) -> None:
     """Remove a member, who can come back with an invite."""
     member = here.member_of(user_id)
     _must_outrank(here, member)
+    more = await belongings(here, [user_id])
     await here.commit(
-        delete=[member],
-        audit=[Audit(AuditAction.MEMBER_KICK, user_id)],
-        tell=[GuildMemberRemove(member, kicked=True)],
+        save=more.save,
+        delete=[member, *more.delete],
+        audit=[Audit(AuditAction.MEMBER_KICK, user_id), *more.audit],
+        tell=[GuildMemberRemove(member, kicked=True), *more.tell],
     )
+
+
+def may_set_flags(here: InGuild) -> None:
+    """Raise 50013 unless the caller may change the flags of members."""
+    if not here.permissions & (P.MANAGE_GUILD | P.MANAGE_ROLES) and not here.may(
+        P.MODERATE_MEMBERS | P.KICK_MEMBERS | P.BAN_MEMBERS
+    ):
+        raise Refused(MISSING_PERMISSIONS)
 
 
 def _timeout(here: InGuild, member: Member, body: MemberPatch) -> int | None:
@@ -146,7 +152,7 @@ def _shown(before: Member, after: Member) -> list[Change]:
     return [change for change in shown if change.moved]
 
 
-@operation("GET", "/users/@me/guilds/{guild_id}/member")
+@operation("GET", "/users/@me/guilds/{guild_id}/member", oauth="guilds.members.read")
 async def get_my_guild_member(here: InGuild) -> MemberObject:
     """Return the caller as a member of a guild."""
     return _myself(here, _me(here))
@@ -244,9 +250,3 @@ async def members_named(here: InGuild, start: str, most: int) -> list[Member]:
         if number % SLICE == 0:
             await asyncio.sleep(0)
     return found
-
-
-@operation("PUT", "/guilds/{guild_id}/members/{user_id}", commits=True, status=201)
-async def add_guild_member(here: InGuild, user_id: int, body: MemberPut) -> MemberObject:
-    """Refuse: adding users directly needs OAuth2, which Hearth does not have yet."""
-    raise Refused(FEATURE_DISABLED)

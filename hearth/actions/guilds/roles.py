@@ -1,5 +1,6 @@
 """Roles and their members (Discord reference, "Guild resource", "Permissions")."""
 
+from collections.abc import Collection
 from typing import Any
 
 from msgspec import UNSET
@@ -29,6 +30,7 @@ from hearth.core.events.guilds import (
 )
 from hearth.core.models.audit import AuditAction
 from hearth.core.models.channels import OverwriteType
+from hearth.core.models.guilds import Snapshot
 from hearth.core.models.members import Member
 from hearth.core.models.roles import Role, RoleCreate, RoleObject, RolePatch, role_object
 from hearth.core.operations import operation
@@ -139,33 +141,45 @@ async def _icon(here: InGuild, role: Role, body: RolePatch) -> PictureChange:
 async def delete_guild_role(here: InGuild, role_id: int) -> None:
     """Delete a role below the caller's highest role, with its overwrites."""
     role = here.role(role_id, UNKNOWN_ROLE)
-    if role_id == here.guild.id or role.managed:
+    # Earlier versions kept the role of a bot that left.
+    if role_id == here.guild.id or (role.managed and role.bot_id in here.snapshot.members):
         raise Refused(INVALID_ROLE)
     may_change(here, role)
-    save: list[Noun] = []
-    tell: list[Event] = [GuildRoleDelete(role_id)]
-    for member in here.snapshot.members.values():
-        if role_id in member.roles:
-            left = tuple(held for held in member.roles if held != role_id)
-            after = replace(member, roles=left)
-            save.append(after)
-            tell.append(GuildMemberUpdate(after))
-    for channel in here.snapshot.channels.values():
-        kept = tuple(
-            overwrite
-            for overwrite in channel.overwrites
-            if overwrite.id != role_id or overwrite.type != OverwriteType.ROLE
-        )
-        if len(kept) != len(channel.overwrites):
-            changed = replace(channel, overwrites=kept)
-            save.append(changed)
-            tell.append(ChannelUpdate(changed))
+    save, tell = without_roles(here.snapshot, [role_id])
     await here.commit(
         save=save,
         delete=[role],
         audit=[Audit(AuditAction.ROLE_DELETE, role_id, shown_changes(role, None))],
         tell=tell,
     )
+
+
+def without_roles(
+    snapshot: Snapshot, role_ids: Collection[int], leaving: Collection[int] = ()
+) -> tuple[list[Noun], list[Event]]:
+    """Return the members and channels that change if roles are deleted, and the events.
+
+    Members who are `leaving` in the same commit are left out.
+    """
+    gone = frozenset(role_ids)
+    save: list[Noun] = []
+    tell: list[Event] = [GuildRoleDelete(role_id) for role_id in role_ids]
+    for member in snapshot.members.values():
+        if not gone.isdisjoint(member.roles) and member.user_id not in leaving:
+            after = replace(member, roles=tuple(held for held in member.roles if held not in gone))
+            save.append(after)
+            tell.append(GuildMemberUpdate(after))
+    for channel in snapshot.channels.values():
+        kept = tuple(
+            overwrite
+            for overwrite in channel.overwrites
+            if overwrite.id not in gone or overwrite.type != OverwriteType.ROLE
+        )
+        if len(kept) != len(channel.overwrites):
+            changed = replace(channel, overwrites=kept)
+            save.append(changed)
+            tell.append(ChannelUpdate(changed))
+    return save, tell
 
 
 @operation(

@@ -3,7 +3,7 @@
 Operations that only clients of people call are described in discord-userdoccers, "Channels".
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
 from msgspec import UNSET
 from msgspec.structs import replace
@@ -13,8 +13,11 @@ from hearth.actions.messages.channel_settings import forget_settings
 from hearth.actions.messages.reach import Opened, may_write_to, open_for
 from hearth.actions.messages.system_messages import write_system_message
 from hearth.core.commits import Noun
+from hearth.core.display_names import clean
 from hearth.core.errors import (
+    BOTS_ONLY,
     CANNOT_MESSAGE_USER,
+    INVALID_OAUTH2_TOKEN,
     INVALID_RECIPIENTS,
     MAX_RECIPIENTS,
     UNKNOWN_CHANNEL,
@@ -50,9 +53,13 @@ from hearth.core.models.users import User
 from hearth.core.operations import operation
 from hearth.core.permissions import P
 from hearth.core.ports.failures import Conflict
-from hearth.world.scopes import InChannel, SignedIn
+from hearth.world.bearers import grantor
+from hearth.world.scopes import InChannel, Scope, SignedIn
 from hearth.world.upkeep import purge
 from hearth.world.world import World
+
+GROUPS_OF_BOTS = Rate(10, per=600)
+"""Rate limit for the groups that a bot creates."""
 
 
 @operation("POST", "/users/@me/channels", rate=Rate(10, per=10))
@@ -60,6 +67,8 @@ async def create_dm(here: SignedIn, body: PrivateChannelCreateBody) -> PrivateCh
     """Open the DM with a user, or create a group. Others see a DM after its first message."""
     world = here.world
     me = here.who.user_id
+    if body.access_tokens:
+        return await _gather(here, body.access_tokens, body.nicks or {})
     wanted = [user_id for user_id in body.user_ids if user_id != me]
     await world.load_users([me, *wanted])
     others = [user for user_id in wanted if (user := world.known_user(user_id)) is not None]
@@ -102,8 +111,37 @@ async def _make_group(
         raise Refused(MAX_RECIPIENTS)
     for other in others:
         await _require_addable(world, world.user(me), other)
+    return await _open_group(world, me, wanted)
+
+
+async def _gather(
+    here: SignedIn, tokens: Sequence[str], nicks: Mapping[str, str | None]
+) -> PrivateChannelObject:
+    """Create a group of a bot and the people who gave it these tokens."""
+    if len({*tokens}) >= MOST_RECIPIENTS:
+        raise Refused(MAX_RECIPIENTS)
+    wanted = [*{await _gathered(here, token): None for token in dict.fromkeys(tokens)}]
+    here.limit("create_dm group", GROUPS_OF_BOTS)
+    named = ((id, clean(nicks.get(str(id)) or "")[:32]) for id in wanted)
+    return await _open_group(here.world, here.who.user_id, wanted, [n for n in named if n[1]])
+
+
+async def _gathered(here: Scope, token: str) -> int:
+    """Return the person who gave the calling bot this token with `gdm.join`, or refuse."""
+    if here.who.kind != "bot":
+        raise Refused(BOTS_ONLY)
+    user_id = await grantor(here.world, here.who.user_id, token, "gdm.join")
+    if await here.world.ties.blocked(here.who.user_id, user_id):
+        raise Refused(CANNOT_MESSAGE_USER)
+    return user_id
+
+
+async def _open_group(
+    world: World, me: int, wanted: Sequence[int], nicks: Sequence[tuple[int, str]] = ()
+) -> PrivateChannelObject:
     made = world.make_id()
-    channel = Channel(id=made, guild_id=None, type=ChannelType.GROUP_DM, name="", owner_id=me)
+    kind = ChannelType.GROUP_DM
+    channel = Channel(id=made, guild_id=None, type=kind, name="", owner_id=me, nicks=(*nicks,))
     # The group is in all lists at once. After a crash, a group in no list would be lost.
     listed = [replace(each, open=True) for each in _recipients(world, made, (me, *wanted))]
     await world.save([channel, *listed], home=made)
@@ -197,16 +235,23 @@ async def add_group_dm_user(
         return await _make_group(world, here.who.user_id, wanted, [*map(world.user, wanted)])
     if len(here.snapshot.recipients) >= MOST_RECIPIENTS:
         raise Refused(MAX_RECIPIENTS)
-    me = here.who.user_id
-    await _require_addable(world, world.user(me), user)
-    (made,) = _recipients(world, here.channel.id, [user_id])
-    others = tuple(here.snapshot.recipients)
+    channel, others = here.channel, tuple(here.snapshot.recipients)
+    if here.who.kind == "bot" or body.access_token:
+        if await _gathered(here, body.access_token or "") != user_id:
+            raise Refused(INVALID_OAUTH2_TOKEN)
+        if body.nick:
+            channel = replace(channel, nicks=(*channel.nicks, (user_id, body.nick)))
+    else:
+        await _require_addable(world, world.user(here.who.user_id), user)
+    renamed = channel != here.channel
+    (made,) = _recipients(world, channel.id, [user_id])
     await here.commit(
         # Copies of this home may not know the user yet.
-        save=[user, replace(made, open=True)],
+        save=[user, replace(made, open=True), *([channel] if renamed else [])],
         tell=[
-            PrivateChannelCreate(here.channel, user_id, others),
-            ChannelRecipientAdd(here.channel.id, user_id),
+            PrivateChannelCreate(channel, user_id, others),
+            ChannelRecipientAdd(channel.id, user_id),
+            *(_updates(here, channel, [*others, user_id]) if renamed else []),
         ],
     )
     await write_system_message(here, MessageType.RECIPIENT_ADD, mentions=(user_id,))
@@ -288,9 +333,11 @@ async def _remove(here: InChannel, user_id: int) -> None:
         return
     save: list[Noun] = []
     told.append(ChannelRecipientRemove(channel.id, user_id))
+    after = replace(channel, nicks=tuple(each for each in channel.nicks if each[0] != user_id))
     if channel.owner_id == user_id:
         first = min(left, key=lambda each: (each.joined_at_ms, each.user_id))
-        after = replace(channel, owner_id=first.user_id)
+        after = replace(after, owner_id=first.user_id)
+    if after != channel:
         save.append(after)
         told += _updates(here, after, [each.user_id for each in left])
     await here.commit(save=save, delete=[gone], tell=told)

@@ -204,6 +204,10 @@ async def _leave(world: World, user_id: int) -> None:
     for guild_id in await world.directory.guilds_of(user_id):
         with suppress(Refused):  # Removed meanwhile.
             await call(world, OPERATIONS["leave_guild"], who, {"guild_id": guild_id})
+    for each in await world.directory.integrations_of(user_id):
+        at = {"guild_id": each.guild_id, "integration_id": each.application_id}
+        with suppress(Refused):
+            await call(world, OPERATIONS["delete_guild_integration"], SYSTEM, at)
     for each in await world.directory.private_channels(user_id):
         if each.channel.type == ChannelType.GROUP_DM:
             at = {"channel_id": each.channel.id, "user_id": user_id}

@@ -16,6 +16,7 @@ import msgspec
 from hearth.actions.messages.private import listed
 from hearth.actions.messages.reading import readable
 from hearth.actions.messages.scheduled import shown
+from hearth.actions.oauth.authorizations import authorizations_of
 from hearth.actions.people.users import my_user
 from hearth.actions.people.ways_in import ways_in
 from hearth.core.file_names import download_name
@@ -46,6 +47,7 @@ Your data, as this server keeps it.
 
 account.json        your account and profile, how and where you log in, and your bots
 relationships.json  friends, requests, and blocked people
+authorizations.json the applications that you have authorized
 notes.json          your notes about others
 settings.json       your client's settings; clients' own forms are in base64
 notifications.json  your notification settings, by community
@@ -120,6 +122,7 @@ async def _kept(world: World, user_id: int) -> dict[str, Any]:
         "relationships": [
             relationship_object(each, world.user(each.other_id)) for each in own.relationships
         ],
+        "authorizations": await authorizations_of(world, user_id),
         "notes": [note_object(each) for each in own.notes],
         "settings": settings,
         "notifications": own.notification_settings,

@@ -120,10 +120,17 @@ def _private(
     )
 
 
-@operation("GET", "/users/@me")
+@operation("GET", "/users/@me", oauth="identify")
 async def get_my_user(here: SignedIn) -> PrivateUserObject:
-    """Return the caller's own account."""
-    return await my_user(here.world, here.who.user_id)
+    """Return the caller's own account. A Bearer token sees the address with the scope `email`."""
+    shown, bearer = await my_user(here.world, here.who.user_id), here.who.bearer
+    if bearer is not None:
+        shown.bio = shown.pronouns = UNSET
+        # Other services link accounts by a verified address.
+        shown.verified = shown.verified and shown.email is not None
+        if "email" not in bearer.scopes:
+            shown.email = shown.verified = UNSET
+    return shown
 
 
 @operation(
@@ -329,7 +336,7 @@ async def get_user(here: SignedIn, user_id: int) -> UserObject:
     return user_object(user)
 
 
-@operation("GET", "/users/@me/guilds")
+@operation("GET", "/users/@me/guilds", oauth="guilds")
 async def list_my_guilds(here: SignedIn, query: MyGuildsQuery) -> list[MyGuildObject]:
     """Return the caller's guilds, sorted by ID."""
     me = here.who.user_id

@@ -71,7 +71,7 @@ async def add_webhook(
     Refuses callers who may not manage the webhooks of `channel`. `with_token` shows the result.
     """
     world = here.world
-    _require_room(here, channel)
+    require_room(here, channel)
     if len(here.snapshot.webhooks) >= MOST_IN_GUILD:
         raise Refused(MAX_GUILD_WEBHOOKS)
     blank = Webhook(
@@ -134,7 +134,7 @@ async def update_webhook(here: OfWebhook, body: WebhookPatch) -> WebhookObject:
         channel = here.snapshot.channels.get(body.channel_id)
         if channel is None:
             raise Refused(UNKNOWN_CHANNEL)
-        _require_room(here, channel)
+        require_room(here, channel)
         moved = replace(moved, channel_id=channel.id)
     return (await _shown(here, [await _change(here, moved, body)]))[0]
 
@@ -181,7 +181,7 @@ async def delete_webhook_by_token(here: ByWebhook) -> None:
     await _delete(here)
 
 
-def _require_room(here: InGuild, channel: Channel) -> None:
+def require_room(here: InGuild, channel: Channel) -> None:
     """Refuse unless the caller may put one more webhook into a channel."""
     permissions = here.permissions_in(channel)
     if permissions & _MANAGER != _MANAGER:

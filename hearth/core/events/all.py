@@ -3,6 +3,7 @@
 from hearth.core.events import (
     commands,
     guilds,
+    integrations,
     messages,
     notifying,
     operators,
@@ -22,6 +23,7 @@ __all__ = ["EVENTS", "MODULES"]
 MODULES = (
     commands,
     guilds,
+    integrations,
     messages,
     notifying,
     operators,

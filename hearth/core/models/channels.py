@@ -89,6 +89,8 @@ class Channel(Struct, frozen=True, gc=False, kw_only=True):
     pair: str | None = None
     icon: str | None = None
     link_previews: bool = True
+    nicks: tuple[tuple[int, str], ...] = ()
+    """The names that a bot gave to the people of its group DM, by user ID."""
 
     @property
     def is_thread(self) -> bool:

@@ -6,6 +6,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.models.channels import Channel
 from hearth.core.models.emojis import Emoji, EmojiObject, emoji_object
+from hearth.core.models.integrations import Integration
 from hearth.core.models.members import Member
 from hearth.core.models.presence import Presence
 from hearth.core.models.private import Recipient
@@ -43,6 +44,8 @@ class Guild(Struct, frozen=True, gc=False, kw_only=True):
     splash: str | None = None
     discovery_splash: str | None = None
     banner: str | None = None
+    bots_capped: bool = False
+    """Whether a bot never has more rights than the person who added it."""
 
 
 class Snapshot(Struct, kw_only=True):
@@ -63,6 +66,8 @@ class Snapshot(Struct, kw_only=True):
     users: dict[int, User]
     presences: dict[int, Presence]
     recipients: dict[int, Recipient] = {}
+    integrations: dict[int, Integration] = {}
+    """By the ID of the bot."""
     emojis: dict[int, Emoji] = {}
     stickers: dict[int, Sticker] = {}
     webhooks: dict[int, Webhook] = {}
@@ -77,6 +82,12 @@ class Snapshot(Struct, kw_only=True):
         """The guild, for code that never runs in a private channel."""
         assert self.guild is not None
         return self.guild
+
+    def sponsors(self) -> dict[int, int]:
+        """Return the people at whose rights bots are capped, by the ID of the bot."""
+        if self.guild is None or not self.guild.bots_capped:
+            return {}
+        return {bot_id: each.user_id for bot_id, each in self.integrations.items()}
 
 
 class GuildObject(Struct, gc=False, kw_only=True):

@@ -1,12 +1,12 @@
 """DMs, group DMs and their recipients (Discord reference, "Channel resource")."""
 
 from collections.abc import Iterable, Sequence
-from typing import Annotated, Any
+from typing import Annotated
 
 from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.models.channels import Channel, ChannelType
-from hearth.core.models.members import Member
+from hearth.core.models.members import Member, Nick
 from hearth.core.models.users import User, UserObject, user_json
 from hearth.core.wire import Form, Problem, Snowflake, timestamp
 
@@ -62,6 +62,7 @@ class PrivateChannelObject(Struct, gc=False, kw_only=True):
     name: str | UnsetType | None = UNSET
     icon: str | UnsetType | None = UNSET
     owner_id: str | UnsetType = UNSET
+    nicks: list[dict[str, str]] | UnsetType = UNSET
 
 
 def private_channel_object(
@@ -83,6 +84,7 @@ def private_channel_object(
         shown.name = channel.name or None
         shown.icon = channel.icon
         shown.owner_id = str(channel.owner_id)
+        shown.nicks = [{"id": str(id), "nick": nick} for id, nick in channel.nicks] or UNSET
     return shown
 
 
@@ -90,12 +92,15 @@ def private_channel_object(
 
 
 class PrivateChannelCreate(Form, kw_only=True):
-    """Body of create_dm. Bots send `recipient_id`, clients of people send `recipients`."""
+    """Body of create_dm. Bots send `recipient_id`, clients of people send `recipients`.
+
+    For a group, bots send `access_tokens` with the scope `gdm.join`, and `nicks` by user ID.
+    """
 
     recipient_id: Snowflake | UnsetType | None = UNSET
     recipients: Annotated[list[Snowflake], Meta(max_length=100)] | UnsetType | None = UNSET
-    access_tokens: Any = UNSET
-    nicks: Any = UNSET
+    access_tokens: Annotated[list[str], Meta(max_length=100)] | None = None
+    nicks: Annotated[dict[str, Nick | None], Meta(max_length=100)] | None = None
 
     @property
     def user_ids(self) -> list[int]:
@@ -105,13 +110,13 @@ class PrivateChannelCreate(Form, kw_only=True):
         return list(dict.fromkeys(self.recipients or ()))
 
     def problems(self) -> Iterable[Problem]:
-        """Check that there is a recipient. OAuth2 tokens are refused elsewhere."""
-        if not self.user_ids and not self.access_tokens and not self.nicks:
+        """Check that there is a recipient."""
+        if not self.user_ids and not self.access_tokens:
             yield ("recipient_id",), "BASE_TYPE_REQUIRED", "This field is required"
 
 
 class RecipientPut(Form, kw_only=True):
     """Body of add_group_dm_user."""
 
-    access_token: Any = UNSET
-    nick: Any = UNSET
+    access_token: str | None = None
+    nick: Nick | None = None

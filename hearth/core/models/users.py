@@ -126,13 +126,13 @@ class PrivateUserObject(UserObject, gc=False, kw_only=True):
 
     mfa_enabled: bool = False
     locale: str = "en-US"
-    verified: bool = True
-    email: str | None = None
+    verified: bool | UnsetType = True
+    email: str | UnsetType | None = None
     premium_type: int = 0
     banner: str | None = None
     accent_color: int | None = None
-    bio: str = ""
-    pronouns: str = ""
+    bio: str | UnsetType = ""
+    pronouns: str | UnsetType = ""
     token: str | UnsetType = UNSET
 
 

@@ -17,6 +17,7 @@ from hearth.core.ports.files import Files
 from hearth.core.ports.guilds import Guilds
 from hearth.core.ports.mail import Mail
 from hearth.core.ports.notifying import Notifying
+from hearth.core.ports.oauth import OAuth
 from hearth.core.ports.overview import Overview
 from hearth.core.ports.people import People
 from hearth.core.ports.saved import Saved
@@ -35,6 +36,7 @@ class Directory(
     Guilds,
     Mail,
     Notifying,
+    OAuth,
     Overview,
     People,
     Saved,

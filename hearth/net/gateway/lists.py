@@ -84,6 +84,10 @@ def signature(snapshot: Snapshot) -> tuple[Any, ...]:
             (role.id, role.permissions & _SIGHT, rank(role) if role.hoist else None)
             for role in snapshot.roles.values()
         ),
+        tuple(
+            (bot_id, user_id, getattr(snapshot.members.get(user_id), "roles", None))
+            for bot_id, user_id in snapshot.sponsors().items()
+        ),
     )
 
 

@@ -39,7 +39,7 @@ from hearth.edge.metrics import CONTENT_TYPE, Metrics
 from hearth.net.gateway.connection import Connection, Gateway
 from hearth.net.gateway.upgrade import read_handshake, take_over
 from hearth.net.proxies import FORWARDED_FOR, Proxies, counted_as, is_here, plain
-from hearth.net.rest import qr, unsubscribe
+from hearth.net.rest import oauth, qr, unsubscribe
 from hearth.net.rest.bodies import read_body
 from hearth.net.rest.files import Files
 from hearth.net.rest.reference import DOCUMENTS, unchanging
@@ -189,6 +189,8 @@ class Rest:
             if matched is not None:
                 if matched[2] in DOCUMENTS and request.method in ("GET", "HEAD"):
                     return unchanging(matched[2]).answer(request), name
+                if oauth.is_browser(matched[2], request):
+                    return oauth.to_page(request), name
                 operation, values = self._find(request.method, matched[1], matched[2])
                 name = operation.name
                 return await self._api(request, operation, values), name
@@ -198,6 +200,8 @@ class Rest:
                 return self._voice(request, self.voice), "voice"
             if path == "/healthz":
                 return self._respond(200, b'{"status":"ok"}'), name
+            if path == oauth.DISCOVERY:
+                return oauth.discovered(self.world), name
             if path == "/readyz":
                 return await self._ready(request.query.get("role")), name
             if path == "/metrics":
@@ -264,6 +268,8 @@ class Rest:
         params: dict[str, Any] = parameters(operation, values)
         if not by_path and issubclass(operation.scope, Open):
             params["address"] = counted_as(self.client(request))
+            if operation.name in oauth.TOKEN_ROUTES:
+                params["client"] = _text(request, "Authorization")
         if operation.op is None and operation.name in _WANT_DOOR:
             params["gateway_url"] = self.gateway_url(request)
         elif operation.method != "GET" and operation.path.startswith(_WANT_CLIENT):
@@ -299,6 +305,8 @@ class Rest:
                 request, reply.value, self._limit_headers(reply.limit)
             )
         body, status = encode(reply.value), 201 if reply.created else operation.status
+        if "client" in params:
+            return self._respond(200, body, {**oauth.NO_STORE}, reply.limit)
         if is_ordinary(request):
             lines = limit_lines(reply.limit, self.world.clock.wall())
             return JsonReply(status, body, lines)
@@ -321,6 +329,8 @@ class Rest:
                 return ANONYMOUS
             raise Refused(UNAUTHORIZED)
         who = await self.world.tokens.authenticate(token)
+        if who is None and operation.oauth:
+            who = await oauth.bearer_of(self.world, token)
         if who is None:
             if issubclass(operation.scope, Open):
                 return ANONYMOUS

@@ -17,6 +17,7 @@ DIST = Path(__file__).resolve().parent.parent.parent / "web" / "dist"
 
 VIEWS = re.compile(
     r"^/(?:$|(?:channels|claim|invite|reset|settings|friends|login/sso)(?:/|$)|(?:login|register|forgot|voice-check)$"
+    r"|oauth2/authorize/?$"
     r"|(?:setup|trust|welcome)$)"
 )
 """The paths of the client's views. All of them return its only page."""

@@ -27,6 +27,7 @@ from hearth.store.directory.invites import InviteQueries
 from hearth.store.directory.mail import MailQueries
 from hearth.store.directory.members import MemberQueries
 from hearth.store.directory.notifying import NotifyingQueries
+from hearth.store.directory.oauth import OAuthQueries
 from hearth.store.directory.overview import OverviewQueries
 from hearth.store.directory.private import PrivateQueries
 from hearth.store.directory.reads import ReadQueries
@@ -61,6 +62,7 @@ class SqlDirectory(
     MailQueries,
     MemberQueries,
     NotifyingQueries,
+    OAuthQueries,
     OverviewQueries,
     PrivateQueries,
     ReadQueries,

@@ -10,6 +10,7 @@ from hearth.core.models.stickers import Sticker
 from hearth.store.directory.channels import CHANNELS
 from hearth.store.directory.emojis import EMOJIS
 from hearth.store.directory.members import of_guild
+from hearth.store.directory.oauth import INTEGRATIONS
 from hearth.store.directory.queries import Queries
 from hearth.store.directory.roles import ROLES
 from hearth.store.directory.stickers import STICKERS
@@ -34,6 +35,7 @@ def snapshot(connection: Connection, guild_id: int) -> Snapshot | None:
 
     members, users = of_guild(connection, guild_id)
     webhooks = WEBHOOKS.few(connection, "WHERE guild_id = ? ORDER BY id", (guild_id,))
+    integrations = INTEGRATIONS.few(connection, "WHERE guild_id = ? ORDER BY bot_id", (guild_id,))
     return Snapshot(
         guild=guild,
         channels=parts(CHANNELS),
@@ -41,6 +43,7 @@ def snapshot(connection: Connection, guild_id: int) -> Snapshot | None:
         members=members,
         users=users,
         presences={},
+        integrations={each.bot_id: each for each in integrations},
         emojis=parts(EMOJIS),
         stickers=parts(STICKERS),
         webhooks={each.id: each for each in webhooks},

@@ -29,6 +29,13 @@ from hearth.store.directory.invites import INVITES
 from hearth.store.directory.mail import DIGESTS, KNOWN_DEVICES, LETTERS, MAIL_ADDRESSES
 from hearth.store.directory.members import MEMBERS
 from hearth.store.directory.notifying import DECISIONS
+from hearth.store.directory.oauth import (
+    ACCESS_TOKENS,
+    AUTHORIZATION_CODES,
+    AUTHORIZATIONS,
+    INTEGRATIONS,
+    SIGNING_KEYS,
+)
 from hearth.store.directory.overview import ALERTS, OPERATOR_LOG
 from hearth.store.directory.private import RECIPIENTS
 from hearth.store.directory.reads import MENTIONS, READ_STATES
@@ -87,6 +94,11 @@ TABLES: tuple[Table[Any], ...] = (
     BANS,
     BAN_SWEEPS,
     INVITES,
+    AUTHORIZATIONS,
+    AUTHORIZATION_CODES,
+    ACCESS_TOKENS,
+    SIGNING_KEYS,
+    INTEGRATIONS,
     RELATIONSHIPS,
     NOTES,
     SETTINGS,

@@ -30,6 +30,7 @@ _SUBJECTS = {
     "passkeys": "passkeys",
     "identities": "links to providers",
     "tokens": "log-ins and tokens",
+    "authorizations": "authorized applications",
     "guilds": "communities",
     "channels": "channels",
     "roles": "roles",

@@ -29,7 +29,7 @@ UNSEEN = {
 """Operations that js/routes.mjs cannot find in the code of discord.js."""
 
 WAITING = {
-    "add_guild_member": "OAuth2 comes with bots",
+    "add_guild_member": "needs a Bearer token: tests/doors/test_oauth.py has it",
 }
 """Methods of discord.js that cannot succeed yet, and the reasons."""
 

@@ -1,0 +1,42 @@
+"""The parts of OAuth2 that belong to HTTP: the Bearer scheme, a redirect and discovery."""
+
+from aiohttp import web
+
+from hearth.actions.oauth.openid import discovery
+from hearth.core.operations import Principal
+from hearth.core.wire import encode
+from hearth.net.rest.replies import JSON
+from hearth.world import bearers
+from hearth.world.world import World
+
+DISCOVERY = "/.well-known/openid-configuration"
+AUTHORIZE = "/oauth2/authorize"
+
+TOKEN_ROUTES = frozenset({"create_oauth2_token", "revoke_oauth2_token"})
+"""Operations that read an application's credentials from the header `Authorization`."""
+
+NO_STORE = {"Cache-Control": "no-store", "Pragma": "no-cache"}
+"""Headers of the replies of these operations (RFC 6749, 5.1)."""
+
+
+async def bearer_of(world: World, header: str) -> Principal | None:
+    """Return the caller with the access token in a header `Authorization`, if it is valid."""
+    scheme, _, token = header.partition(" ")
+    return await bearers.authenticate(world, token.strip()) if scheme.lower() == "bearer" else None
+
+
+def is_browser(path: str, request: web.BaseRequest) -> bool:
+    """Return whether a person has opened the API's route: many libraries link to it."""
+    return path == AUTHORIZE and request.method == "GET" and "Authorization" not in request.headers
+
+
+def to_page(request: web.BaseRequest) -> web.Response:
+    """Redirect a browser to the page, with the same parameters."""
+    location = request.rel_url.with_path(AUTHORIZE).with_query(request.query)
+    return web.Response(status=302, headers={"Location": str(location)})
+
+
+def discovered(world: World) -> web.Response:
+    """Return the discovery document of OpenID Connect."""
+    body = encode(discovery(world.settings.origin))
+    return web.Response(body=body, headers={"Content-Type": JSON})
