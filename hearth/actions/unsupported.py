@@ -87,7 +87,6 @@ _give(
     /applications/{application_id}/role-connections/metadata
     """,
 )
-_give({"items": []}, AsBot, "list_application_emojis GET /applications/{application_id}/emojis")
 _give(
     [],
     SignedIn,
@@ -211,15 +210,6 @@ _refuse(
     Open,
     """
     create_interaction_response POST /interactions/{interaction_id}/{interaction_token}/callback
-    """,
-)
-_refuse(
-    errors.UNKNOWN_EMOJI,
-    AsBot,
-    """
-    get_application_emoji GET /applications/{application_id}/emojis/{emoji_id}
-    update_application_emoji PATCH /applications/{application_id}/emojis/{emoji_id}
-    delete_application_emoji DELETE /applications/{application_id}/emojis/{emoji_id}
     """,
 )
 _refuse(
@@ -353,11 +343,7 @@ _refuse(
     FEATURE_DISABLED,
     AsBot,
     """
-    get_application GET /applications/{application_id}
-    update_application PATCH /applications/{application_id}
-    update_my_application PATCH /applications/@me
     upload_application_attachment POST /applications/{application_id}/attachment
-    create_application_emoji POST /applications/{application_id}/emojis
     create_entitlement POST /applications/{application_id}/entitlements
     update_application_role_connections_metadata PUT \
     /applications/{application_id}/role-connections/metadata

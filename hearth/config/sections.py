@@ -9,6 +9,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta, Struct, field
 
+from hearth.config.applications import Applications
 from hearth.config.backups import Backups
 from hearth.config.reach import Setup, Tls
 from hearth.config.sso import Sso
@@ -459,6 +460,7 @@ class Config(Struct, frozen=True, kw_only=True):
     log: Log = field(default_factory=Log)
     limits: Limits = field(default_factory=Limits)
     registration: Registration = field(default_factory=Registration)
+    applications: Applications = field(default_factory=Applications)
     storage: Storage = field(default_factory=Storage)
     backups: Backups = field(default_factory=Backups)
     media: Media = field(default_factory=Media)
@@ -482,6 +484,7 @@ SECTIONS: dict[str, type[Struct]] = {
     "log": Log,
     "limits": Limits,
     "registration": Registration,
+    "applications": Applications,
     "storage": Storage,
     "backups": Backups,
     "media": Media,

@@ -32,6 +32,8 @@ class Deferred(Struct, frozen=True, gc=False):
     error: Error = FEATURE_DISABLED
 
 
+_ACTIVITIES = "there are no activities or games"
+_EVENTS = "events go through the gateway"
 _FORUMS = "forum and media channels come with threads"
 
 ROWS: tuple[Deferred, ...] = (
@@ -71,6 +73,25 @@ ROWS: tuple[Deferred, ...] = (
     Deferred("update_channel", "auto_archive_duration", "community", "there are no threads yet"),
     Deferred("update_channel", "applied_tags", "community", _FORUMS),
     Deferred("update_channel", "flags", "community", _FORUMS),
+    *(
+        row
+        for operation in ("update_application", "update_my_application")
+        for row in (
+            Deferred(
+                operation, "description.localizations", "none", "descriptions have one language"
+            ),
+            Deferred(operation, "team_id", "none", "applications belong to one person"),
+            Deferred(operation, "type", "none", _ACTIVITIES),
+            Deferred(operation, "max_participants", "none", _ACTIVITIES),
+            Deferred(operation, "explicit_content_filter", "none", "files are not scanned"),
+            Deferred(
+                operation, "role_connections_verification_url", "none", "there are no linked roles"
+            ),
+            Deferred(operation, "event_webhooks_status", "none", _EVENTS, values=(2,)),
+            Deferred(operation, "event_webhooks_url", "none", _EVENTS),
+            Deferred(operation, "event_webhooks_types", "none", _EVENTS),
+        )
+    ),
     Deferred("update_guild", "home_header", "community", "headers come with the server guide"),
     *(
         Deferred(

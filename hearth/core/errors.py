@@ -5,47 +5,10 @@ act on the codes and show the texts. `remedy` says in `docs/errors.md` what to d
 """
 
 from collections.abc import Mapping
-from typing import Any
 
-from msgspec import Struct
-
-from hearth.core.limits import Limit
-
-
-class Error(Struct, frozen=True, gc=False):
-    """One error. `code` and `text` are in the reply's body; `status` is the HTTP status."""
-
-    code: int
-    status: int
-    text: str
-    remedy: str
-
-
-class Refused(Exception):
-    """Raised to refuse a call; the HTTP server turns it into a reply.
-
-    `more` has further keys of the reply's body, such as `retry_after` or `errors`. `headers` has
-    further HTTP headers.
-    """
-
-    def __init__(
-        self,
-        error: Error,
-        more: Mapping[str, Any] | None = None,
-        headers: Mapping[str, str] | None = None,
-    ) -> None:
-        super().__init__(f"{error.code}: {error.text}")
-        self.error = error
-        self.more: Mapping[str, Any] = more or {}
-        self.headers: Mapping[str, str] = headers or {}
-        self.limit: Limit | None = None
-        """The caller's rate limit, if the call was counted."""
-
-    @property
-    def body(self) -> dict[str, Any]:
-        """The reply's body, before it is encoded as JSON."""
-        return {"message": self.error.text, "code": self.error.code, **self.more}
-
+from hearth.core.refused import Error as Error
+from hearth.core.refused import Refused as Refused
+from hearth.core.refused import form_errors as form_errors
 
 # HTTP errors without a code of Discord's
 UNAUTHORIZED = Error(
@@ -64,6 +27,12 @@ UNKNOWN_UPLOAD = Error(
     404,
     "Unknown Upload",
     "Request a new upload URL. It expires after a day, and after the file was sent.",
+)
+APPLICATIONS_CLOSED = Error(
+    0, 403, "You cannot create applications here", "Ask the operator to create a bot for you."
+)
+MAX_APPLICATIONS = Error(
+    0, 400, "Maximum number of applications reached", "Delete an application first."
 )
 METHOD_NOT_ALLOWED = Error(
     0, 405, "405: Method Not Allowed", "Use another method: the path exists, but not with this one."
@@ -548,29 +517,16 @@ ROWS: dict[str, Error] = {
 """Every error by the name of its constant."""
 
 
-def form_errors(*problems: tuple[tuple[str | int, ...], str, str]) -> dict[str, Any]:
-    """Return the `errors` of a reply: a tree of keys and indices, with problems under `_errors`.
-
-    Problems are (path, code, message). Several problems of one path are in one list. A problem of
-    a whole list or object hides the problems inside it.
-    """
-    tree: dict[str, Any] = {}
-    for path, code, message in problems:
-        node = tree
-        for key in path:
-            if "_errors" in node or key == "_errors":
-                break
-            node = node.setdefault(str(key), {})
-        else:
-            if "_errors" not in node:
-                node.clear()
-            node.setdefault("_errors", []).append({"code": code, "message": message})
-    return tree
-
-
 def invalid_form(*problems: tuple[tuple[str | int, ...], str, str]) -> Refused:
     """Return the error 50035 with every problem: (path, code, message)."""
     return Refused(INVALID_FORM, {"errors": form_errors(*problems)})
+
+
+def lacking(missing: int, error: Error = MISSING_PERMISSIONS) -> Refused:
+    """Return the refusal of a caller who lacks the permissions `missing`."""
+    refused = Refused(error)
+    refused.missing = missing
+    return refused
 
 
 def invalid_login() -> Refused:

@@ -75,13 +75,17 @@ def problem(name: str, *, by_operator: bool = False) -> Problem | None:
     return None
 
 
-def bot_problem(name: str) -> Problem | None:
-    """Return what is wrong with a bot's name in normal form, or None. All scripts are allowed."""
+def bot_problem(name: str, *, by_operator: bool = False) -> Problem | None:
+    """Return what is wrong with a bot's name in normal form, or None. All scripts are allowed.
+
+    The operator may use names that speak for the server.
+    """
     at = ("username",)
     if not 2 <= len(name) <= 32:
         return _BAD_LENGTH
     if not name.isprintable():
         return at, "USERNAME_INVALID_CHARACTERS", "Username cannot contain control characters."
-    if skeleton(name) in _EVERYBODY or name.startswith("deleted_user"):
+    reserved = _EVERYBODY if by_operator else _RESERVED
+    if skeleton(name) in reserved or name.startswith("deleted_user"):
         return at, "USERNAME_INVALID", "Username is reserved."
     return None

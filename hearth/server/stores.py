@@ -141,6 +141,8 @@ def settings_of(config: Config, key: bytes) -> Settings:
         key=key,
         name=config.server.name,
         registration=config.registration.mode,
+        application_creators=config.applications.creators,
+        applications_per_person=config.applications.per_person,
         data=config.server.data,
         reserve_bytes=config.storage.reserve_bytes,
         origin=_origin(config),

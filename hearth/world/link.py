@@ -43,6 +43,7 @@ class _Answer(Struct, array_like=True):
     limit: Limit | None
     refused: tuple[str, dict[str, Any], dict[str, str]] | None
     created: bool = False
+    missing: int = 0
 
 
 _encode = msgspec.msgpack.encode
@@ -93,7 +94,7 @@ async def answer(
             )
     except Refused as refused:
         row = _ROW_NAMES[id(refused.error)], dict(refused.more), dict(refused.headers)
-        return _encode(_Answer(None, refused.limit, row))
+        return _encode(_Answer(None, refused.limit, row, missing=refused.missing))
     return _encode(_Answer(msgspec.json.encode(reply.value), reply.limit, None, reply.created))
 
 
@@ -116,7 +117,7 @@ def unpack_reply(name: str, frame: bytes) -> Reply:
     if told.refused is not None:
         row, more, headers = told.refused
         refused = Refused(errors.ROWS[row], more, headers)
-        refused.limit = told.limit
+        refused.limit, refused.missing = told.limit, told.missing
         raise refused
     operation = OPERATIONS.get(name) or UNSUPPORTED[name]
     value: Any = msgspec.Raw(told.value or b"null")

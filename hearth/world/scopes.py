@@ -20,6 +20,7 @@ from hearth.core.errors import (
     USERS_ONLY,
     Error,
     Refused,
+    lacking,
 )
 from hearth.core.events.base import Event
 from hearth.core.events.guilds import AuditLogEntryCreate
@@ -251,7 +252,7 @@ class InGuild(Scope):
 
     def require(self, needs: int) -> None:
         if self.permissions & needs != needs:
-            raise Refused(MISSING_PERMISSIONS)
+            raise lacking(needs & ~self.permissions)
         self._ask_for_factor(needs)
 
     def _ask_for_factor(self, needs: int) -> None:
@@ -352,7 +353,7 @@ class InChannel(InGuild):
             raise Refused(UNKNOWN_CHANNEL)
         self.channel = channel
         if not self.permissions & P.VIEW_CHANNEL:
-            raise Refused(MISSING_ACCESS)
+            raise lacking(P.VIEW_CHANNEL, MISSING_ACCESS)
 
     @property
     def permissions(self) -> int:
@@ -363,7 +364,9 @@ class InChannel(InGuild):
 
     def require(self, needs: int) -> None:
         if self.permissions & needs != needs:
-            raise Refused(MISSING_PERMISSIONS if self.snapshot.guild is not None else NOT_IN_DM)
+            if self.snapshot.guild is None:
+                raise Refused(NOT_IN_DM)
+            raise lacking(needs & ~self.permissions)
         self._ask_for_factor(needs)
 
 

@@ -19,6 +19,10 @@ class Settings(Struct, kw_only=True):
     """Factor for all rate limits."""
     registration: str = "invite"
     """The mode of registration: open, invite or closed."""
+    application_creators: str = "everyone"
+    """The people who can create applications: everyone, operators or nobody."""
+    applications_per_person: int = 10
+    """Maximum applications that a person can create."""
     origin: str = "http://localhost"
     """Address of the server, used in links and file addresses."""
     listening: list[str] = []

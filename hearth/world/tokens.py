@@ -65,10 +65,13 @@ class Tokens:
         return who.token in self._principals
 
     def learn(self, commit: Commit) -> None:
-        """Forget the tokens that a commit deletes, and everything if it changes an application."""
+        """Forget the tokens that a commit deletes, and those of applications that it changes."""
         for noun in commit.save:
             if isinstance(noun, Application):
-                self._principals.clear()  # The bot's right to read contents may have changed.
+                # The bot's right to read contents may have changed.
+                known = self._principals.items()
+                for digest in [each for each, who in known if who.user_id == noun.bot_id]:
+                    del self._principals[digest]
                 self._revocations += 1
         for noun in commit.delete:
             if isinstance(noun, Token):

@@ -9,6 +9,7 @@ from msgspec.structs import fields
 
 from hearth.actions.all import MODULES
 from hearth.core.deferred import ROWS
+from hearth.core.models.applications import application_object
 from hearth.core.models.audit import AuditEntry, audit_entry_object
 from hearth.core.models.channels import (
     Channel,
@@ -48,7 +49,6 @@ from hearth.core.models.roles import Role, role_object
 from hearth.core.models.users import (
     Application,
     User,
-    application_object,
     private_user_object,
     user_object,
 )

@@ -251,6 +251,22 @@ async def a_bot(house: House) -> dict[str, Any]:
     return {"application_id": house.people["bot"].id}
 
 
+async def an_application(house: House) -> dict[str, Any]:
+    made = await house.do("POST", "/applications", name=f"app {next(_claimers)}")
+    return {"application_id": made["id"]}
+
+
+async def a_new_name(house: House) -> dict[str, Any]:
+    name = f"new_{next(_claimers)}"
+    return {**await a_bot(house), "json": {"name": name, "image": data_uri(still())}}
+
+
+async def an_application_emoji(house: House) -> dict[str, Any]:
+    at = await a_new_name(house)
+    made = await house.do("POST", f"/applications/{at['application_id']}/emojis", **at.pop("json"))
+    return {**at, "emoji_id": made["id"]}
+
+
 async def a_dm(house: House) -> dict[str, Any]:
     return {"json": {"recipient_id": house.victim.id}}
 
@@ -517,6 +533,29 @@ REST: dict[str, Row] = {
     ),
     "get_guild_command_index": Row(in_guild(200, 200)),
     "get_dm_command_index": Row(in_channel(50024, 50024), prepare=a_channel),
+    "update_my_application": Row(BOTS, body={"description": "Hi", "icon": data_uri(still())}),
+    "get_application": Row(of_bot(200), prepare=a_bot),
+    "update_application": Row(
+        of_bot(200), body={"install_params": {"scopes": ["bot"]}}, prepare=a_bot
+    ),
+    "list_applications": Row(signed_in(200) | {"bot": 20001}),
+    "get_application_allowance": Row(signed_in(200) | {"bot": 20001}),
+    "create_application": Row(signed_in(201) | {"bot": 20001}, prepare=a_new_name),
+    "update_application_bot": Row(of_bot(200) | {"bot": 20001}, body={}, prepare=a_bot),
+    "reset_application_secret": Row(of_bot(200) | {"bot": 20001}, 0, {"password": PASSWORD}, a_bot),
+    "reset_application_token": Row(
+        of_bot(200) | {"bot": 50001}, 0, {"password": PASSWORD}, an_application
+    ),
+    "delete_application": Row(
+        of_bot(204) | {"bot": 50001}, 0, {"password": PASSWORD}, an_application
+    ),
+    "get_request_log": Row(of_bot(200), prepare=a_bot),
+    "clear_request_log": Row(of_bot(204), prepare=a_bot),
+    "create_application_emoji": Row(of_bot(201), prepare=a_new_name),
+    "list_application_emojis": Row(of_bot(200), prepare=a_bot),
+    "get_application_emoji": Row(of_bot(200), prepare=an_application_emoji),
+    "update_application_emoji": Row(of_bot(200), body={}, prepare=an_application_emoji),
+    "delete_application_emoji": Row(of_bot(204), prepare=an_application_emoji),
     "get_soundboard_default_sounds": Row(signed_in(200)),
     "list_sticker_packs": Row(signed_in(200)),
     "list_voice_regions": Row(signed_in(200)),
@@ -811,6 +850,7 @@ INTERNAL = {
     "confirm_login",
     "make_application_keys",
     "store_refusals",
+    "replace_tokens",
     "set_password",
     "set_disabled",
     "set_operator",
@@ -866,7 +906,9 @@ def server(
         with three_nodes(data.parent, request.getfixturevalue("s3"), roles=roles) as nodes:
             yield nodes[2]
         return
-    running = Server(data, HEARTH_SERVER_WORKERS=str(request.param)).start()
+    running = Server(
+        data, HEARTH_SERVER_WORKERS=str(request.param), HEARTH_APPLICATIONS_PER_PERSON="100"
+    ).start()
     yield running
     assert running.stop() == 0
 

@@ -57,6 +57,8 @@ TEXTS = {
     "public_key": "RW" + "x" * 54,
     "snapshot": "False",
     "snapshot_days": "3",
+    "creators": "operators",
+    "per_person": "3",
     "data": "/srv/hearth",
     "name": "Ann's",
     "workers": "3",

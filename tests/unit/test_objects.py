@@ -5,6 +5,7 @@ from typing import Any
 
 import pytest
 
+from hearth.core.models.applications import application_object
 from hearth.core.models.audit import AuditAction, AuditEntry, audit_entry_object
 from hearth.core.models.channels import Channel, ChannelType, Overwrite, channel_object
 from hearth.core.models.embeds import Embed, EmbedField, embeds_json
@@ -23,7 +24,6 @@ from hearth.core.models.roles import Role, role_object
 from hearth.core.models.users import (
     Application,
     User,
-    application_object,
     private_user_object,
     user_json,
     user_object,

@@ -6,13 +6,15 @@ from contextlib import suppress
 
 from msgspec import Struct
 
+from hearth.actions.bots.scopes import OfApplication
 from hearth.core.errors import Refused
 from hearth.core.models.request_log import Refusal, RequestLog, Source, merged
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
-from hearth.core.ports.failures import Unavailable
 from hearth.world.gate import call
 from hearth.world.scopes import OfUser
 from hearth.world.world import World
+
+PATH = "/applications/{application_id}/request-log"
 
 GATHER_S = 1.0
 """Seconds for which a process gathers the refusals of an application before it stores them."""
@@ -70,15 +72,11 @@ def _short(text: str) -> str:
 
 
 async def _store_soon(world: World, application_id: int) -> None:
+    """Store what this process notes for an application. If storage fails, it is dropped."""
     await asyncio.sleep(GATHER_S)
-    await store_noted(world, application_id)
-
-
-async def store_noted(world: World, application_id: int) -> None:
-    """Store what this process has noted for an application. If storage fails, it is dropped."""
     refusals = world.applications.refusals.pop(application_id, ())
     if refusals:
-        with suppress(Refused, Unavailable):
+        with suppress(Refused):
             at = {"user_id": application_id}
             await call(world, OPERATIONS["store_refusals"], SYSTEM, at, Noted(refusals))
 
@@ -90,3 +88,18 @@ async def store_refusals(here: OfUser, body: Noted) -> None:
     log = await world.directory.request_log(application_id)
     refusals = merged([*body.refusals, *(log.refusals if log else ())])
     await world.write([RequestLog(application_id=application_id, refusals=refusals)])
+
+
+@operation("GET", PATH)
+async def get_request_log(here: OfApplication, application_id: int) -> list[Refusal]:
+    """Return the last 100 refusals of an application, the newest first."""
+    log = await here.world.directory.request_log(application_id)
+    waiting = here.world.applications.refusals.get(application_id, ())
+    return list(merged([*waiting, *(log.refusals if log else ())]))
+
+
+@operation("DELETE", PATH, commits=True)
+async def clear_request_log(here: OfApplication, application_id: int) -> None:
+    """Delete all entries of an application's request log."""
+    here.world.applications.refusals.pop(application_id, None)
+    await here.world.write([], [RequestLog(application_id=application_id)])

@@ -9,6 +9,7 @@ from hearth.core.errors import (
     UNKNOWN_EMOJI,
     UNKNOWN_MESSAGE,
     Refused,
+    lacking,
 )
 from hearth.core.events.base import Event
 from hearth.core.events.messages import (
@@ -81,7 +82,7 @@ async def add_my_message_reaction(here: InMessages, message_id: int, emoji_name:
     except Missing as error:
         raise Refused(UNKNOWN_MESSAGE) from error
     except TooMany as error:
-        raise Refused(MAX_REACTIONS if may_add else MISSING_PERMISSIONS) from error
+        raise (Refused(MAX_REACTIONS) if may_add else lacking(P.ADD_REACTIONS)) from error
 
 
 @operation("DELETE", f"{PATH}/{{emoji_name}}/@me", rate=RATE)
@@ -159,14 +160,14 @@ def _parse_emoji(here: InChannel, text: str) -> ReactionEmoji:
 
 
 async def _usable_emoji(here: InChannel, emoji_id: int) -> ReactionEmoji:
-    """Return a guild's emoji if the caller may use it here; refuse with 10014 otherwise."""
+    """Return a custom emoji if the caller may use it here; refuse with 10014 otherwise."""
     assert here.member is not None
     emoji = here.snapshot.emojis.get(emoji_id)
     roles = here.member.roles
     if emoji is None:
         emoji = await here.world.directory.emoji(emoji_id)
         if emoji is None:
-            raise Refused(UNKNOWN_EMOJI)
+            return await _own_emoji(here, emoji_id)
         home = await here.world.home(emoji.guild_id)
         member = None if home.snapshot is None else home.snapshot.members.get(here.member.user_id)
         if member is None:
@@ -174,6 +175,14 @@ async def _usable_emoji(here: InChannel, emoji_id: int) -> ReactionEmoji:
         roles = member.roles
         here.require(P.USE_EXTERNAL_EMOJIS)
     if not emoji.available or (emoji.roles and not {*emoji.roles} & {*roles}):
+        raise Refused(UNKNOWN_EMOJI)
+    return ReactionEmoji(emoji.id, emoji.name, emoji.animated)
+
+
+async def _own_emoji(here: InChannel, emoji_id: int) -> ReactionEmoji:
+    """Return an emoji of the calling bot's application, which needs no permission."""
+    emoji = await here.world.directory.application_emoji(emoji_id)
+    if emoji is None or emoji.application_id != here.who.user_id:
         raise Refused(UNKNOWN_EMOJI)
     return ReactionEmoji(emoji.id, emoji.name, emoji.animated)
 

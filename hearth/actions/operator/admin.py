@@ -4,10 +4,10 @@ from typing import Annotated, Any
 
 from msgspec import Meta, Struct
 
+from hearth.actions.bots.owners import make_application, new_token
 from hearth.actions.guilds.guilds import starting_channels
 from hearth.actions.operator.operator_log import write_down
 from hearth.actions.people.accounts import check_free, make_link, save_account
-from hearth.actions.people.applications import with_keys
 from hearth.actions.people.auth import give_token, make_credential
 from hearth.core import names
 from hearth.core.commits import Noun
@@ -24,13 +24,14 @@ from hearth.core.errors import (
 from hearth.core.events.guilds import GuildMemberAdd, GuildRoleCreate
 from hearth.core.ids import MAX_ID
 from hearth.core.models.accounts import Password
+from hearth.core.models.applications import INTENT_FLAGS
 from hearth.core.models.audit import AuditAction
 from hearth.core.models.channels import Channel
 from hearth.core.models.guild_forms import GuildName
 from hearth.core.models.guilds import Guild, Snapshot
 from hearth.core.models.members import Member
 from hearth.core.models.roles import Role
-from hearth.core.models.users import Application, Credential, User
+from hearth.core.models.users import Credential, User
 from hearth.core.operations import operation
 from hearth.core.permissions import ALL, EVERYONE, allows, explain, parse
 from hearth.world import future_ids
@@ -40,9 +41,6 @@ from hearth.world.world import World
 
 Username = Annotated[str, Meta(min_length=2, max_length=32, pattern=r"^[a-z0-9._]+$")]
 BotName = Annotated[str, Meta(min_length=2, max_length=32)]
-
-BOT_FLAGS = 1 << 13 | 1 << 15 | 1 << 19
-"""Flags of a new bot. It may receive presences, members and message content."""
 
 
 class UserMade(Struct):
@@ -262,22 +260,13 @@ async def join_guild(here: AsOperatorInGuild, body: UserNamed) -> None:
 
 @operation()
 async def create_bot(here: AsOperator, body: BotCreate) -> BotMade:
-    """Create an application and its bot. Return the bot's token."""
+    """Create an application and its bot, with all privileged intents. Return the bot's token."""
     world = here.world
     owner = await find_user(world, body.owner)
-    name = names.normal(body.username)
-    wrong = names.bot_problem(name)
-    if wrong is not None:
-        raise invalid_form(wrong)
-    await check_free(world, name)
-    # As in Discord's newer applications, the bot user has the application's id.
-    looks = names.skeleton(name)
-    bot = User(id=world.make_id(), username=name, bot=True, skeleton=looks)
-    application = Application(
-        id=bot.id, bot_id=bot.id, owner_id=owner.id, name=body.username, flags=BOT_FLAGS
+    made = await make_application(
+        world, owner.id, body.username, flags=INTENT_FLAGS, by_operator=True
     )
-    await save_account(world, [bot, with_keys(world, application)])
-    return BotMade(str(application.id), str(bot.id), await give_token(world, bot))
+    return BotMade(str(made.id), str(made.bot_id), (await new_token(world, made.bot_id)).token)
 
 
 @operation(commits=True)

@@ -177,9 +177,10 @@ async def _delete(world: World, home: Home, user_id: int) -> None:
     void: list[Noun] = [Credential(user_id=user_id, password_hash="")]
     tokens = [token for each in gone for token in await world.directory.tokens_of(each)]
     await world.commit(home, [], [*void, *tokens], [], [*marked, *ended(world, tokens)])
-    for each in (*bots, user_id):
-        await _leave(world, each)
-        await _forget(world, home, each)
+    for each in bots:  # Under the bot's lock, so that no running change brings its data back.
+        await call(world, OPERATIONS["forget_user"], SYSTEM, {"user_id": each})
+    await _leave(world, user_id)
+    await _forget(world, home, user_id)
 
 
 async def finish_deletions(world: World) -> None:

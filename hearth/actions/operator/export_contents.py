@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import msgspec
+from msgspec import to_builtins
 
 from hearth.actions.messages.private import listed
 from hearth.actions.messages.reading import readable
@@ -21,6 +22,7 @@ from hearth.actions.people.users import my_user
 from hearth.actions.people.ways_in import ways_in
 from hearth.core.file_names import download_name
 from hearth.core.ids import created_ms
+from hearth.core.models.applications import application_object
 from hearth.core.models.attachments import Attachment
 from hearth.core.models.devices import device_object
 from hearth.core.models.messages import message_object
@@ -30,7 +32,7 @@ from hearth.core.models.saved import saved_object
 from hearth.core.models.scheduled import NONCES
 from hearth.core.models.settings import LEGACY
 from hearth.core.models.social import note_object, relationship_object
-from hearth.core.models.users import User
+from hearth.core.models.users import Application, User
 from hearth.core.permissions import P, resolve
 from hearth.core.ports.blobs import NoBlob
 from hearth.core.wire import encode, timestamp
@@ -115,8 +117,7 @@ async def _kept(world: World, user_id: int) -> dict[str, Any]:
                 device_object(each, sent.get(each.id)) for each in await directory.devices(user_id)
             ],
             "applications": [
-                {"id": str(each.id), "name": each.name, "flags": each.flags}
-                for each in await directory.applications_of(user_id)
+                await _application(world, each) for each in await directory.applications_of(user_id)
             ],
         },
         "relationships": [
@@ -280,3 +281,16 @@ async def _channels(world: World, user_id: int, ids: Sequence[int]) -> list[dict
             }
         )
     return found
+
+
+async def _application(world: World, application: Application) -> dict[str, object]:
+    """Return the settings of an application, its emojis and its request log. Secrets stay out."""
+    await world.load_users([application.bot_id, application.owner_id])
+    bot, owner = world.user(application.bot_id), world.user(application.owner_id)
+    emojis = await world.directory.application_emojis(application.id)
+    log = await world.directory.request_log(application.id)
+    return {
+        **to_builtins(application_object(application, bot, owner)),
+        "emojis": [{"id": str(each.id), "name": each.name} for each in emojis],
+        "request_log": () if log is None else log.refusals,
+    }

@@ -9,9 +9,9 @@ from typing import Annotated, Any
 
 from msgspec import Meta, Struct
 
+from hearth.actions.bots.owners import new_token
 from hearth.actions.operator.admin import GuildNamed, TokenMade, UserNamed, find_guild_id, find_user
 from hearth.actions.operator.operator_log import write_down
-from hearth.actions.people.auth import give_token
 from hearth.actions.people.ended_sessions import ended
 from hearth.actions.people.sessions import id_hash
 from hearth.core.errors import (
@@ -209,8 +209,7 @@ async def reset_bot_token(here: AsOperator, body: UserNamed) -> TokenMade:
     if not user.bot:
         raise Refused(INVALID_ACCOUNT_TYPE)
     await write_down(here, "reset_bot_token", user.id)
-    await _end(here, user.id, None)
-    return TokenMade(await give_token(here.world, user))
+    return TokenMade((await new_token(here.world, user.id)).token)
 
 
 async def _end(here: AsOperator, user_id: int, session: str | None) -> int:

@@ -16,6 +16,7 @@ from hearth.core.errors import (
     WRONG_CHANNEL_TYPE,
     Refused,
     invalid_form,
+    lacking,
 )
 from hearth.core.events.base import Event
 from hearth.core.events.voice import VoiceChannelStatusUpdate, VoiceStateUpdate
@@ -57,7 +58,7 @@ def _spoken(here: InGuild, channel_id: int) -> tuple[Channel, int]:
         raise Refused(UNKNOWN_CHANNEL)
     permissions = here.permissions_in(channel)
     if not permissions & P.VIEW_CHANNEL:
-        raise Refused(MISSING_ACCESS)
+        raise lacking(P.VIEW_CHANNEL, MISSING_ACCESS)
     if channel.type not in SPOKEN:
         raise Refused(WRONG_CHANNEL_TYPE)
     return channel, permissions
@@ -78,10 +79,10 @@ async def request_voice_state(here: InGuild, body: UpdateVoiceState) -> None:
     channel, permissions = _spoken(here, body.channel_id)
     if before is None or before.channel_id != channel.id:
         if not permissions & P.CONNECT:
-            raise Refused(MISSING_PERMISSIONS)
+            raise lacking(P.CONNECT)
         full = is_full(here.snapshot, channel, here.member.user_id)
         if full and not permissions & P.MOVE_MEMBERS:
-            raise Refused(MISSING_PERMISSIONS)
+            raise lacking(P.MOVE_MEMBERS)
     join(here, before, channel.id, body)
 
 

@@ -15,10 +15,10 @@ Source = Literal["rest", "gateway", "interaction"]
 class Refusal(Struct, frozen=True, gc=False, kw_only=True):
     """One entry. It never holds a token or the text of a message.
 
-    `subject` names the request, such as "POST /channels/1/messages". `code` is the error's code or
-    the gateway's close code, and `status` the HTTP status; 0 stands for none. `details` are the
-    wrong fields or the missing permissions. An entry stands for `count` equal refusals, the last of
-    them at `at_ms`.
+    `subject` names the request, such as "POST /channels/1/messages", and is empty for a closed
+    connection. `code` is the error's code or the gateway's close code, and `status` the HTTP
+    status; 0 stands for none. `details` are the wrong fields, or the missing permissions or
+    intents. An entry stands for `count` equal refusals, the last of them at `at_ms`.
     """
 
     source: Source

@@ -187,54 +187,6 @@ def private_user_object(
     )
 
 
-class ApplicationObject(Struct, gc=False, kw_only=True):
-    """A bot's application, as shown to the bot (topic "Application resource")."""
-
-    id: str
-    name: str
-    owner: UserObject
-    bot: UserObject
-    flags: int
-    flags_new: str
-    icon: str | None = None
-    description: str = ""
-    type: int | None = None
-    bot_public: bool = False
-    bot_require_code_grant: bool = False
-    summary: str = ""
-    """Removed from Discord's reference, but interactions.py needs it to log in."""
-    verify_key: str
-    """The public key in hexadecimal form."""
-    redirect_uris: tuple[str, ...] = ()
-    rpc_origins: tuple[str, ...] = ()
-    interactions_endpoint_url: str | None = None
-    role_connections_verification_url: str | None = None
-    event_webhooks_url: str | None = None
-    event_webhooks_status: int = 1
-    approximate_guild_count: int = 0
-    approximate_user_install_count: int = 0
-    approximate_user_authorization_count: int = 0
-    explicit_content_filter: int = 0
-    team: None = None
-    eligible_oauth2_scopes: tuple[str, ...] = ("bot",)
-
-
-def application_object(
-    application: Application, bot: User, owner: User, guilds: int = 0
-) -> ApplicationObject:
-    """Return an application as JSON; `guilds` is the number of the bot's guilds."""
-    return ApplicationObject(
-        id=str(application.id),
-        name=application.name,
-        owner=user_object(owner),
-        bot=user_object(bot),
-        flags=application.flags,
-        flags_new=str(application.flags),
-        verify_key=(application.public_key or bytes(32)).hex(),
-        approximate_guild_count=guilds,
-    )
-
-
 class Login(Struct, kw_only=True):
     """Body of login (discord-userdoccers, "Authentication"). The limits keep hashing fast."""
 

@@ -6,6 +6,7 @@ from typing import Any
 import msgspec
 from msgspec import Struct
 
+from hearth.actions.bots.refusals import note_refused
 from hearth.actions.people.gateway import (
     ChannelInfo,
     LastMessages,
@@ -30,6 +31,7 @@ from hearth.net.gateway.conversation import (
     Command,
 )
 from hearth.net.gateway.hub import Hub
+from hearth.net.gateway.refusals import note_member_request
 from hearth.net.gateway.session import Session
 from hearth.world.gate import call
 
@@ -110,6 +112,7 @@ async def obey(hub: Hub, session: Session, command: Command, endpoint: str) -> b
         if not session.wants_all and len(guild_ids) != 1:
             return False  # Bots ask for one guild at a time.
         if not ready.may_ask(session, body):
+            note_member_request(hub.world, session.user_id)
             return True
     for guild_id in guild_ids:
         params["guild_id"] = guild_id
@@ -145,6 +148,8 @@ async def _ask(
     try:
         value = (await call(hub.world, operation, who, params, body)).value
     except Refused as refused:
+        if who.kind == "bot":
+            note_refused(hub.world, who.user_id, "gateway", operation.name, refused)
         told = ready.rate_limited(op, body, params.get("guild_id"), refused)
         if told is not None:
             hub.tell(session, told)

@@ -5,6 +5,7 @@ import logging
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 
+from hearth.actions.bots.refusals import note_refused
 from hearth.actions.messages.private import listed
 from hearth.actions.people.users import entering_user
 from hearth.core.errors import Refused
@@ -12,7 +13,7 @@ from hearth.core.events.base import ALL_INTENTS, ALWAYS, EVERYTHING
 from hearth.core.models.entering import Entering
 from hearth.core.models.presence import PresencePut
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal, Reply
-from hearth.net.gateway import conversation, mine, ready, trace
+from hearth.net.gateway import conversation, mine, ready, refusals, trace
 from hearth.net.gateway.audience import in_shard
 from hearth.net.gateway.codec import PLAIN, ZLIB, ZLIB_STREAM, Coding, Payload, ZstdStream, control
 from hearth.net.gateway.commands import obey
@@ -266,7 +267,11 @@ class Connection(Framed):
     def said(self, message: Message) -> None:
         """Handle one message."""
         trace.received(message.data, self.session)
-        self._act(self.talk.receive(message.data, self.gateway.world.clock.now()))
+        output = self.talk.receive(message.data, self.gateway.world.clock.now())
+        if isinstance(output, Close) and self.session is None:
+            self._refuse(refusals.token_in(message.data), output.code)
+        else:
+            self._act(output)
 
     def goodbye(self, code: int) -> None:
         """Handle a close frame. The codes 1000 and 1001 also end the session."""
@@ -306,7 +311,16 @@ class Connection(Framed):
         """Close with a code of the gateway. The session can be resumed."""
         if not self.transport.is_closing():
             trace.closed(">", code, self.session)
+            if self.session is not None and not self.session.wants_all:
+                refusals.note_close(self.gateway.world, self.session.user_id, code)
             self._end(close_frame(code, conversation.REASONS[code]), ended=False)
+
+    def _refuse(self, token: str | None, code: int) -> None:
+        """Close a connection that has no session, and tell the request log of the token's bot."""
+        if token is not None and not self.transport.is_closing():
+            world = self.gateway.world
+            world.tasks.start(refusals.note_log_in(world, token, code), name="request-log")
+        self.close(code)
 
     def send_away(self) -> None:
         """Ask the client to connect again. Its session can be resumed."""
@@ -393,7 +407,7 @@ class Connection(Framed):
                 if who is not None and not self.transport.is_closing():
                     await self._identify(wish, who)
         if who is None:
-            self.close(conversation.AUTHENTICATION_FAILED)
+            self._refuse(wish.token, conversation.AUTHENTICATION_FAILED)
 
     async def _identify(self, wish: Identify, who: Principal) -> None:
         gateway, hub = self.gateway, self.gateway.hub
@@ -406,10 +420,12 @@ class Connection(Framed):
         application = None
         if bot:
             if wish.intents is None:
-                self.close(conversation.INVALID_INTENTS)
+                self._refuse(wish.token, conversation.INVALID_INTENTS)
                 return
             application = await world.directory.application_of(who.user_id)
             if application is None or ready.disallowed(wish.intents, application.flags):
+                flags = application.flags if application else 0
+                refusals.note_intents(world, who.user_id, wish.intents, flags)
                 self.close(conversation.DISALLOWED_INTENTS)
                 return
             intents = ALWAYS | (wish.intents & ALL_INTENTS)
@@ -418,6 +434,7 @@ class Connection(Framed):
                 await call(world, OPERATIONS["start_session"], who, {"shard": shard})
             except Refused as refused:
                 logger.info("identify refused user=%d code=%d", who.user_id, refused.error.code)
+                note_refused(world, who.user_id, "gateway", "identify", refused)
                 if not self.transport.is_closing():
                     self.talk.restart()
                     self.say(INVALID_SESSION, b"false")
@@ -502,7 +519,7 @@ class Connection(Framed):
         if self.transport.is_closing():
             return
         if who is None:
-            self.close(conversation.AUTHENTICATION_FAILED)
+            self._refuse(wish.token, conversation.AUTHENTICATION_FAILED)
             return
         if wish.session_id is None or wish.seq is None:
             self.talk.restart()

@@ -12,10 +12,11 @@ from hearth.actions.people.gateway import MembersAsked, RequestGuildMembers, non
 from hearth.actions.people.sessions import id_hash
 from hearth.core.errors import Refused
 from hearth.core.events.base import Intent
+from hearth.core.models.applications import PRIVILEGED
 from hearth.core.models.members import member_object
 from hearth.core.models.presence import presence_object
 from hearth.core.models.private import PrivateChannelObject
-from hearth.core.models.users import CONTENT_FLAGS, Application, PrivateUserObject
+from hearth.core.models.users import Application, PrivateUserObject
 from hearth.core.models.voice import voice_state_object
 from hearth.core.wire import timestamp
 from hearth.net.gateway import mine
@@ -35,11 +36,7 @@ VOICE_STATES = int(Intent.GUILD_VOICE_STATES)
 CHUNK = 1000
 """Maximum members in one GUILD_MEMBERS_CHUNK."""
 
-_ALLOWING = {
-    Intent.GUILD_PRESENCES: 1 << 12 | 1 << 13,
-    Intent.GUILD_MEMBERS: 1 << 14 | 1 << 15,
-    Intent.MESSAGE_CONTENT: CONTENT_FLAGS,
-}
+_ALLOWING = {Intent[name]: pair for name, pair in PRIVILEGED.items()}
 """The application flags that allow a privileged intent. One of two is enough."""
 
 _encode = msgspec.json.Encoder().encode

@@ -46,6 +46,7 @@ _HARMLESS = re.compile(
 _ID = r"\d{1,20}"
 _PICTURE = re.compile(
     rf"^((?:avatars|icons|splashes|discovery-splashes|banners|role-icons|channel-icons)/{_ID}"
+    rf"|app-icons/{_ID}"
     rf"|guilds/{_ID}/users/{_ID}/(?:avatars|banners))"
     r"/((?:a_)?[0-9a-f]{32})\.(png|jpe?g|gif|webp)$"
 )
@@ -85,6 +86,10 @@ class Files:
             # Emojis and stickers have no hash, in the database and in the path.
             if asset is not None and (asset.hash or "") == found[2]:
                 return await self._picture(request, asset, _TYPES[found[3]])
+            if found[1].startswith("app-icons/"):  # Cover images are in the same folder.
+                cover = await self._world.directory.asset(found[1].replace("icons", "covers"))
+                if cover is not None and cover.hash == found[2]:
+                    return await self._picture(request, cover, _TYPES[found[3]])
         attachment = _ATTACHMENT.match(path)
         if attachment is not None:
             return await self._attachment(request, int(attachment[1]), int(attachment[2]))

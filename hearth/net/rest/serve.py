@@ -43,6 +43,7 @@ from hearth.net.rest import oauth, qr, unsubscribe
 from hearth.net.rest.bodies import read_body
 from hearth.net.rest.files import Files
 from hearth.net.rest.reference import DOCUMENTS, unchanging
+from hearth.net.rest.refusals import note_request
 from hearth.net.rest.replies import JSON, JsonReply, is_ordinary, limit_lines
 from hearth.net.rest.routes import Routes, parameters
 from hearth.net.rest.sockets import Counts
@@ -222,8 +223,10 @@ class Rest:
                     return shown, name
             raise Refused(ROUTE_NOT_FOUND)
         except Refused as refused:
+            await note_request(self.world, request, refused)
             return self._refuse(refused), name
         except web.HTTPRequestEntityTooLarge:
+            await note_request(self.world, request, Refused(BODY_TOO_LARGE))
             return self._refuse(Refused(BODY_TOO_LARGE)), name
         except web.RequestPayloadError:
             # Chunks or a Content-Encoding are invalid, so nothing after them can be read.
@@ -482,7 +485,7 @@ _PROXY_MARKS = (FORWARDED_FOR, "Forwarded", "Via", "X-Real-IP")
 
 _WANT_DOOR = frozenset({"get_gateway", "get_bot_gateway"})
 
-_WANT_CLIENT = "/auth/", "/users/@me"
+_WANT_CLIENT = "/auth/", "/users/@me", "/applications/"
 """Operations that need facts about the client, because they check an identity."""
 
 

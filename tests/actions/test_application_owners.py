@@ -1,0 +1,224 @@
+"""People create, change and delete applications, and reset their secrets."""
+
+from typing import Any
+
+import pytest
+
+from hearth.actions.bots.refusals import application_behind
+from hearth.actions.people.auth import give_token, make_credential
+from hearth.core import errors
+from hearth.core.errors import Refused
+from hearth.core.models.accounts import SUSPENDED, Account
+from hearth.core.models.users import is_client_secret
+from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.world.gate import call
+from tests.actions.house import ANN, BOB, GUILD, House
+from tests.pictures import data_uri, still
+
+PROOF = {"password": "correct horse"}
+
+
+async def log_in(house: House, user_id: int) -> None:
+    """Give a person the password of `PROOF` and a session."""
+    await house.owner.write([await make_credential(user_id, PROOF["password"])])
+    await house.owner.load_users([user_id])
+    token = await give_token(house.owner, house.owner.user(user_id))
+    who = await house.entry.tokens.authenticate(token)
+    assert who is not None
+    house.principals[user_id] = who
+
+
+async def create(house: House, name: str = "Pinger", owner: int = BOB) -> int:
+    """Create an application, and return its ID."""
+    await log_in(house, owner)
+    made = int((await house.call("create_application", owner, {"name": name}))["id"])
+    house.bots.add(made)
+    return made
+
+
+def wrong(refused: Refused) -> dict[str, Any]:
+    """Return the code of each wrong field, as a tree."""
+
+    def codes(tree: dict[str, Any]) -> Any:
+        if "_errors" in tree:
+            return tree["_errors"][0]["code"]
+        return {key: codes(inner) for key, inner in tree.items()}
+
+    return codes(refused.more["errors"])
+
+
+async def test_a_new_application_is_private_and_has_no_secrets(house: House) -> None:
+    made = await create(house)
+    (shown,) = await house.call("list_applications", BOB)
+    assert (shown["id"], shown["name"], shown["owner"]["id"]) == (str(made), "Pinger", str(BOB))
+    assert (shown["bot"]["id"], shown["bot"]["username"]) == (str(made), "pinger")
+    assert not any(shown[key] for key in ("flags", "bot_public", "has_token", "has_secret"))
+    assert await house.call("list_applications", ANN) == []
+    await house.call("reset_application_token", BOB, PROOF, application_id=made)
+    assert await house.call("list_applications", BOB) == [shown | {"has_token": True}]
+
+
+@pytest.mark.parametrize(
+    ("name", "code"), [("Ann", "USERNAME_ALREADY_TAKEN"), ("Hearth", "USERNAME_INVALID")]
+)
+async def test_a_bot_cannot_take_a_persons_or_the_servers_name(
+    house: House, name: str, code: str
+) -> None:
+    await log_in(house, BOB)
+    refused = await house.refused(errors.INVALID_FORM, "create_application", BOB, {"name": name})
+    assert wrong(refused) == {"name": code}
+
+
+async def test_the_operator_limits_applications(house: House) -> None:
+    settings = house.owner.settings
+    settings.applications_per_person = 1
+    await create(house)
+    await house.refused(errors.MAX_APPLICATIONS, "create_application", BOB, {"name": "Second"})
+    settings.applications_per_person, settings.application_creators = 2, "operators"
+    assert await house.call("get_application_allowance", BOB) == {"allowed": False, "most": 2}
+    await house.refused(errors.APPLICATIONS_CLOSED, "create_application", BOB, {"name": "Second"})
+    await house.owner.write([Account(user_id=BOB, operator=True)])
+    await house.call("create_application", BOB, {"name": "Second"})
+    settings.application_creators = "nobody"
+    await house.refused(errors.APPLICATIONS_CLOSED, "create_application", BOB, {"name": "Third"})
+
+
+async def test_changes_are_stored_and_can_be_undone(house: House) -> None:
+    at = {"application_id": await create(house)}
+    fresh = await house.call("get_application", BOB, **at)
+    plain = {
+        "name": "Ponger",
+        "description": "Answers.",
+        "tags": ["games"],
+        "bot_public": True,
+        "bot_require_code_grant": True,
+        "redirect_uris": ["http://localhost:3000/back", "org.example.app:/back"],
+        "custom_install_url": "https://example.org/add",
+        "install_params": {"scopes": ["bot"], "permissions": "2048"},
+    }
+    pictures = {"icon": data_uri(still()), "cover_image": data_uri(still())}
+    await house.call("update_application", BOB, plain | pictures, **at)
+    shown = await house.call("get_my_application", at["application_id"])
+    assert plain.items() <= shown.items()
+    assert shown["integration_types_config"]["0"]["oauth2_install_params"]["scopes"] == ["bot"]
+    icon = await house.owner.directory.asset(f"app-icons/{at['application_id']}")
+    assert icon is not None
+    assert icon.hash == shown["icon"] == shown["cover_image"]
+    undo = dict.fromkeys([*plain, *pictures])
+    undo |= {"name": "Pinger", "bot_public": False, "bot_require_code_grant": False}
+    assert await house.call("update_application", BOB, undo, **at) == fresh
+    assert await house.owner.directory.referenced([icon.blob]) == set()
+
+
+async def test_a_bot_changes_its_description_and_intents_only(house: House) -> None:
+    bot = await create(house)
+    token = (await house.call("reset_application_token", BOB, PROOF, application_id=bot))["token"]
+
+    async def reads_content() -> bool:
+        who = await house.entry.tokens.authenticate(token)
+        return who is not None and who.content
+
+    assert not await reads_content()
+    wish = {"description": {"default": "Hi"}, "flags": 1 << 18 | 1 << 16, "bot_public": False}
+    shown = await house.call("update_my_application", bot, wish)
+    assert (shown["description"], shown["flags"]) == ("Hi", 1 << 19)
+    assert await reads_content()
+    wish = {"bot_public": True, "redirect_uris": ["https://example.org/"]}
+    refused = await house.refused(errors.INVALID_FORM, "update_my_application", bot, wish)
+    assert wrong(refused) == dict.fromkeys(wish, "APPLICATION_OWNER_ONLY")
+
+
+async def test_each_wrong_address_is_named(house: House) -> None:
+    bad = [
+        "javascript:alert(1)",
+        "/back",
+        "https://a.org/#x",
+        "https://",
+        "http://a.org:x",
+        "ht tp://a",
+    ]
+    wish = {
+        "redirect_uris": bad,
+        "custom_install_url": "ftp://example.org",
+        "integration_types_config": {"0": {}, "1": {}},
+    }
+    at = {"application_id": await create(house)}
+    refused = await house.refused(errors.INVALID_FORM, "update_application", BOB, wish, **at)
+    assert wrong(refused) == {
+        "redirect_uris": {str(i): "URL_TYPE_INVALID_URL" for i in range(len(bad))},
+        "custom_install_url": "URL_TYPE_INVALID_URL",
+        "integration_types_config": "NOT_SUPPORTED_YET",
+    }
+
+
+async def test_other_people_and_bots_have_no_access(house: House) -> None:
+    mine, other = await create(house), await create(house, "Ponger")
+    for who in (ANN, other):
+        await house.refused(errors.MISSING_ACCESS, "get_application", who, application_id=mine)
+    await house.refused(errors.UNKNOWN_APPLICATION, "get_application", BOB, application_id=GUILD)
+
+
+@pytest.mark.parametrize(
+    "name", ["reset_application_token", "reset_application_secret", "delete_application"]
+)
+async def test_secrets_and_deletion_need_the_owners_proof(house: House, name: str) -> None:
+    bot = await create(house)
+    before = await house.call("list_applications", BOB)
+    guess = {"password": "wrong horse"}
+    refused = await house.refused(errors.INVALID_FORM, name, BOB, guess, application_id=bot)
+    assert wrong(refused) == {"password": "PASSWORD_DOES_NOT_MATCH"}
+    await house.refused(errors.USERS_ONLY, name, bot, PROOF, application_id=bot)
+    assert await house.call("list_applications", BOB) == before
+
+
+async def test_a_reset_ends_the_old_token(house: House) -> None:
+    bot = await create(house)
+    at = {"application_id": bot}
+    old = (await house.call("reset_application_token", BOB, PROOF, **at))["token"]
+    assert await house.entry.tokens.authenticate(old) is not None
+    new = (await house.call("reset_application_token", BOB, PROOF, **at))["token"]
+    assert await house.entry.tokens.authenticate(old) is None
+    # The request log still knows the old token, but not one that only names the bot.
+    found = [await application_behind(house.entry, each) for each in (new, old, old + "x")]
+    assert found == [bot, bot, None]
+    await house.owner.write([Account(user_id=bot, disabled=SUSPENDED)])
+    await house.refused(errors.ACCOUNT_DISABLED, "reset_application_token", BOB, PROOF, **at)
+
+
+async def test_a_reset_ends_the_old_client_secret(house: House) -> None:
+    at = {"application_id": await create(house)}
+    old = (await house.call("reset_application_secret", BOB, PROOF, **at))["secret"]
+    new = (await house.call("reset_application_secret", BOB, PROOF, **at))["secret"]
+    stored = await house.entry.applications.find(at["application_id"])
+    assert stored is not None
+    assert [is_client_secret(stored, each) for each in (new, old, "")] == [True, False, False]
+    assert new not in repr(stored)
+
+
+async def test_the_owner_changes_the_bots_profile(house: House) -> None:
+    bot = await create(house)
+    wish = {"username": "Ponger", "avatar": data_uri(still())}
+    shown = await house.call("update_application_bot", BOB, wish, application_id=bot)
+    assert (shown["username"], shown["avatar"] is None) == ("ponger", False)
+    assert shown.items() <= (await house.call("get_my_user", bot)).items()
+
+
+@pytest.mark.parametrize("with_owner", [False, True])
+async def test_a_deletion_leaves_nothing_behind(house: House, with_owner: bool) -> None:
+    bot = await create(house)
+    at = {"application_id": bot}
+    token = (await house.call("reset_application_token", BOB, PROOF, **at))["token"]
+    await house.call("update_application", BOB, {"icon": data_uri(still())}, **at)
+    wish = {"name": "tick", "image": data_uri(still())}
+    emoji = await house.call("create_application_emoji", BOB, wish, **at)
+    if with_owner:
+        await call(house.entry, OPERATIONS["erase_user"], SYSTEM, {"user_id": BOB})
+    else:
+        await house.call("delete_application", BOB, PROOF, **at)
+    directory = house.owner.directory
+    assert await house.entry.applications.find(bot) is None
+    assert await house.entry.tokens.authenticate(token) is None
+    assert await directory.application_emoji(int(emoji["id"])) is None
+    assert await directory.held_blobs(b"", 10) == []
+    assert await directory.check() == []
+    await create(house, owner=ANN)  # The name is free again.

@@ -1,0 +1,107 @@
+"""The request log of a bot on a real server with two workers and the usual rate limits."""
+
+import asyncio
+import json
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+
+from hearth.core.events.base import Intent
+from hearth.core.permissions import P
+from tests.doors.conftest import Den
+from tests.harness import Client, Gateway, Server, until_yes
+from tests.pictures import data_uri, still
+
+pytestmark = pytest.mark.usefixtures("clean_log")
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
+    data = tmp_path_factory.mktemp("server") / "data"
+    running = Server(data, scale=1.0, HEARTH_SERVER_WORKERS="2").start()
+    yield running
+    assert running.stop() == 0
+
+
+async def logged(den: Den, bot: Client, refusals: int) -> list[dict[str, Any]]:
+    """Return a bot's log, as soon as all workers have stored this number of refusals."""
+    found: list[dict[str, Any]] = []
+
+    async def is_whole() -> bool:
+        answer = await den.ann.get(f"/applications/{bot.id}/request-log")
+        found[:] = answer.body if answer.status == 200 else []
+        return sum(each["count"] for each in found) >= refusals
+
+    await until_yes(is_whole)
+    return found
+
+
+async def test_refused_requests_are_explained_without_secrets(den: Den) -> None:
+    bot, messages = den.bot(), f"/channels/{den.channel}/messages"
+    assert (await bot.post(messages, {"content": "fine"})).status == 200
+    # Requests at the same time use several connections, and so reach both workers.
+    await asyncio.gather(*(bot.get(f"/guilds/{den.guild}/bans") for _ in range(8)))
+    await bot.post(messages, {"content": ["a private text"], "embeds": [{"title": "x" * 300}]})
+    await bot.get(f"/no-route/{bot.token}?q=a private text")
+    codes = [(await bot.patch("/users/@me", {"username": f"{bot.name}{i}"})).status for i in "abc"]
+    assert codes == [200, 200, 429]
+    await den.bob.get(f"/guilds/{den.guild}/bans")
+
+    log = await logged(den, bot, 11)
+    by_subject = {each["subject"]: each for each in log}
+    assert len(by_subject) == len(log) == 4
+    bans = by_subject[f"GET /guilds/{den.guild}/bans"]
+    assert (bans["count"], bans["code"], bans["details"]) == (8, 50013, ["BAN_MEMBERS"])
+    fields = [each.partition(":")[0] for each in by_subject[f"POST {messages}"]["details"]]
+    assert fields == ["content", "embeds.0.title"]
+    assert by_subject["GET /no-route/…"]["status"] == 404
+    assert "retry_after" in by_subject["PATCH /users/@me"]["remedy"]
+    assert not any(secret in json.dumps(log) for secret in ("private", bot.token[-20:]))
+
+
+async def test_the_gateway_says_why_it_refused_a_bot(den: Den) -> None:
+    bot = den.bot()
+    assert (await bot.patch("/applications/@me", {"flags": 1 << 15})).status == 200
+
+    async def close_code(**identify: Any) -> int | None:
+        gateway = await Gateway.open(den.server)
+        await gateway.send(2, {"token": bot.token, "intents": 1, **identify})
+        code = await gateway.closed()
+        await gateway.close()
+        return code
+
+    assert await close_code(intents=Intent.GUILD_MEMBERS | Intent.MESSAGE_CONTENT) == 4014
+    assert await close_code(shard=[3, 1]) == 4010
+    gateway = await bot.connect(intents=1)
+    await gateway.send(8, {"guild_id": str(den.guild), "query": "", "limit": 0})
+    await gateway.send(4, {"guild_id": str(den.guild), "channel_id": str(den.channel)})
+    await logged(den, bot, 4)
+    den.server.operate("reset_bot_token", {"user": bot.name})
+    assert await gateway.closed() == 4004
+    assert await close_code() == 4004
+    assert (await bot.get("/users/@me")).status == 401
+
+    log = await logged(den, bot, 7)
+    assert sorted((e["code"], e["subject"], e["count"], e["details"]) for e in log) == [
+        (0, "GET /users/@me", 1, []),
+        (0, "request_guild_members", 1, []),
+        (4004, "", 2, []),
+        (4010, "", 1, []),
+        (4014, "", 1, ["MESSAGE_CONTENT"]),
+        (50024, "request_voice_state", 1, []),
+    ]
+
+
+async def test_pictures_of_an_application_are_served(den: Den) -> None:
+    bot = den.bot(P.SEND_MESSAGES)
+    pictures = {"icon": data_uri(still()), "cover_image": data_uri(still(width=20))}
+    shown = (await bot.patch("/applications/@me", pictures)).body
+    wish = {"name": "tick", "image": data_uri(still())}
+    emoji = (await bot.post(f"/applications/{bot.id}/emojis", wish)).body
+    assert shown["icon"] != shown["cover_image"]
+    paths = [f"app-icons/{bot.id}/{shown[name]}" for name in pictures]
+    assert bot.session is not None
+    for path in (*paths, f"emojis/{emoji['id']}"):
+        async with bot.session.get(f"{den.server.url}/cdn/{path}.png") as answer:
+            assert (answer.status, answer.content_type) == (200, "image/png")
