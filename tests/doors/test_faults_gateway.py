@@ -191,6 +191,22 @@ async def test_privileged_intents_must_be_enabled_for_the_application(den: Den) 
     await bot.connect(intents=1 << 9)
 
 
+@pytest.mark.parametrize(("flags", "content"), [(1 << 19, "ping"), (0, "")])
+async def test_version_9_gives_message_content_by_the_flags_of_the_application(
+    den: Den, flags: int, content: str
+) -> None:
+    bot = den.bot()
+    connection = sqlite3.connect(den.server.data / "metadata.db")
+    with connection:
+        connection.execute("UPDATE applications SET flags = ? WHERE bot_id = ?", (flags, bot.id))
+    connection.close()
+    gateway = bot.gateway = await Gateway.open(den.server, "?v=9&encoding=json")
+    await gateway.send(2, {"token": bot.token, "properties": {}, "intents": 1 << 9})
+    await gateway.event("READY")
+    await den.say(den.ann, "ping")
+    assert (await gateway.event("MESSAGE_CREATE"))["content"] == content
+
+
 async def test_a_flood_of_messages_closes_the_connection(tmp_path: Path) -> None:
     server = Server(tmp_path / "data", scale=1.0).start()
     try:

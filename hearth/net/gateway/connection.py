@@ -9,7 +9,7 @@ from hearth.actions.bots.refusals import note_refused
 from hearth.actions.messages.private import listed
 from hearth.actions.people.users import entering_user
 from hearth.core.errors import Refused
-from hearth.core.events.base import ALL_INTENTS, ALWAYS, EVERYTHING
+from hearth.core.events.base import ALL_INTENTS, ALWAYS, CONTENT, EVERYTHING
 from hearth.core.models.entering import Entering
 from hearth.core.models.presence import PresencePut
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal, Reply
@@ -224,7 +224,7 @@ class Gateway:
 class Connection(Framed):
     """The socket of one client after its upgrade to WebSocket."""
 
-    __slots__ = ("_left", "_progress", "coding", "gateway", "key", "session", "talk", "url")
+    __slots__ = ("_left", "_progress", "coding", "gateway", "key", "session", "talk", "url", "v9")
 
     NAME = "gateway"
     UNREADABLE = conversation.DECODE_ERROR
@@ -245,6 +245,7 @@ class Connection(Framed):
         self.key = key
         self.coding = coding_of(query)
         self.url = url
+        self.v9 = query.get("v") == "9"
         now = gateway.world.clock.now()
         self.talk = Conversation(now, sends=gateway.max_messages)
         self.session: Session | None = None
@@ -429,6 +430,8 @@ class Connection(Framed):
                 self.close(conversation.DISALLOWED_INTENTS)
                 return
             intents = ALWAYS | (wish.intents & ALL_INTENTS)
+            if self.v9 and not ready.disallowed(CONTENT, application.flags):
+                intents |= CONTENT  # Version 9, which discordgo speaks, has no such intent.
             try:
                 shard = wish.shard[0] if wish.shard is not None else 0
                 await call(world, OPERATIONS["start_session"], who, {"shard": shard})
