@@ -17,6 +17,8 @@ if TYPE_CHECKING:
 forks.use()
 # Every server of a test inherits this, whichever way it starts. A test of previews turns them on.
 os.environ["HEARTH_PREVIEWS_ENABLED"] = "false"
+# On a busy machine, a bot can need more than 3 seconds for its answer.
+os.environ["HEARTH_INTERACTIONS_ANSWER_SECONDS"] = "60"
 
 LONGEST = (
     "tests/e2e/test_voice.py",

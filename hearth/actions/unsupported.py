@@ -206,13 +206,6 @@ _refuse(
     """,
 )
 _refuse(
-    errors.UNKNOWN_INTERACTION,
-    Open,
-    """
-    create_interaction_response POST /interactions/{interaction_id}/{interaction_token}/callback
-    """,
-)
-_refuse(
     errors.UNKNOWN_ENTITLEMENT,
     AsBot,
     """

@@ -11,6 +11,7 @@ from msgspec import Meta, Struct, field
 
 from hearth.config.applications import Applications
 from hearth.config.backups import Backups
+from hearth.config.interactions import Interactions
 from hearth.config.reach import Setup, Tls
 from hearth.config.sso import Sso
 from hearth.config.values import (
@@ -316,7 +317,7 @@ class Voice(Struct, frozen=True, kw_only=True):
 
 
 class Outside(Struct, frozen=True, kw_only=True):
-    """Requests that Hearth sends to other servers: to push services, and for link previews."""
+    """Requests that Hearth sends to other servers: to push services, to bots, for previews."""
 
     allowed_hosts: tuple[OutsideHost, ...] = ()
     """Internal hosts that Hearth may send requests to, such as a push service in your own network.
@@ -468,6 +469,7 @@ class Config(Struct, frozen=True, kw_only=True):
     push: Push = field(default_factory=Push)
     outside: Outside = field(default_factory=Outside)
     previews: Previews = field(default_factory=Previews)
+    interactions: Interactions = field(default_factory=Interactions)
     mail: Mail = field(default_factory=Mail)
     updates: Updates = field(default_factory=Updates)
     cluster: Cluster = field(default_factory=Cluster)
@@ -492,6 +494,7 @@ SECTIONS: dict[str, type[Struct]] = {
     "push": Push,
     "outside": Outside,
     "previews": Previews,
+    "interactions": Interactions,
     "mail": Mail,
     "updates": Updates,
     "cluster": Cluster,

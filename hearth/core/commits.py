@@ -10,6 +10,7 @@ from msgspec.structs import force_setattr
 
 from hearth.core.events.all import EVENTS
 from hearth.core.events.base import Event
+from hearth.core.events.interactions import EphemeralCreate, EphemeralDelete, EphemeralUpdate
 from hearth.core.events.private import (
     PrivateChannelCreate,
     PrivateChannelDelete,
@@ -35,6 +36,7 @@ from hearth.core.models.emojis import Emoji, EmojiImage
 from hearth.core.models.exports import Harvest
 from hearth.core.models.guilds import Guild, Snapshot
 from hearth.core.models.integrations import Integration
+from hearth.core.models.interactions import EphemeralMessage, Interaction
 from hearth.core.models.invites import Invite
 from hearth.core.models.mail import Digest, KnownDevice, MailAddress, QueuedLetter
 from hearth.core.models.members import Member
@@ -112,6 +114,8 @@ Noun = (
     | DeviceUse
     | SavedMessage
     | ScheduledMessage
+    | Interaction
+    | EphemeralMessage
     | Harvest
     | Asset
     | StoredFile
@@ -247,6 +251,9 @@ _TYPES: dict[str, Any] = {
         PrivateChannelUpdate,
         PrivateChannelDelete,
         FriendPresence,
+        EphemeralCreate,
+        EphemeralUpdate,
+        EphemeralDelete,
         *EVENTS.values(),
     )
 }

@@ -87,7 +87,12 @@ UNKNOWN_USER = Error(10013, 404, "Unknown User", "Check the user's ID.")
 UNKNOWN_EMOJI = Error(
     10014, 404, "Unknown Emoji", "Check the ID or name. The emoji may have been deleted."
 )
-UNKNOWN_WEBHOOK = Error(10015, 404, "Unknown Webhook", "Create a new one: it was deleted.")
+UNKNOWN_WEBHOOK = Error(
+    10015,
+    404,
+    "Unknown Webhook",
+    "Create a new one: it was deleted. Answer an interaction before you send follow-ups.",
+)
 UNKNOWN_BAN = Error(
     10026, 404, "Unknown Ban", "Check the user's ID. The user is not banned from this guild."
 )
@@ -100,7 +105,12 @@ UNKNOWN_STICKER = Error(
     10060, 404, "Unknown Sticker", "Check the ID. The sticker may have been deleted."
 )
 UNKNOWN_STICKER_PACK = Error(10061, 404, "Unknown Sticker Pack", "Hearth has no sticker packs.")
-UNKNOWN_INTERACTION = Error(10062, 404, "Unknown Interaction", "Hearth has no interactions yet.")
+UNKNOWN_INTERACTION = Error(
+    10062,
+    404,
+    "Unknown Interaction",
+    "Send the first answer within 3 seconds. If the work takes longer, defer the answer.",
+)
 UNKNOWN_APPLICATION_COMMAND = Error(
     10063, 404, "Unknown Application Command", "Check the ID. The command may have been deleted."
 )
@@ -261,6 +271,9 @@ NOT_IN_VOICE = Error(
     "Target user is not connected to voice",
     "Try again when the user is in a voice channel.",
 )
+ALREADY_ACKNOWLEDGED = Error(
+    40060, 400, "Interaction has already been acknowledged.", "Send a follow-up, or edit @original."
+)
 
 # 50xxx: invalid requests
 MISSING_ACCESS = Error(
@@ -327,7 +340,12 @@ INVALID_OAUTH2_TOKEN = Error(
 MISSING_SCOPE = Error(
     50026, 403, "Missing required OAuth2 scope", "Request an access token with the missing scope."
 )
-INVALID_WEBHOOK_TOKEN = Error(50027, 401, "Invalid Webhook Token", "Ask for the present address.")
+INVALID_WEBHOOK_TOKEN = Error(
+    50027,
+    401,
+    "Invalid Webhook Token",
+    "Ask for the present address. The token of an interaction lasts 15 minutes.",
+)
 INVALID_ROLE = Error(
     50028,
     400,

@@ -126,7 +126,8 @@ def _lists(form: type[Struct]) -> frozenset[str]:
     """Return the names of the fields that have several values."""
     return frozenset(
         field.encode_name
-        for field in msgspec.structs.fields(form)
+        for struct, _ in _options(form)
+        for field in msgspec.structs.fields(struct)
         if any(_kind(option) is list for option, _ in _options(field.type))
     )
 

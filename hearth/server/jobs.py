@@ -4,6 +4,7 @@ import asyncio
 import logging
 from collections.abc import Callable
 
+from hearth.actions.bots.ephemeral import trim_interactions
 from hearth.actions.guilds.bans import resume_sweeps
 from hearth.actions.messages.channel_settings import forget_all_settings
 from hearth.actions.messages.collection import collect_blobs, collect_files
@@ -149,6 +150,7 @@ async def _trim(world: World) -> None:
             await trim_mentions(world)
             await forget_all_settings(world)
             await trim_ended(world)
+            await trim_interactions(world)
         except StorageFull as error:
             logger.warning("%s, journal, mentions and settings not trimmed", error.reason)
         await asyncio.sleep(HOUR_S)

@@ -37,6 +37,7 @@ from hearth.net.workers.relay import VOICE_SOCKET
 from hearth.server import restart
 from hearth.server.backup_schedule import start_backups
 from hearth.server.crew import OWNER, Worker
+from hearth.server.endpoints import open_endpoints
 from hearth.server.files import start_move
 from hearth.server.https import Https, trust_of
 from hearth.server.jobs import DAY_S, every, start_consumers, start_jobs
@@ -174,6 +175,7 @@ async def serve(
         start_move(config, world)  # Before backups, which wait for it.
         start_backups(config, world, metrics)
         open_previews(config, world)
+        open_endpoints(config, world, stack)
         listeners = await listen(config, http, world.tasks, worker)
         world.settings.origin = config.http.public_url or (member or listeners[0]).url
         https = Https(config, rest, http)

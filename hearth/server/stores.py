@@ -130,6 +130,7 @@ async def opened(
             world.backup_schedule = Schedule(config, world)
         files.connect(world, config.storage)
         stack.push_async_callback(world.read_marks.flush)
+        stack.push_async_callback(world.interactions.flush)
         stack.push_async_callback(write_uses, world)
         yield world
 
@@ -148,6 +149,7 @@ def settings_of(config: Config, key: bytes) -> Settings:
         origin=_origin(config),
         media=_media_limits(config),
         push_contact=push_contact(config),
+        answer_s=config.interactions.answer_seconds,
     )
 
 

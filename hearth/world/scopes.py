@@ -83,6 +83,11 @@ class Scope:
         """Return the caller whose rate limit a call with a token in its path counts against."""
         return who
 
+    @classmethod
+    def sender(cls, who: Principal, params: Params) -> int:
+        """Return the user or webhook whose limit the files of a call count against."""
+        return int(params.get("webhook_id", who.user_id))
+
     def admit(self) -> None:
         """Check that the caller has access, and load what the scope holds."""
 

@@ -35,5 +35,7 @@ class Settings(Struct, kw_only=True):
     """Limits for uploaded files."""
     push_contact: str | None = None
     """The contact of the operator for push services: a `mailto:` or `https:` URL."""
+    answer_s: int = 3
+    """Time that a bot has for its first answer to an interaction."""
     guests_check_voice: bool = True
     """Whether people without an account can test their voice connection."""

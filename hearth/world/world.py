@@ -56,6 +56,7 @@ from hearth.world.counters import Counters
 from hearth.world.counting import Counting
 from hearth.world.home import Home
 from hearth.world.indexing import Indexing
+from hearth.world.interactions import Interactions
 from hearth.world.mailing import Mailing
 from hearth.world.read_marks import ReadMarks
 from hearth.world.settings import Settings
@@ -162,6 +163,7 @@ class World:
         self.applications = Applications(directory)
         self.ties = Ties(directory)
         self.read_marks = ReadMarks(directory, tasks)
+        self.interactions = Interactions(directory, tasks)
         self.webhooks = Webhooks(directory, tasks)
         self.activity = Activity(clock)
         self.calls = Calls()

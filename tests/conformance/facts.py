@@ -12,6 +12,7 @@ FACTS: dict[str, dict[str, Any]] = json.loads(
 
 # Keys that are in Discord's documentation or gateway, but not in its OpenAPI document.
 BEYOND = {
+    "ApplicationCommandInteractionMetadataResponse": {"name", "command_type"},
     "UserResponse": {"member"},
     "UserPIIResponse": {"bio", "pronouns", "token"},
     "MessageResponse": {"guild_id", "member"},

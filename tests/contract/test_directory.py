@@ -111,6 +111,8 @@ async def test_saving_a_record_again_replaces_it(world: SqlDirectory) -> None:
         replace(worlds.upload, blob=None),
         replace(worlds.sticker, available=True),
         replace(worlds.webhook, avatar=None),
+        replace(worlds.interaction, modal=None),
+        replace(worlds.ephemeral_message, record=b"\x02"),
         replace(worlds.webhook_use, used_at_ms=1 << 42),
         replace(worlds.decisions, data=msgspec.msgpack.encode([other])),
         replace(worlds.mail_address, verified_at_ms=None),

@@ -32,6 +32,7 @@ from hearth.core.models.emojis import Emoji, EmojiImage
 from hearth.core.models.exports import Harvest
 from hearth.core.models.guilds import Guild
 from hearth.core.models.integrations import Integration
+from hearth.core.models.interactions import EphemeralMessage, Interaction
 from hearth.core.models.invites import Invite
 from hearth.core.models.mail import Digest, KnownDevice, MailAddress, QueuedLetter
 from hearth.core.models.members import Member
@@ -306,6 +307,20 @@ webhook = Webhook(
     application_id=7,
 )
 webhook_use = WebhookUse(webhook_id=971, used_at_ms=1 << 41)
+interaction = Interaction(
+    id=981,
+    token_hash=b"\x00\x0a",
+    application_id=application.id,
+    channel_id=CHANNEL,
+    user_id=ANN,
+    record=b"[981,2,100]",
+    message_id=982,
+    loading=True,
+    modal=b'{"title":"Gr\xc3\xbc\xc3\x9fe"}',
+)
+ephemeral_message = EphemeralMessage(
+    id=982, application_id=application.id, channel_id=CHANNEL, user_id=ANN, record=b"\x01\x00"
+)
 sticker = Sticker(
     id=1009,
     guild_id=GUILD,
@@ -330,6 +345,7 @@ dm_icon = Asset(path="channel-icons/1008", hash="i3", blob=b"\x05", type="png", 
 emoji_asset = Asset(path="emojis/1004", hash=None, blob=b"\x05", type="webp", emoji_id=1004)
 sticker_asset = Asset(path="stickers/1009", hash=None, blob=b"\x06", type="gif", sticker_id=1009)
 stored_file = StoredFile(
+    reader_id=ANN,
     id=1005,
     channel_id=CHANNEL,
     blob=b"\x07\xf8",
@@ -494,6 +510,8 @@ WORLD: list[Struct] = [
     sticker,
     webhook_use,
     webhook,
+    interaction,
+    ephemeral_message,
     dismissed,
     saved_message,
     scheduled_message,
@@ -594,6 +612,7 @@ async def everything(directory: Directory) -> list[Struct]:
     found += [*own.pin_acks, *own.dismissed_mentions]
     found += await directory.saved_messages(ANN)
     found += [await directory.command(961), *await directory.command_permissions(GUILD)]
+    found += [await directory.interaction(981), await directory.ephemeral_message(982)]
     found += await directory.scheduled_messages(ANN)
     found += [*await directory.harvests(), *await directory.ban_sweeps()]
     if last := await directory.decisions(ANN):

@@ -202,6 +202,25 @@ async def a_limited_command(house: House) -> dict[str, Any]:
     return made
 
 
+async def a_click(house: House) -> dict[str, Any]:
+    bot, channel = house.people["bot"], await house.channel()
+    button = {"type": 2, "style": 1, "custom_id": "b", "label": "b"}
+    body = {"components": [{"type": 1, "components": [button]}]}
+    path = f"/channels/{channel}/permissions/{bot.id}"
+    await house.do("PUT", path, type=1, allow=P.VIEW_CHANNEL | P.SEND_MESSAGES)
+    message = (await bot.post(f"/channels/{channel}/messages", body)).body
+    place = {"application_id": bot.id, "channel_id": channel, "message_id": message["id"]}
+    return {"json": {"type": 3, **place, "data": {"component_type": 2, "custom_id": "b"}}}
+
+
+async def an_interaction(house: House) -> dict[str, Any]:
+    bot = house.people["bot"]
+    gateway = bot.gateway or await bot.connect()
+    await house.do("POST", "/interactions", **(await a_click(house))["json"])
+    got = await gateway.event("INTERACTION_CREATE")
+    return {"interaction_id": got["id"], "interaction_token": got["token"]}
+
+
 async def a_claim(house: House) -> dict[str, Any]:
     code = house.server.operate("create_claim_link")["link"].partition("#claim=")[2]
     name = f"claimer{next(_claimers)}"
@@ -711,6 +730,10 @@ REST: dict[str, Row] = {
     ),
     "update_guild_emoji": Row(in_guild(200), P.MANAGE_GUILD_EXPRESSIONS, {"name": "xy"}, an_emoji),
     "delete_guild_emoji": Row(in_guild(204), P.MANAGE_GUILD_EXPRESSIONS, prepare=an_emoji),
+    "create_interaction": Row(in_channel(204, member=204) | {"bot": 20001}, prepare=a_click),
+    "create_interaction_response": Row(
+        by_token(200), 0, {"type": 5}, an_interaction, {"with_response": "true"}
+    ),
     "get_guild_webhooks": Row(in_guild(200), P.MANAGE_WEBHOOKS, prepare=a_webhook),
     "list_channel_webhooks": Row(in_channel(200), P.MANAGE_WEBHOOKS, prepare=a_webhook),
     "get_webhook": Row(in_channel(200), P.MANAGE_WEBHOOKS, prepare=a_webhook),
@@ -818,6 +841,7 @@ COMMANDS = {
 """Operations of the gateway with their opcodes."""
 
 INTERNAL = {
+    "start_interaction",
     "announce_commands",
     "confirm_address",
     "announce_presence",

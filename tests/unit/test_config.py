@@ -107,6 +107,8 @@ TEXTS = {
     "upload_kbps": "20000",
     "enabled": "False",
     "refused_domains": "example.org,example.net",
+    "by_http": "True",
+    "answer_seconds": "10",
     "server": "smtp.example.org",
     "port": "2525",
     "tls": "none",

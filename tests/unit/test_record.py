@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 from msgspec import structs
 
 from hearth.core.models.attachments import Attachment
+from hearth.core.models.interaction_metadata import InteractionRecord
 from hearth.core.models.messages import CallRecord, Message, MessageReference, Via
 from hearth.core.models.stickers import StickerItem
 from hearth.core.record import BadRecord, decode, encode, protect, verify
@@ -97,6 +98,14 @@ BUTTONS = structs.replace(
     b'"label":"A"}]}]',
 )
 
+ASKED = InteractionRecord(id=8, type=2, user_id=9, name="a b", command_type=2, target_id=1 << 62)
+ANSWER = structs.replace(
+    PLAIN,
+    interaction=InteractionRecord(
+        id=5, type=5, user_id=9, guild_id=6, trigger=ASKED, original_id=7
+    ),
+)
+
 HOOKED = structs.replace(PLAIN, via=Via(3, 1 << 62, "Grüße", "a_0f"))
 
 PLAIN_KEY = struct.pack(">QQ", PLAIN.channel_id, PLAIN.id)
@@ -116,6 +125,7 @@ WRITTEN = {
     "message-v1-preview.bin": PREVIEWED,
     "message-v1-components.bin": BUTTONS,
     "message-v1-webhook.bin": HOOKED,
+    "message-v1-interaction.bin": ANSWER,
     # The shortest array of version 1. It has only the fields without a default.
     "message-v1-short.bin": PLAIN,
 }
@@ -128,6 +138,7 @@ TODAY = {
     "message-v1-preview.bin",
     "message-v1-components.bin",
     "message-v1-webhook.bin",
+    "message-v1-interaction.bin",
 }
 
 

@@ -35,6 +35,7 @@ BEYOND = {
     "reset_application_secret": "and the client secret",
     "get_request_log": "authors of bots see why requests were refused",
     "clear_request_log": "and begin with an empty log",
+    "create_interaction": "people run commands, press buttons and submit modals",
     "count_messages": "clients show how many messages are new, also if they have loaded few",
     "create_attachments": "people's clients and bots send files before their message",
     "delete_attachment": "and take them back",
@@ -162,6 +163,8 @@ def test_operations_use_all_parameters_of_their_path(name: str) -> None:
         "channel_id",
         "webhook_id",
         "webhook_token",
+        "interaction_id",
+        "interaction_token",
     }
     assert operation.status in {
         HTTPStatus.OK,

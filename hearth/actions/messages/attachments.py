@@ -457,6 +457,8 @@ async def _refreshed(here: SignedIn, url: str) -> str | None:
 
 async def _may_see(here: SignedIn, file: StoredFile) -> bool:
     world, me = here.world, here.who.user_id
+    if file.reader_id not in (None, me):
+        return False
     if file.scheduled_id is not None and file.message_id is None and file.user_id != me:
         return False  # Its message is not sent yet.
     key = await world.home_of(file.channel_id)

@@ -213,7 +213,8 @@ async def send_message(
     await here.world.post(here.home, entry, MessageCreate(message, referenced, nonce))
     here.world.preview_links(here.home, message)
     user = WEBHOOK if message.by_webhook else here.world.known_user(message.author_id)
-    if user is not None and not (message.reference or message.mentions or message.attachments):
+    more = message.reference or message.mentions or message.attachments or message.interaction
+    if user is not None and not more:
         return message_object(message, user, nonce=nonce)  # The message refers to nothing else.
     return await _answer(here, message, nonce, new=True)
 
@@ -310,7 +311,10 @@ async def compose_edit(
     # They stay as long as an embed shows them.
     in_embeds = embedded(values.get("embeds", before.embeds), left_out)
     values["attachments"] = (*files, *in_embeds)
-    if edits:
+    if edits and before.flags & MessageFlag.LOADING:
+        # A deferred answer gets its first content. That does not count as an edit.
+        values["flags"] = values.get("flags", before.flags) & ~MessageFlag.LOADING
+    elif edits:
         values["edited_at_ms"] = here.world.wall_ms()
     after = keep_previews(before, msgspec.structs.replace(before, **values))
     if own:

@@ -11,7 +11,13 @@ from msgspec import UNSET, UnsetType
 
 from hearth.core.errors import UNKNOWN_MESSAGE, Refused
 from hearth.core.events.messages import concerns
-from hearth.core.models.messages import Message, MessageObject, message_json, message_object
+from hearth.core.models.messages import (
+    Message,
+    MessageObject,
+    add_interaction,
+    message_json,
+    message_object,
+)
 from hearth.core.models.reactions import FAMILY, emoji_of, reaction_object
 from hearth.core.models.users import User, user_json
 from hearth.core.ports.message_log import Attached
@@ -85,9 +91,10 @@ def author_ids(messages: Iterable[Message]) -> set[int]:
 
 
 async def load_named(world: World, messages: Iterable[Message | None]) -> None:
-    """Load the authors and the mentioned users of these messages into memory."""
+    """Load all users that these messages show into memory."""
     there = [message for message in messages if message is not None]
-    await world.load_users(author_ids(there).union(*(each.mentions for each in there)))
+    asking = (each.interaction.user_ids for each in there if each.interaction is not None)
+    await world.load_users(author_ids(there).union(*(each.mentions for each in there), *asking))
 
 
 async def page(
@@ -106,7 +113,7 @@ async def page(
             plain = False
             if message.shows_referenced:
                 ids.append(message.reference.message_id)
-        elif message.mentions:
+        elif message.mentions or message.interaction is not None:
             plain = False
     attached = await world.log.attached(here.channel.id, ids, here.who.user_id, cold=cold)
     authors = author_ids(messages)
@@ -170,6 +177,7 @@ def show(
     author = user(message.author_id)
     files = here.world.files(message.channel_id, message.attachments)
     shown = message_object(message, author, named, other, with_content=with_content, files=files)
+    add_interaction(shown, message, user)
     return _attach(here, shown, attached.get(message.id))
 
 

@@ -125,6 +125,11 @@ class Event(Struct, gc=False):
         """The user who gets the event, or whom the event is about."""
         raise NotImplementedError
 
+    @property
+    def shard_key(self) -> int:
+        """The guild whose shard gets an event for one bot. 0 means the first shard."""
+        return 0
+
     def concerns(self, user_id: int) -> bool:
         """Return whether a bot may read the content without the intent."""
         return False

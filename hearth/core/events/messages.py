@@ -9,6 +9,7 @@ from hearth.core.models.members import Member, member_object
 from hearth.core.models.messages import (
     Message,
     MessageObject,
+    add_interaction,
     in_event,
     mention_json,
     message_object,
@@ -79,6 +80,8 @@ class MessageCreate(Event):
             with_content=with_content,
             files=at.files(message.channel_id, message.attachments),
         )
+        if message.interaction is not None:
+            add_interaction(shown, message, at.user)
         if guild is None:
             for channel in snapshot.channels.values():
                 shown.channel_type = channel.type

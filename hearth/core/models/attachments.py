@@ -58,6 +58,7 @@ class StoredFile(Struct, frozen=True, gc=False, kw_only=True):
 
     `message_id` is None until the journal has reached the message. `user_id` is the sender, None
     for files of early versions. `scheduled_id` is the scheduled message that has the file.
+    With `reader_id`, only this user can renew the address: an interaction has the file.
     """
 
     id: int
@@ -70,6 +71,7 @@ class StoredFile(Struct, frozen=True, gc=False, kw_only=True):
     user_id: int | None = None
     title: str | None = None
     scheduled_id: int | None = None
+    reader_id: int | None = None
 
 
 class PendingUpload(FileContent, frozen=True, gc=False, kw_only=True):

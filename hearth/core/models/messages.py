@@ -1,6 +1,6 @@
 """Messages as they are stored, sent and shown (Discord reference, "Message resource")."""
 
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from enum import IntEnum
 from functools import lru_cache
 from typing import Annotated, Any, Literal
@@ -25,6 +25,13 @@ from hearth.core.models.embeds import (
     embeds_with_files,
     refers_to_files,
 )
+from hearth.core.models.interaction_metadata import (
+    InteractionRecord,
+    InteractionType,
+    MessageInteractionObject,
+    MetadataObject,
+    metadata_object,
+)
 from hearth.core.models.members import Member, PartialMemberObject, partial_member_json
 from hearth.core.models.reactions import ReactionObject
 from hearth.core.models.stickers import StickerItem, StickerItemObject, sticker_item
@@ -44,14 +51,23 @@ class MessageType(IntEnum):
     CHANNEL_PINNED_MESSAGE = 6
     USER_JOIN = 7
     REPLY = 19
+    CHAT_INPUT_COMMAND = 20
+    CONTEXT_MENU_COMMAND = 23
     STAGE_START = 27
     STAGE_END = 28
     STAGE_SPEAKER = 29
     STAGE_TOPIC = 31
 
 
-WRITTEN = frozenset({MessageType.DEFAULT, MessageType.REPLY})
-"""Types that people write. All others are system messages, which cannot be edited."""
+WRITTEN = frozenset(
+    {
+        MessageType.DEFAULT,
+        MessageType.REPLY,
+        MessageType.CHAT_INPUT_COMMAND,
+        MessageType.CONTEXT_MENU_COMMAND,
+    }
+)
+"""Types that people and bots write. All others are system messages, which cannot be edited."""
 
 LASTING = frozenset(range(1, 6))
 """System messages that cannot be deleted (reference, "Message types")."""
@@ -61,6 +77,8 @@ class MessageFlag(IntEnum):
     """Bits of a message's `flags`."""
 
     SUPPRESS_EMBEDS = 1 << 2
+    EPHEMERAL = 1 << 6
+    LOADING = 1 << 7
     SUPPRESS_NOTIFICATIONS = 1 << 12
     IS_VOICE_MESSAGE = 1 << 13
     IS_COMPONENTS_V2 = 1 << 15
@@ -119,6 +137,7 @@ class Message(Struct, frozen=True, gc=False, cache_hash=True, array_like=True, k
     call: CallRecord | None = None
     components: bytes | None = None
     via: Via | None = None
+    interaction: InteractionRecord | None = None
 
     @property
     def by_webhook(self) -> bool:
@@ -195,6 +214,8 @@ class MessageObject(Struct, gc=False, kw_only=True):
     call: CallRecordObject | UnsetType = UNSET
     webhook_id: str | UnsetType = UNSET
     application_id: str | UnsetType = UNSET
+    interaction_metadata: MetadataObject | UnsetType = UNSET
+    interaction: MessageInteractionObject | UnsetType = UNSET
 
 
 NO_EMBEDS = Raw(b"[]")
@@ -309,6 +330,17 @@ def message_json(message: Message, author: User) -> MessageObject:
     Many readers load the same pages, so each message is rendered once.
     """
     return raw(message_object(message, author))
+
+
+def add_interaction(shown: MessageObject, message: Message, user: Callable[[int], User]) -> None:
+    """Add the interaction that a message answers, if there is one. `user` returns loaded users."""
+    about = message.interaction
+    if about is not None:
+        shown.interaction_metadata = metadata = metadata_object(about, user)
+        if about.type == InteractionType.COMMAND:
+            shown.interaction = MessageInteractionObject(
+                id=metadata.id, type=about.type, name=about.name, user=metadata.user
+            )
 
 
 def _reference_object(reference: MessageReference) -> MessageReferenceObject:

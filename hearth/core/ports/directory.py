@@ -15,6 +15,7 @@ from hearth.core.ports.commands import Commands
 from hearth.core.ports.devices import Devices
 from hearth.core.ports.files import Files
 from hearth.core.ports.guilds import Guilds
+from hearth.core.ports.interactions import AnsweredInteractions
 from hearth.core.ports.mail import Mail
 from hearth.core.ports.notifying import Notifying
 from hearth.core.ports.oauth import OAuth
@@ -29,6 +30,7 @@ from hearth.core.ports.webhooks import Webhooks
 
 class Directory(
     Accounts,
+    AnsweredInteractions,
     Applications,
     Commands,
     Devices,

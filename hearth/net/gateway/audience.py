@@ -49,7 +49,7 @@ class Audience:
     def tell_user(
         self, event: Event, home: Home | None, sessions: Sequence[Session] | None = None
     ) -> None:
-        """Tell a user's sessions, or only `sessions`. Bots are told on their first shard."""
+        """Tell a user's sessions, or only `sessions`. Bots are told on one shard."""
         if self._arrivals:
             for arrival in self._arrivals.of(event.user_id):
                 if isinstance(event, FriendPresence):
@@ -61,7 +61,7 @@ class Audience:
         if sessions:
             payload = Payload(event.name, _encode(event.data(home or self._world.nowhere)))
             for session in sessions:
-                if session.intents & event.intent and in_shard(0, session.shard):
+                if session.intents & event.intent and in_shard(event.shard_key, session.shard):
                     self._pump.tell(session, payload)
 
     def tell_recipients(self, event: Event, home: Home, snapshot: Snapshot) -> None:

@@ -25,6 +25,7 @@ from hearth.core.models.voice import KeptVoice
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.ports.failures import StorageAway
 from hearth.core.ports.shelf import Shelf, Shelved
+from hearth.core.seal import NONCE_BYTES, opened, ticket
 from hearth.net.gateway.codec import Payload
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.followed import Wish
@@ -73,6 +74,18 @@ SHELVED = b"shelved "
 
 SHELF_S = 2.0
 """Seconds for storing sessions on the shelf. Afterwards they go into the file."""
+
+
+WITH_TOKEN = "INTERACTION_CREATE"  # noqa: S105 - the name of an event
+"""The event that contains a token. It is saved encrypted, as a JSON string."""
+
+
+def _sealed(key: bytes, json: bytes) -> bytes:
+    return b'"%s"' % ticket(key, GROUP, json, os.urandom(NONCE_BYTES)).encode()
+
+
+def _opened(key: bytes, json: bytes) -> bytes:
+    return opened(key, GROUP, json.decode().strip('"')) or b"null"
 
 
 class Payloads:
@@ -141,7 +154,8 @@ async def save(gateway: Gateway, path: Path, shelf: Shelf | None = None) -> None
     sessions = [
         describe(gateway, session, table.places(session)) for session in gateway.sessions.values()
     ]
-    payloads = table.rows
+    key = gateway.world.settings.key
+    payloads = [(t, _sealed(key, d) if t == WITH_TOKEN else d) for t, d in table.rows]
     voice = keep_voice(gateway.world)
     data = Saved(FORMAT, gateway.world.clock.wall(), payloads, sessions, voice)
     content = msgspec.msgpack.encode(data)
@@ -216,7 +230,10 @@ async def restore(gateway: Gateway, path: Path, shelf: Shelf | None = None) -> N
     age = world.clock.wall() - data.wall
     if data.format != FORMAT or not 0 <= age < DETACHED_S:
         return
-    payloads = [Payload(t, d) for t, d in data.payloads]
+    payloads = [
+        Payload(t, _opened(world.settings.key, d) if t == WITH_TOKEN else d)
+        for t, d in data.payloads
+    ]
     for one in data.sessions:
         session = rebuild(one, payloads)
         homes = await gateway.hub.open(session, one.guilds)

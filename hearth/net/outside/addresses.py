@@ -124,6 +124,10 @@ class Outside:
             **options,
         )
 
+    def is_allowed(self, url: URL) -> bool:
+        """Return whether the operator has named the host of a URL."""
+        return (url.raw_host, url.port) in self._allowed
+
     def check(self, url: URL) -> None:
         """Raise `Refused` if the URL alone is reason enough. Names are checked when resolved."""
         host, port = url.raw_host, url.port

@@ -288,7 +288,7 @@ class Rest:
                 sent.query = decode_query(operation.query, request.query)
             if operation.body is not None:
                 sent.body, sent.uploads = await read_body(
-                    self.world, params.get("webhook_id", who.user_id), request, operation, check
+                    self.world, operation.scope.sender(who, params), request, operation, check
                 )
                 if self.world.direct is not None:
                     await take_in_named(self.world, who.user_id, sent.body)

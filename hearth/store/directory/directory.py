@@ -23,6 +23,7 @@ from hearth.store.directory.emojis import EmojiQueries
 from hearth.store.directory.entering import EnteringQueries
 from hearth.store.directory.exports import ExportQueries
 from hearth.store.directory.guilds import GuildQueries
+from hearth.store.directory.interactions import InteractionQueries
 from hearth.store.directory.invites import InviteQueries
 from hearth.store.directory.mail import MailQueries
 from hearth.store.directory.members import MemberQueries
@@ -58,6 +59,7 @@ class SqlDirectory(
     EnteringQueries,
     ExportQueries,
     GuildQueries,
+    InteractionQueries,
     InviteQueries,
     MailQueries,
     MemberQueries,

@@ -25,6 +25,7 @@ from hearth.store.directory.devices import DEVICE_USES, DEVICES
 from hearth.store.directory.emojis import EMOJI_IMAGES, EMOJIS
 from hearth.store.directory.exports import HARVESTS
 from hearth.store.directory.guilds import GUILDS
+from hearth.store.directory.interactions import EPHEMERAL_MESSAGES, INTERACTIONS
 from hearth.store.directory.invites import INVITES
 from hearth.store.directory.mail import DIGESTS, KNOWN_DEVICES, LETTERS, MAIL_ADDRESSES
 from hearth.store.directory.members import MEMBERS
@@ -107,6 +108,8 @@ TABLES: tuple[Table[Any], ...] = (
     DISMISSED_MENTIONS,
     SAVED_MESSAGES,
     SCHEDULED_MESSAGES,
+    INTERACTIONS,
+    EPHEMERAL_MESSAGES,
     HARVESTS,
     ASSETS,
     ATTACHMENTS,

@@ -42,6 +42,8 @@ _SUBJECTS = {
     "stickers": "stickers",
     "attachments": "files",
     "scheduled_messages": "scheduled messages",
+    "interactions": "interactions",
+    "ephemeral_messages": "ephemeral messages",
 }
 """The tables that people miss rows of, with their names for the operator."""
 
