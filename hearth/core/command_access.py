@@ -14,7 +14,9 @@ from hearth.core.models.commands import (
     CommandPermissions,
     CommandType,
 )
+from hearth.core.models.guilds import Snapshot
 from hearth.core.models.members import Member
+from hearth.core.models.users import Application
 from hearth.core.permissions import P
 
 Overwrites = Mapping[int, bool]
@@ -24,6 +26,11 @@ Overwrites = Mapping[int, bool]
 def overwrites_for(id: int, stored: Iterable[CommandPermissions]) -> Overwrites:
     """Return the overwrites of the command or the application `id`."""
     return {one.id: one.permission for each in stored if each.id == id for one in each.overwrites}
+
+
+def is_installed(snapshot: Snapshot, application: Application) -> bool:
+    """Return whether an application was added to a guild or a DM, with its bot or without."""
+    return application.bot_id in snapshot.members or application.bot_id in snapshot.integrations
 
 
 def exists_in_guilds(command: Command) -> bool:

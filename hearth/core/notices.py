@@ -175,7 +175,7 @@ def icon_of(user: User) -> str:
 _MARKUP: Final = re.compile(
     r"<@!?(?P<user>\d{1,19})>|<@&(?P<role>\d{1,19})>|<#(?P<channel>\d{1,19})>"
     r"|<a?:(?P<emoji>\w{1,32}):\d{1,19}>|\|\|(?P<spoiler>(?s:.+?))\|\|"
-    r"|(?P<marks>```|\*\*|~~|__|`)"
+    r"|<(?P<command>/[^\n<>:]{1,98}):\d{1,19}>|(?P<marks>```|\*\*|~~|__|`)"
 )
 
 
@@ -189,6 +189,8 @@ def plain_text(message: Message, name: Callable[[str, int], str], words: Notices
         kind = found.lastgroup or ""
         if kind in ("user", "role", "channel"):
             return ("#" if kind == "channel" else "@") + name(kind, int(found[kind]))
+        if kind == "command":
+            return found[kind]
         if kind == "emoji":
             return f":{found[kind]}:"
         return words.spoiler if kind == "spoiler" else ""

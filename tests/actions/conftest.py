@@ -23,7 +23,8 @@ def _cheap_hashes() -> Iterator[None]:
 
 
 ON_POSTGRES = frozenset(
-    f"test_{name}" for name in ("bans", "mentions", "private", "relationships", "unread")
+    f"test_{name}"
+    for name in ("bans", "commands", "mentions", "private", "relationships", "unread")
 )
 """Files whose tests run on PostgreSQL too: those with the most SQL."""
 

@@ -11,6 +11,7 @@ from hearth.core.errors import (
     MISSING_ACCESS,
     UNKNOWN_APPLICATION_COMMAND,
 )
+from hearth.core.models.integrations import Integration
 from hearth.core.models.members import Member
 from hearth.core.models.users import Application, User
 from hearth.core.operations import Bearer, Principal
@@ -187,6 +188,24 @@ async def test_the_index_follows_commands_and_bots(den: House) -> None:
     assert (await index(den))["version"] != before["version"]
     await den.call("delete_guild_member", ANN, guild_id=GUILD, user_id=BOT)
     assert await names() == []
+
+
+async def test_an_application_needs_no_bot_in_the_guild(den: House) -> None:
+    added = Integration(
+        guild_id=GUILD,
+        application_id=OTHER,
+        bot_id=OTHER,
+        user_id=ANN,
+        scopes=("applications.commands",),
+    )
+    home = await den.owner.home(GUILD)
+    async with home.busy.turn:
+        await den.owner.commit(home, [added], [], [])
+    await den.call("create_application_command", OTHER, slash("a"), application_id=OTHER)
+    assert den.told() == [CHANGED]
+    create = "create_guild_application_command"
+    await den.call(create, OTHER, slash("b"), application_id=OTHER, guild_id=GUILD)
+    assert [each["name"] for each in (await index(den))["application_commands"]] == ["a", "b"]
 
 
 async def test_a_dm_has_the_global_commands_that_are_meant_for_it(den: House) -> None:

@@ -78,6 +78,7 @@ class Reader:
             "An unknown error occurred when fetching the script.",  # The service worker's.
         )
         late = message.location["url"].endswith(("/typing", "/ack"))
+        late = late or "/application-command-index" in message.location["url"]
         # The page requests messages before it knows whether their channel is there.
         early = (
             message.location["url"].endswith("/messages?limit=50")

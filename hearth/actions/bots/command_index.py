@@ -88,6 +88,7 @@ async def _index(
         application = await world.applications.find(each.application_id)
         if application and (rendered := await _rendered(world, each, locale, in_dm=in_dm)):
             lists.append(rendered)
+            await world.load_users([application.bot_id])
             applications[application.id] = IndexedApplication(
                 id=str(application.id),
                 name=application.name,

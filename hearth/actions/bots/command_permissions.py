@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from msgspec.structs import replace
 
 from hearth.actions.bots.commands import IN_GUILD, ONE
-from hearth.core.command_access import allows_member, overwrites_for
+from hearth.core.command_access import allows_member, is_installed, overwrites_for
 from hearth.core.errors import (
     MISSING_ACCESS,
     MISSING_PERMISSIONS,
@@ -107,7 +107,7 @@ async def _application(here: InGuild, application_id: int) -> Application:
     if here.who.kind != "bot":
         here.require(P.MANAGE_GUILD)
     application = await here.world.applications.find(application_id)
-    if application is None or application.bot_id not in here.snapshot.members:
+    if application is None or not is_installed(here.snapshot, application):
         raise Refused(UNKNOWN_APPLICATION)
     if here.who.kind == "bot" and here.who.user_id != application.bot_id:
         raise Refused(MISSING_ACCESS)

@@ -8,6 +8,7 @@ from itertools import islice
 from msgspec.structs import replace
 
 from hearth.actions.bots.scopes import OfApplication
+from hearth.core.command_access import is_installed
 from hearth.core.errors import (
     MAX_COMMANDS,
     MAX_DAILY_COMMANDS,
@@ -50,7 +51,7 @@ ONE = "/{command_id}"
 
 
 class OfApplicationInGuild(OfApplication):
-    """For the bot and the owner of an application whose bot is in the guild `guild_id`."""
+    """For the bot and the owner of an application that was added to the guild `guild_id`."""
 
     holds_guild = True
 
@@ -62,7 +63,7 @@ class OfApplicationInGuild(OfApplication):
     def admit(self) -> None:
         super().admit()
         snapshot = self.home.snapshot
-        if not (snapshot and snapshot.guild and self.application.bot_id in snapshot.members):
+        if not (snapshot and snapshot.guild and is_installed(snapshot, self.application)):
             raise Refused(MISSING_ACCESS)
 
 
@@ -293,11 +294,11 @@ async def _commit(here: OfApplication, save: Sequence[Command], delete: Sequence
     """Store a change and tell the guilds that it concerns. Most starts of a bot change nothing."""
     if not save and not delete:
         return
-    world, bot_id = here.world, here.application.bot_id
+    world, application = here.world, here.application
     await world.write(save, delete)
     if here.holds_guild:
         here.tell([CommandIndexUpdate()])
         return
-    for guild_id in await world.directory.guilds_of(bot_id):
+    for guild_id in await world.directory.guilds_with_commands_of(application):
         with suppress(Refused):  # The guild was deleted meanwhile.
             await call(world, OPERATIONS["announce_commands"], SYSTEM, {"guild_id": guild_id})

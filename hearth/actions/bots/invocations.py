@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from msgspec import Struct
 
-from hearth.core.command_access import exists_in_dms, may_use
+from hearth.core.command_access import exists_in_dms, is_installed, may_use
 from hearth.core.command_values import Argument, Arguments, GivenCommand, Named
 from hearth.core.errors import (
     MISSING_PERMISSIONS,
@@ -78,7 +78,7 @@ def _check_access(
     here: InChannel, application: Application, command: Command, stored: list[CommandPermissions]
 ) -> None:
     snapshot, channel = here.snapshot, here.channel
-    if application.bot_id not in snapshot.members or command.guild_id not in (None, here.home.key):
+    if not is_installed(snapshot, application) or command.guild_id not in (None, here.home.key):
         raise Refused(UNKNOWN_APPLICATION_COMMAND)
     if snapshot.guild is None:
         if channel.type != ChannelType.DM or not exists_in_dms(command):

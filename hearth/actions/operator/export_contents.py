@@ -24,6 +24,7 @@ from hearth.core.file_names import download_name
 from hearth.core.ids import created_ms
 from hearth.core.models.applications import application_object
 from hearth.core.models.attachments import Attachment
+from hearth.core.models.commands import command_object
 from hearth.core.models.devices import device_object
 from hearth.core.models.messages import message_object
 from hearth.core.models.notifying import PREFERENCES, decision_object
@@ -284,13 +285,16 @@ async def _channels(world: World, user_id: int, ids: Sequence[int]) -> list[dict
 
 
 async def _application(world: World, application: Application) -> dict[str, object]:
-    """Return the settings of an application, its emojis and its request log. Secrets stay out."""
+    """Return the settings of an application, its commands, emojis and request log. No secrets."""
     await world.load_users([application.bot_id, application.owner_id])
     bot, owner = world.user(application.bot_id), world.user(application.owner_id)
     emojis = await world.directory.application_emojis(application.id)
     log = await world.directory.request_log(application.id)
+    places = [None, *await world.directory.guilds_with_commands_of(application)]
+    commands = [one for at in places for one in await world.directory.commands(application.id, at)]
     return {
         **to_builtins(application_object(application, bot, owner)),
         "emojis": [{"id": str(each.id), "name": each.name} for each in emojis],
+        "commands": [command_object(each) for each in commands],
         "request_log": () if log is None else log.refusals,
     }

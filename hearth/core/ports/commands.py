@@ -3,6 +3,7 @@
 from typing import Protocol
 
 from hearth.core.models.commands import Command, CommandPermissions, CommandSet
+from hearth.core.models.users import Application
 
 
 class Commands(Protocol):
@@ -24,7 +25,11 @@ class Commands(Protocol):
         ...
 
     async def command_sets(self, guild_id: int) -> list[CommandSet]:
-        """Return the summaries of the global and guild commands of all bots in a guild."""
+        """Return the summaries of the global and guild commands of a guild's applications."""
+        ...
+
+    async def guilds_with_commands_of(self, application: Application) -> list[int]:
+        """Return the guilds that an application was added to, with its bot or without."""
         ...
 
     async def command_permissions(

@@ -1,6 +1,7 @@
 """Application commands and their permissions in SQL."""
 
 from hearth.core.models.commands import Command, CommandPermissions, CommandSet
+from hearth.core.models.users import Application
 from hearth.store.directory.queries import Queries
 from hearth.store.directory.tables import Table
 from hearth.store.sql.database import Value
@@ -8,9 +9,10 @@ from hearth.store.sql.database import Value
 COMMANDS = Table(Command, "commands", ids=["version"])
 COMMAND_PERMISSIONS = Table(CommandPermissions, "command_permissions", ["guild_id", "id"])
 
-_BOTS_OF_GUILD = (
+_INSTALLED = (
     "SELECT a.id FROM applications a"
     " WHERE EXISTS (SELECT 1 FROM members m WHERE m.guild_id = ? AND m.user_id = a.bot_id)"
+    " UNION SELECT application_id FROM integrations WHERE guild_id = ?"
 )
 
 
@@ -32,8 +34,15 @@ class CommandQueries(Queries):
         return found[0] if found else None
 
     async def command_sets(self, guild_id: int) -> list[CommandSet]:
-        where = f"application_id IN ({_BOTS_OF_GUILD}) AND (guild_id IS NULL OR guild_id = ?)"
-        return await self._sets(where, guild_id, guild_id)
+        where = f"application_id IN ({_INSTALLED}) AND (guild_id IS NULL OR guild_id = ?)"
+        return await self._sets(where, guild_id, guild_id, guild_id)
+
+    async def guilds_with_commands_of(self, application: Application) -> list[int]:
+        source = (
+            "FROM (SELECT guild_id FROM members WHERE user_id = ?"
+            " UNION SELECT guild_id FROM integrations WHERE application_id = ?) AS installed"
+        )
+        return await self._ids("guild_id", source, application.bot_id, application.id)
 
     async def _sets(self, where: str, *parameters: Value) -> list[CommandSet]:
         columns = ["application_id", "guild_id", "size", "newest"]

@@ -10,6 +10,7 @@ export type Node =
   | { type: "codeblock"; language: string; text: string }
   | { type: "link"; url: string; children: Node[] }
   | { type: "user" | "role" | "channel"; id: string }
+  | { type: "command"; name: string; commandId: string }
   | { type: "everyone"; text: "@everyone" | "@here" }
   | { type: "emoji"; id: string; name: string; animated: boolean }
   | { type: "time"; seconds: number; style: string };
@@ -71,6 +72,8 @@ export function plain(nodes: Node[], name: (node: Node) => string): string {
       case "channel":
       case "time":
         return name(node);
+      case "command":
+        return `/${node.name}`;
       case "emoji":
         return `:${node.name}:`;
       default:
@@ -215,7 +218,7 @@ const PLAIN = /[^][^\\`<@[h|*_~]*/y;
 
 // All patterns below are sticky: `matchAt` tries them at one place, without copying the rest of the text.
 const TAG =
-  /<(?:@!?(\d{1,20})|@&(\d{1,20})|#(\d{1,20})|(a?):(\w{1,32}):(\d{1,20})|t:(-?\d{1,13})(?::([tTdDfFR]))?)>/y;
+  /<(?:@!?(\d{1,20})|@&(\d{1,20})|#(\d{1,20})|(a?):(\w{1,32}):(\d{1,20})|t:(-?\d{1,13})(?::([tTdDfFR]))?|\/([^\s<>:]{1,64}(?: [^\s<>:]{1,64}){0,2}):(\d{1,20}))>/y;
 const ANGLED = /<((?:https?:\/\/|mailto:)[^\s<>]{1,2000})>/y;
 /** Full-width punctuation and double quotes end an address: they belong to the sentence around it. */
 const BARE = /https?:\/\/[^\s<“”«»、。〈〉《》「」『』【】〔〕〖〗！（），．：；？［］｛｝｡｢｣､]{1,2000}/y;
@@ -309,6 +312,7 @@ function tagged(tag: RegExpExecArray): Node {
   if (tag[2]) return { type: "role", id: tag[2] };
   if (tag[3]) return { type: "channel", id: tag[3] };
   if (tag[6]) return { type: "emoji", id: tag[6], name: tag[5] as string, animated: tag[4] === "a" };
+  if (tag[10]) return { type: "command", name: tag[9] as string, commandId: tag[10] };
   return { type: "time", seconds: Number(tag[7]), style: tag[8] ?? "f" };
 }
 

@@ -10,6 +10,7 @@ import { guilds } from "../store/guilds.ts";
 import { myId } from "../store/session.ts";
 import { follow } from "../ui/router.ts";
 import { CodeBlock } from "./CodeBlock.tsx";
+import { commandHooks } from "./commands/hooks.ts";
 import styles from "./Markdown.module.css";
 import { nameOf } from "./plainText.ts";
 import { showProfile } from "./profile.ts";
@@ -104,6 +105,12 @@ function one(node: Node, how: How): JSX.Element {
         <time class={styles.time} title={full(node.seconds * 1000)}>
           {nameOf(node, how.guildId)}
         </time>
+      );
+    case "command":
+      return (
+        <button type="button" class={styles.mention} onClick={() => commandHooks()?.open(node.commandId, node.name)}>
+          <bdi>/{node.name}</bdi>
+        </button>
       );
     case "everyone":
       return <span class={styles.mention}>{node.text}</span>;

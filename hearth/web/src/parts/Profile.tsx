@@ -20,6 +20,7 @@ import { Button, IconButton } from "../ui/Button.tsx";
 import { below, Menu, type MenuItem, type Spot } from "../ui/Menu.tsx";
 import { navigate } from "../ui/router.ts";
 import { attempt, say } from "../ui/toast.tsx";
+import { commandHooks } from "./commands/hooks.ts";
 import { CustomStatus } from "./CustomStatus.tsx";
 import { openDialog } from "./dialogs.ts";
 import { Face } from "./Face.tsx";
@@ -88,6 +89,12 @@ export default function Profile(props: { shown: Shown }): JSX.Element {
   };
   const items = (): MenuItem[] => {
     const list: MenuItem[] = [];
+    // The menu of apps takes the place of the profile.
+    const leave = () => {
+      hideProfile();
+      return beside;
+    };
+    list.push(...(commandHooks()?.menu(2, id, leave) ?? []));
     const type = relation();
     if (!own && !user()?.bot) {
       if (type === RelationshipType.FRIEND) {

@@ -1,4 +1,5 @@
 // Entries of the audit log in words: what was done, and each change with its old and new value.
+import { allChannels, type Limit, TargetType } from "../core/commands.ts";
 import { names } from "../core/permissions.ts";
 import { clockTime, longDate } from "../core/time.ts";
 import type { AuditChange, AuditEntry, Id } from "../core/types.ts";
@@ -9,7 +10,7 @@ import { span } from "./durations.ts";
 import { wordsOf } from "./permissionWords.ts";
 
 /** The actions that the log can be filtered by, in the order of the menu. */
-const ORDER = [1, 10, 11, 12, 13, 14, 15, 20, 22, 23, 24, 25, 28, 30, 31, 32, 40, 41, 42, 60, 61, 62, 90, 91, 92, 72, 73, 74, 75] as const;
+const ORDER = [1, 10, 11, 12, 13, 14, 15, 20, 22, 23, 24, 25, 28, 30, 31, 32, 40, 41, 42, 60, 61, 62, 90, 91, 92, 72, 73, 74, 75, 121] as const;
 export const ACTIONS: [value: string, text: string][] = ORDER.map((type) => [String(type), text.kinds[type]]);
 
 /** Values that say nothing about something that was created or deleted. */
@@ -101,6 +102,8 @@ export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(entry
       return deeds.pinned({ by, name, channel: where });
     case 75:
       return deeds.unpinned({ by, name, channel: where });
+    case 121:
+      return deeds.commandsLimited({ by, name: nameIn(guildId, options.application_id ?? "") });
     default:
       return deeds.unknown({ by, type: String(entry.action_type) });
   }
@@ -116,6 +119,7 @@ export interface Line {
 export function linesOf(entry: AuditEntry, guildId: Id): Line[] {
   return (entry.changes ?? []).flatMap((change) => {
     if (SILENT.has(change.key)) return [];
+    if (entry.action_type === 121) return [limitLine(change, guildId)];
     if (["permissions", "allow", "deny"].includes(change.key)) return bits(change);
     const [was, is] = [shown(change.key, change.old_value, guildId), shown(change.key, change.new_value, guildId)];
     if (was === is) return [];
@@ -124,6 +128,16 @@ export function linesOf(entry: AuditEntry, guildId: Id): Line[] {
     if (!both && (change.key === "name" || change.key === "position" || NOTHING.has(was ?? is ?? ""))) return [];
     return [{ what: (text.fields as Record<string, string>)[change.key] ?? change.key.replace(/_/g, " "), was, is }];
   });
+}
+
+/** Return the change of a command's limit for one role, member or channel. */
+function limitLine({ key, old_value, new_value }: AuditChange, guildId: Id): Line {
+  const [was, is] = [old_value, new_value] as (Limit | undefined)[];
+  const type = (was ?? is)?.type;
+  const role = `@${roles[guildId]?.[key]?.name.replace(/^@/, "") ?? text.deleted}`;
+  const what = type === TargetType.USER ? nameIn(guildId, key) : type === TargetType.ROLE ? role : key === allChannels(guildId) ? text.allChannels : channelOf(key);
+  const said = (limit?: Limit) => limit && (limit.permission ? text.commandAllowed : text.commandDenied);
+  return { what, was: said(was), is: said(is) };
 }
 
 /** Return the permissions that were added and removed. */

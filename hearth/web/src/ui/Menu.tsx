@@ -11,6 +11,8 @@ export interface MenuItem {
   icon?: IconName;
   /** A sign before the text. */
   sign?: JSX.Element;
+  /** Faint text after the text. */
+  note?: string;
   bad?: boolean;
   checked?: boolean;
   /** Draw a line above this item. */
@@ -92,6 +94,7 @@ export function Menu(props: { label: string; at: Spot; items: MenuItem[]; onClos
           >
             {item().sign}
             <span class="grow">{item().text}</span>
+            {item().note && <bdi class="soft small cut">{item().note}</bdi>}
             <Show when={item().checked ? "check" : item().icon}>{(name) => <Icon name={name()} size={18} />}</Show>
           </button>
         )}

@@ -21,6 +21,7 @@ import { IconButton } from "../../ui/Button.tsx";
 import { narrow, touch } from "../../ui/media.ts";
 import { longPress } from "../../ui/press.ts";
 import { say } from "../../ui/toast.tsx";
+import { commandHooks } from "../commands/hooks.ts";
 import { openPicker } from "../EmojiPickerHost.tsx";
 import { Closed } from "./Closed.tsx";
 import { completion, Suggestions } from "./Suggestions.tsx";
@@ -33,6 +34,8 @@ import { SlowMode } from "./SlowMode.tsx";
 import { typeAnywhere } from "./typeAnywhere.ts";
 import { Typing } from "./Typing.tsx";
 
+const loadCommands = () => import("../commands/Commands.tsx");
+const Commands = lazy(loadCommands);
 const Recorder = lazy(() => import("./Recorder.tsx"));
 const loadScheduledLine = () => import("./ScheduledLine.tsx");
 const ScheduledLine = lazy(loadScheduledLine);
@@ -57,8 +60,9 @@ interface Open {
   editing: Id | null;
 }
 
-/** Whether the line about scheduled messages has been loaded. */
+/** Whether the line about scheduled messages and the commands of bots have been loaded. */
 const [lineLoaded, setLineLoaded] = createSignal(false);
+const [commandsLoaded, setCommandsLoaded] = createSignal(false);
 
 export function Composer(props: { channel: Channel; name: string }): JSX.Element {
   const id = props.channel.id;
@@ -86,7 +90,8 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   const ready = () => text().trim() !== "" || uploadsIn(id).length > 0;
   const left = () => LONGEST - [...text()].length;
 
-  const add = (files: Iterable<File>) => {
+  const add = (files: File[]) => {
+    if (commandHooks()?.takeFile(files[0])) return;
     if (!canAttach()) return say(composer.files.notAllowed, true);
     const over = attach(id, files);
     if (over) say(composer.files.tooMany({ count: over, most: MOST_FILES }), true);
@@ -104,6 +109,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   const names = completion(() => props.channel, () => area, insert);
   typeAnywhere(() => area);
   whenSettled(() => loadScheduledLine().then(() => setLineLoaded(true)));
+  whenSettled(() => loadCommands().then(() => setCommandsLoaded(true)));
 
   createEffect(on(() => draftOf(id), (kept) => kept !== text() && setText(kept), { defer: true }));
   createEffect(on(replyingTo, () => setPing(true), { defer: true }));
@@ -160,7 +166,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
     if (last) setEditing(last);
   };
   const keys = (event: KeyboardEvent) => {
-    if (event.isComposing || names.key(event)) return;
+    if (event.isComposing || commandHooks()?.key(event) || names.key(event)) return;
     // On phones, Enter starts a new line.
     if (event.key === "Enter" && !event.shiftKey && !matchMedia("(pointer: coarse)").matches) {
       event.preventDefault();
@@ -180,6 +186,11 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
     <div class={styles.composer}>
       <Replying guildId={guildId()} ping={ping()} onPing={setPing} />
       <Suggestions from={names} guildId={guildId()} />
+      <Show when={commandsLoaded()}>
+        <Suspense>
+          <Commands channel={props.channel} text={text()} writable={can()} area={() => area} write={write} />
+        </Suspense>
+      </Show>
       <Show when={can()} fallback={<Closed channel={props.channel} label={label()} text={text()} />}>
         <Show when={uploadsIn(id).length}>
           <Suspense>
@@ -198,7 +209,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
             />
           </Suspense>
         </Show>
-        <div class={styles.box} hidden={recording()}>
+        <div class={styles.box} hidden={recording() || commandHooks()?.filling()}>
           <Show when={canAttach()}>
             <input
               ref={picker}
@@ -224,8 +235,8 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
             aria-label={composer.placeholder({ channel: label() })}
             autocomplete="off"
             aria-autocomplete="list"
-            aria-controls={names.choices().length ? "choices" : undefined}
-            aria-activedescendant={names.choices().length ? `choice${names.chosen()}` : undefined}
+            aria-controls={names.choices().length || commandHooks()?.highlighted() ? "choices" : undefined}
+            aria-activedescendant={names.choices().length ? `choice${names.chosen()}` : commandHooks()?.highlighted()}
             onInput={input}
             onKeyDown={keys}
             onBlur={names.close}

@@ -1,0 +1,164 @@
+// The commands of bots at the composer of a channel: the picker, the fields of the chosen command, and the "Apps" menu.
+import { createEffect, createMemo, createSignal, type JSX, on, onCleanup, Show } from "solid-js";
+import { loadCommands } from "../../actions/commands.ts";
+import { CommandType, type Entry, OptionType, restAfter, search } from "../../core/commands.ts";
+import { fieldsIn } from "../../core/commandValues.ts";
+import type { Channel, Id } from "../../core/types.ts";
+import { commands as words } from "../../i18n/commands.ts";
+import { commandDraft, commandsOf, isCurrent, outdate, placeOf, setCommandDraft, usableIn } from "../../store/commands.ts";
+import { nameIn } from "../../store/guilds.ts";
+import { session } from "../../store/session.ts";
+import { atPointer, Menu, type MenuItem, type Spot } from "../../ui/Menu.tsx";
+import { say } from "../../ui/toast.tsx";
+import { Face } from "../Face.tsx";
+import { CommandForm } from "./CommandForm.tsx";
+import { commandHooks, type Hooks, setCommandHooks } from "./hooks.ts";
+import { List, navigation } from "./List.tsx";
+import { runFromMenu } from "./run.ts";
+
+/** Longest wait before changed commands load again. The wait is random, so that the members of a community do not all ask at once. */
+const SPREAD_MS = 2000;
+
+interface Props {
+  channel: Channel;
+  /** The text of the composer, and whether the person may write there. */
+  text: string;
+  writable: boolean;
+  area: () => HTMLTextAreaElement | undefined;
+  write: (text: string) => void;
+}
+
+export default function Commands(props: Props): JSX.Element {
+  const { id, guild_id: guildId } = props.channel;
+  const place = createMemo(() => placeOf(props.channel));
+  const known = createMemo(() => commandsOf(place()));
+  const usable = createMemo(() => usableIn(props.channel, known()));
+  const slash = createMemo(() => usable().filter((one) => one.command.type === CommandType.SLASH));
+  const botName = (botId: Id) => nameIn(guildId, botId);
+  const draft = () => (props.writable ? commandDraft(id) : undefined);
+
+  const [failed, setFailed] = createSignal(false);
+  const load = () => {
+    const at = place();
+    if (at) void loadCommands(at).then(() => setFailed(false), () => setFailed(true));
+  };
+  createEffect(() => {
+    const at = place();
+    if (!at || session.connection !== "ready" || isCurrent(at)) return;
+    const timer = setTimeout(load, known() && !wanted() && !draft() ? Math.random() * SPREAD_MS : 0);
+    onCleanup(() => clearTimeout(timer));
+  });
+
+  const [dismissed, setDismissed] = createSignal(false);
+  const [focused, setFocused] = createSignal(document.activeElement === props.area());
+  const typed = () => props.text.slice(1);
+  const wanted = createMemo(() => props.text.startsWith("/") && !dismissed() && !draft() && focused() && place() !== undefined);
+  const waiting = () => wanted() && !known() && !failed() && session.connection === "ready";
+  const found = createMemo(() => (wanted() ? search(slash(), typed(), botName) : []));
+  const list = navigation(found, () => 0);
+  const follow = (event: FocusEvent) => event.target === props.area() && setFocused(event.type === "focusin");
+  for (const name of ["focusin", "focusout"] as const) {
+    addEventListener(name, follow);
+    onCleanup(() => removeEventListener(name, follow));
+  }
+  // No event tells of changes in a DM.
+  createEffect(on(wanted, (open) => open && (!guildId || failed()) && outdate(place() as Id)));
+
+  const begin = (entry: Entry, rest = "") => setCommandDraft(id, { entry, fields: fieldsIn(entry, rest), errors: new Map() });
+  const choose = (entry: Entry) => {
+    begin(entry, restAfter(entry, typed()) ?? "");
+    props.write("");
+  };
+  createEffect(
+    on([() => props.text, known], () => {
+      if (!props.text.startsWith("/")) setDismissed(false);
+      // A space after the whole name chooses a command, unless several bots have it.
+      const [only, other] = found();
+      if (only && !other && restAfter(only, typed()) !== null) choose(only);
+    }, { defer: true }),
+  );
+
+  const [apps, setApps] = createSignal<{ at: Spot; items: MenuItem[] }>();
+  const hooks: Hooks = {
+    highlighted: () => list.highlighted(),
+    filling: () => draft() !== undefined,
+    key(event) {
+      if (!found().length && !waiting()) return false;
+      const entry = list.current();
+      if (event.key === "Escape") setDismissed(true);
+      else if ((event.key === "Enter" || (event.key === "Tab" && entry)) && !event.shiftKey) entry && choose(entry);
+      else if (!list.move(event)) return false;
+      event.preventDefault();
+      event.stopPropagation();
+      return true;
+    },
+    takeFile(file) {
+      const now = draft();
+      const options = now?.entry.options.filter((one) => one.type === OptionType.ATTACHMENT) ?? [];
+      const option = options.find((one) => !now?.fields.get(one.name)?.file) ?? options[0];
+      if (now && option && file) setCommandDraft(id, { ...now, fields: new Map(now.fields).set(option.name, { text: "", file }), errors: new Map() });
+      return option !== undefined;
+    },
+    async open(commandId, name) {
+      if (place()) await loadCommands(place() as Id).catch(() => {});
+      const all = props.writable ? slash().filter((one) => one.command.id === commandId) : [];
+      const entry = all.find((one) => one.name === name) ?? (all.length === 1 ? all[0] : undefined);
+      if (entry) return begin(entry);
+      if (!all.length) return say(failed() ? words.notLoaded : words.gone, true);
+      // The mention names a command whose subcommand is still to be chosen.
+      setCommandDraft(id, undefined);
+      if (!props.text) props.write(`/${name} `);
+      props.area()?.focus();
+    },
+    menu(type, targetId, at) {
+      const entries = usable().filter((one) => one.command.type === type);
+      const item = (entry: Entry, index: number): MenuItem => ({
+        text: entry.label,
+        sign: <Face id={entry.botId} guildId={guildId} size={20} />,
+        note: botName(entry.botId),
+        apart: index > 0 && entries[index - 1]?.botId !== entry.botId,
+        run: () => void runFromMenu(id, entry, targetId),
+      });
+      const run = (event: MouseEvent) => {
+        const spot = at();
+        setApps({ at: event.detail ? atPointer(event.clientX, event.clientY) : spot, items: entries.map(item) });
+      };
+      return entries.length ? [{ text: words.apps, icon: "slash", run }] : [];
+    },
+  };
+  setCommandHooks(hooks);
+  onCleanup(() => commandHooks() === hooks && setCommandHooks(undefined));
+
+  return (
+    <>
+      <Show when={found().length || waiting()}>
+        <List
+          label={words.list}
+          of={list}
+          status={waiting() ? words.loading : undefined}
+          heading={(entry, before) => !typed() && entry.botId !== before?.botId && botName(entry.botId)}
+          onChoose={choose}
+        >
+          {(entry) => (
+            <>
+              <Face id={entry.botId} guildId={guildId} size={28} />
+              <span class="grow" data-lines>
+                <bdi class="cut">
+                  <b>/{entry.label}</b>
+                </bdi>
+                <bdi class="soft small cut">{entry.description}</bdi>
+              </span>
+              <bdi class="soft small cut" data-owner>
+                {botName(entry.botId)}
+              </bdi>
+            </>
+          )}
+        </List>
+      </Show>
+      <Show when={draft()?.entry} keyed>
+        {(entry) => <CommandForm channel={props.channel} entry={entry} usable={slash()} onClose={() => props.area()?.focus()} />}
+      </Show>
+      <Show when={apps()}>{(menu) => <Menu label={words.apps} at={menu().at} items={menu().items} onClose={() => setApps(undefined)} />}</Show>
+    </>
+  );
+}
