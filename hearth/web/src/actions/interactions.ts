@@ -4,15 +4,15 @@ import { fullName, InteractionType, type Invocation, type Modal, type Suggestion
 import { Refusal, reasonOf } from "../core/refusal.ts";
 import { makeNonce } from "../core/snowflake.ts";
 import type { Id, Message } from "../core/types.ts";
-import { locale, language } from "../i18n/index.ts";
+import { language } from "../i18n/index.ts";
 import { interactions as words } from "../i18n/interactions.ts";
 import { channels } from "../store/channels.ts";
-import { type Attempt, awaitOutcome, begin, closeModal, conclude, dismiss, fail, isBusy, modal, type Outcome } from "../store/interactions.ts";
+import { accepted, type Attempt, awaitOutcome, begin, closeModal, conclude, dismiss, fail, isBusy, modal, type Outcome } from "../store/interactions.ts";
 import { session } from "../store/session.ts";
 import { upload } from "./uploads.ts";
 
-/** Time after which an interaction counts as unanswered if the server's event about it got lost. */
-const LOST_MS = 15_000;
+/** The person's language, with the region that the browser names. */
+const LOCALE = navigator.languages.find((one) => one.split("-")[0] === language) ?? language;
 
 const newNonce = () => makeNonce(Date.now(), Math.random);
 
@@ -36,16 +36,15 @@ async function send(sent: Sent, files: File[] = [], signal?: AbortSignal): Promi
   const nonce = newNonce();
   // The answer can arrive before the reply to the request.
   const outcome = new Promise<Outcome>((done) => awaitOutcome(nonce, done));
-  const giveUp = () => conclude(nonce, { answered: false });
-  const place = { guild_id: channels[sent.channel_id]?.guild_id, session_id: session.sessionId, locale: locale ?? navigator.languages.find((one) => one.startsWith(language)) ?? language };
+  const place = { guild_id: channels[sent.channel_id]?.guild_id, session_id: session.sessionId, locale: LOCALE };
   try {
     await request("POST", "/interactions", { body: { ...sent, ...place, data, nonce }, signal });
   } catch (error) {
-    giveUp();
+    conclude(nonce, { answered: false });
     throw error;
   }
-  const timer = setTimeout(giveUp, LOST_MS);
-  return { outcome: outcome.finally(() => clearTimeout(timer)) };
+  accepted(nonce);
+  return { outcome };
 }
 
 /** Show an attempt until its bot answers, or its failure. Throws `Refusal` after it has noted the failure. */

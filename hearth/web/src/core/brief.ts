@@ -9,6 +9,7 @@ export function brief(message: Message): string {
   if (text) return text;
   const sticker = message.sticker_items?.[0];
   if (sticker) return messages.brief.sticker({ name: sticker.name });
+  if (message.flags & MessageFlag.LOADING) return messages.brief.thinking;
   if (message.flags & MessageFlag.VOICE) return messages.brief.voice;
   if (message.attachments.length) return messages.brief.files;
   return message.embeds.length ? message.embeds[0]?.title || messages.brief.embed : messages.brief.none;

@@ -47,3 +47,6 @@ export function fullName({ command, options }: Invocation): string {
   for (let first = options?.[0]; first && first.type <= 2; first = first.options?.[0]) names.push(first.name);
   return names.join(" ");
 }
+
+/** Return the name of a command as people know it. Only slash commands have a slash. */
+export const shownName = ({ name, type }: { name: string; type: number }): string => (type === 1 ? `/${name}` : name);

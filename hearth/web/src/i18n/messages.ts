@@ -19,6 +19,7 @@ export const messages = texts("messages", {
   remind: "Remind me…",
   copyText: "Copy text",
   copyLink: "Copy link",
+  dismiss: "Dismiss",
   delete: "Delete",
   leaving: "This message will be deleted in a few seconds.",
   undo: "Undo",
@@ -30,6 +31,7 @@ export const messages = texts("messages", {
   brief: {
     sticker: "Sticker: {name}",
     voice: "Voice message",
+    thinking: "Thinking…",
     files: "Attachment",
     embed: "Embed",
     none: "Message without text",

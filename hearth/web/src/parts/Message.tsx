@@ -2,7 +2,7 @@
 import { type Accessor, createMemo, createSignal, type JSX, untrack } from "solid-js";
 import { createdMs } from "../core/snowflake.ts";
 import { clockTime, full, stamp } from "../core/time.ts";
-import type { Channel, Message as MessageObject } from "../core/types.ts";
+import { type Channel, MessageFlag, type Message as MessageObject } from "../core/types.ts";
 import { messages as words } from "../i18n/messages.ts";
 import { authorName, colourIn } from "../store/guilds.ts";
 import { messages } from "../store/messages.ts";
@@ -14,6 +14,7 @@ import { touch } from "../ui/media.ts";
 import { atPointer, below, Menu, type Spot } from "../ui/Menu.tsx";
 import { longPress } from "../ui/press.ts";
 import { reachedByKey, reachedByTouch } from "../ui/reached.ts";
+import { Used } from "./AnswerHosts.tsx";
 import { Face } from "./Face.tsx";
 import styles from "./Message.module.css";
 import { MessageBody } from "./MessageBody.tsx";
@@ -55,9 +56,11 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
   const author = () => message().author;
   // Webhooks and people who left are not known by their ID.
   const name = () => authorName(guildId, author());
-  const { written, isReply, bot } = untrack(() => ({
+  const { written, isReply, isAnswer, ephemeral, bot } = untrack(() => ({
     written: isWrittenByPerson(message()),
     isReply: message().type === 19 && message().message_reference,
+    isAnswer: message().type === 20 || message().type === 23,
+    ephemeral: Boolean(message().flags & MessageFlag.EPHEMERAL),
     bot: author().bot,
   }));
   const [over, setOver] = createSignal(false);
@@ -84,6 +87,11 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
     event.preventDefault();
   };
   const reply = isReply && <ReplyBar message={message()} guildId={guildId} onJump={props.onJump} />;
+  const used = isAnswer && (
+    <div class={styles.reply}>
+      <Used message={message()} guildId={guildId} />
+    </div>
+  );
   const sign = !written && <Icon class={styles.sign} name={systemSign(untrack(message))} size={18} />;
   const botMark = bot && <span class={styles.bot}>{words.bot}</span>;
   const named = () => props.head && written;
@@ -108,6 +116,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
       classList={{
         [styles.head as string]: props.head,
         [styles.named as string]: standsOut(message()),
+        [styles.ephemeral as string]: ephemeral,
         [styles.marked as string]: props.marked,
         [styles.pointed as string]: over() || menu() !== null,
       }}
@@ -131,6 +140,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
       }}
     >
       {reply}
+      {used}
       {sign}
       {besideShown(beside())}
       {/* Only the label of the message needs a name that is not seen. It is laid out while somebody is at the message. */}

@@ -7,6 +7,7 @@ import { messages as words } from "../i18n/messages.ts";
 import { editing, setEditing } from "../store/place.ts";
 import { isBlocked } from "../store/relationships.ts";
 import { Button } from "../ui/Button.tsx";
+import { OnlyYou, Thinking } from "./AnswerHosts.tsx";
 import { Attachments } from "./Attachments.tsx";
 import { ComponentsHost } from "./ComponentsHost.tsx";
 import { Editor } from "./Editor.tsx";
@@ -27,7 +28,7 @@ interface Place {
 }
 
 /** The forms of a message. */
-type Form = "text" | "leaving" | "editor" | "blocked" | "system";
+type Form = "text" | "leaving" | "editor" | "blocked" | "thinking" | "system";
 
 export function MessageBody(props: Place): JSX.Element {
   const { id } = props;
@@ -37,6 +38,7 @@ export function MessageBody(props: Place): JSX.Element {
     if (isLeaving(id)) return "leaving";
     if (editing() === id) return "editor";
     if (isBlocked(props.message.author.id) && !blockedShown()) return "blocked";
+    if (props.message.flags & MessageFlag.LOADING) return "thinking";
     return written ? "text" : "system";
   });
   const edited = () => {
@@ -63,6 +65,8 @@ export function MessageBody(props: Place): JSX.Element {
             {words.blocked}
           </button>
         );
+      case "thinking":
+        return <Thinking id={id} name={props.name} />;
       case "system":
         return (
           <p class={styles.system} dir="auto">
@@ -74,10 +78,12 @@ export function MessageBody(props: Place): JSX.Element {
         );
     }
   };
+  const onlyYou = untrack(() => props.message.flags & MessageFlag.EPHEMERAL) ? <OnlyYou message={props.message} /> : null;
   const reacted = createMemo(() => form() !== "leaving" && Boolean(props.message.reactions?.length));
   return (
     <div class={styles.body} id={`b${id}`}>
       {shown(form())}
+      {onlyYou}
       {reacted() ? <Reacted {...props} /> : null}
     </div>
   );

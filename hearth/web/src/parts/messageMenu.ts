@@ -5,6 +5,7 @@ import { textOf } from "../core/components.ts";
 import { type Channel, type Emoji, type Id, type Message, MessageFlag } from "../core/types.ts";
 import { messages as words } from "../i18n/messages.ts";
 import { channels, may } from "../store/channels.ts";
+import { dismissMessage } from "../store/ephemeral.ts";
 import { setEditing, setReplyingTo } from "../store/place.ts";
 import { myId } from "../store/session.ts";
 import { copy } from "../ui/clipboard.ts";
@@ -32,6 +33,7 @@ export function isWrittenByPerson(message: Message): boolean {
   return WRITTEN.has(message.type);
 }
 
+const isEphemeral = (message: Message) => Boolean(message.flags & MessageFlag.EPHEMERAL);
 const hidesEmbeds = (message: Message) => Boolean(message.flags & MessageFlag.SUPPRESS_EMBEDS);
 
 function linkTo(message: Message, guildId: Id | undefined): string {
@@ -54,6 +56,7 @@ export interface MessageActions {
 }
 
 export function actionsOf(message: Message, of: Channel): MessageActions {
+  if (isEphemeral(message)) return { remove: () => dismissMessage(message) };
   const channel = channels[of.id];
   const own = message.author.id === myId();
   const written = isWrittenByPerson(message);
@@ -102,6 +105,7 @@ export function menuOf(message: Message, of: Channel, row: Element): MenuItem[] 
     list.push({ text: words.remind, icon: "clock", run: () => openDialog({ kind: "remind", message }) });
   }
   if (textOf(message)) list.push({ text: words.copyText, icon: "copy", run: () => void copy(textOf(message)) });
+  if (isEphemeral(message)) return [...list, { text: words.dismiss, icon: "close", run: () => dismissMessage(message) }];
   list.push({ text: words.copyLink, icon: "link", run: () => void copy(linkTo(message, of.guild_id)) });
   if (can.remove) list.push({ text: words.delete, icon: "trash", bad: true, apart: true, run: can.remove });
   return list;

@@ -18,7 +18,8 @@ const [interacting, setInteracting] = createSignal(false);
 export { interacting, setInteracting };
 
 /** Return the IDs of a loaded part of history with the ephemeral messages that belong between them. */
-export function withEphemeral(channelId: Id, ids: Id[], { atStart, atEnd }: Stretch): Id[] {
+export function withEphemeral(channelId: Id, ids: Id[], stretch?: Stretch): Id[] {
+  const { atStart, atEnd } = stretch ?? {};
   const inside = (id: Id) => (atStart || compare(id, ids[0] ?? id) >= 0) && (atEnd || compare(id, ids.at(-1) ?? id) <= 0);
   const own = ephemeral[channelId]?.filter(inside);
   return own?.length ? [...ids, ...own].sort(compare) : ids;

@@ -2,9 +2,10 @@
 import { createSignal } from "solid-js";
 import { createStore, produce } from "solid-js/store";
 import type { Modal, Suggestion } from "../core/interactions.ts";
-import type { Id } from "../core/types.ts";
+import { type Id, type Message, MessageFlag } from "../core/types.ts";
 import { setInteracting } from "./ephemeral.ts";
 import { addStore } from "./index.ts";
+import { myId } from "./session.ts";
 
 /** A command or the use of a component that has no answer. */
 export interface Attempt {
@@ -59,19 +60,56 @@ export interface Outcome {
 }
 
 /** The functions that wait for an outcome, by nonce. Events with other nonces belong to other windows. */
-const waiting = new Map<string, (outcome: Outcome) => void>();
+const waiting = new Map<string, { done: (outcome: Outcome) => void; timer?: ReturnType<typeof setTimeout> }>();
+
+/** Time beyond the bot's limit after which the server's event counts as lost, such as by a restart. */
+const LOST_MS = 10_000;
 
 export function awaitOutcome(nonce: string, done: (outcome: Outcome) => void): void {
-  waiting.set(nonce, done);
+  waiting.set(nonce, { done });
 }
 
 export function conclude(nonce: string, outcome: Outcome): void {
-  waiting.get(nonce)?.(outcome);
+  const found = waiting.get(nonce);
   waiting.delete(nonce);
+  clearTimeout(found?.timer);
+  found?.done(outcome);
 }
+
+/** Note that the server has an interaction. If the server names the bot's time, that replaces an earlier limit. */
+export function accepted(nonce: string, answerSeconds?: number): void {
+  const found = waiting.get(nonce);
+  if (!found || (found.timer && !answerSeconds)) return;
+  clearTimeout(found.timer);
+  found.timer = setTimeout(() => conclude(nonce, { answered: false }), (answerSeconds ?? 0) * 1000 + LOST_MS);
+}
+
+/** The newest answer to the person that is no new row of the history: ephemeral, or in the place of "thinking". */
+const [lastAnswer, setLastAnswer] = createSignal<Message>();
+export { lastAnswer };
+
+const thinking = new Set<Id>();
+
+function hear(message: Message, isNew: boolean): void {
+  if (message.interaction_metadata?.user.id !== myId()) return;
+  if (message.flags & MessageFlag.LOADING) thinking.add(message.id);
+  else if (thinking.delete(message.id) || isNew) setLastAnswer(message);
+}
+
+let person = myId();
 
 addStore({
   reducers: {
+    READY() {
+      if (person === myId()) return;
+      person = myId();
+      setAttempts([]);
+      closeModal();
+    },
+    MESSAGE_CREATE: (d: Message) => hear(d, false),
+    MESSAGE_UPDATE: (d: Message) => hear(d, false),
+    EPHEMERAL_MESSAGE_CREATE: (d: Message) => hear(d, true),
+    INTERACTION_CREATE: (d: { nonce: string; answer_seconds: number }) => accepted(d.nonce, d.answer_seconds),
     INTERACTION_SUCCESS: (d: { nonce: string }) => conclude(d.nonce, { answered: true }),
     INTERACTION_FAILURE: (d: { nonce: string }) => conclude(d.nonce, { answered: false }),
     APPLICATION_COMMAND_AUTOCOMPLETE_RESPONSE: (d: { nonce: string; choices: Suggestion[] }) => conclude(d.nonce, { answered: true, choices: d.choices }),

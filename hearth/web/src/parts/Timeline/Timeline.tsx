@@ -6,6 +6,7 @@ import type { Channel } from "../../core/types.ts";
 import { common } from "../../i18n/common.ts";
 import { messages as texts } from "../../i18n/messages.ts";
 import { channels, hasMessageAccess, may } from "../../store/channels.ts";
+import { interacting, withEphemeral } from "../../store/ephemeral.ts";
 import { isIdle } from "../../store/idle.ts";
 import { stretches, view } from "../../store/messages.ts";
 import { outgoingIn } from "../../store/outbox.ts";
@@ -16,6 +17,7 @@ import { Button } from "../../ui/Button.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { oneStopEach } from "../../ui/inside.ts";
 import { say } from "../../ui/toast.tsx";
+import { Invocations } from "../AnswerHosts.tsx";
 import { Anchor } from "./anchor.ts";
 import { Announcer } from "./Announcer.tsx";
 import { attention } from "./attention.ts";
@@ -72,7 +74,7 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
   const keys = createMemo(() => {
     const pending = stretch() && !stretch()?.atEnd ? [] : outgoingIn(id).map((one) => `~${one.nonce}`);
     // IDs are replaced as a whole, so nothing has to watch each of them.
-    return [...unwrap(stretch()?.ids ?? []), ...pending];
+    return [...withEphemeral(id, unwrap(stretch()?.ids ?? []), stretch()), ...pending];
   });
   const places = rowPlaces(id, made, newAfter);
   const [atFirst, setAtFirst] = createSignal(false);
@@ -368,6 +370,9 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
           >
             {visible()}
           </div>
+          <Show when={interacting()}>
+            <Invocations channelId={id} atEnd={stuck()} onRun={() => void present()} />
+          </Show>
           <Show when={!stretch() && readable() && !trouble()}>
             <Waiting rows={8} />
           </Show>

@@ -2,7 +2,7 @@
 import { type Accessor, createComputed, createMemo, createSignal, onCleanup, untrack } from "solid-js";
 import { createdMs } from "../../core/snowflake.ts";
 import { dayOf } from "../../core/time.ts";
-import type { Id } from "../../core/types.ts";
+import { type Id, MessageFlag } from "../../core/types.ts";
 import { messages } from "../../store/messages.ts";
 import { outgoingIn } from "../../store/outbox.ts";
 import { isKeptUnread } from "../../store/reads.ts";
@@ -26,6 +26,8 @@ export function rowPlaces(channelId: Id, shown: Accessor<string[]>, newAfter: Ac
     }
     const message = untrack(() => messages[key]);
     const at = createdMs(key);
+    // An ephemeral message is never unread, like the person's own.
+    if (message && message.flags & MessageFlag.EPHEMERAL) return { key, author: myId(), at, day: dayOf(at), alone: true };
     return message && { key, author: message.author.id, at, day: dayOf(at), alone: message.type !== 0 };
   };
   const places = createMemo<Map<string, Place>>((before) => {
