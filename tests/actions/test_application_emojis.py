@@ -1,6 +1,6 @@
 """Emojis of applications: their limits, and their use in reactions."""
 
-from hearth.actions.bots.emojis import MOST_EMOJIS
+from hearth.actions.bots.application_emojis import MOST_EMOJIS
 from hearth.core import errors
 from hearth.core.models.application_emojis import ApplicationEmoji
 from hearth.core.operations import OPERATIONS, OPERATOR

@@ -151,6 +151,15 @@ async def test_each_wrong_address_is_named(house: House) -> None:
     }
 
 
+async def test_an_endpoint_that_cannot_be_tested_is_not_saved(house: House) -> None:
+    bot = await create(house)
+    wish = {"interactions_endpoint_url": "http://127.0.0.1:9/", "description": "Hi"}
+    refused = await house.refused(errors.INVALID_FORM, "update_my_application", bot, wish)
+    assert [*wrong(refused)] == ["interactions_endpoint_url"]
+    shown = await house.call("get_my_application", bot)
+    assert (shown["interactions_endpoint_url"], shown["description"]) == (None, "")
+
+
 async def test_other_people_and_bots_have_no_access(house: House) -> None:
     mine, other = await create(house), await create(house, "Ponger")
     for who in (ANN, other):

@@ -29,6 +29,7 @@ async def logged(den: Den, bot: Client, refusals: int) -> list[dict[str, Any]]:
     found: list[dict[str, Any]] = []
 
     async def is_whole() -> bool:
+        await asyncio.sleep(0.25)  # Faster polling would reach the rate limit.
         answer = await den.ann.get(f"/applications/{bot.id}/request-log")
         found[:] = answer.body if answer.status == 200 else []
         return sum(each["count"] for each in found) >= refusals
@@ -91,6 +92,30 @@ async def test_the_gateway_says_why_it_refused_a_bot(den: Den) -> None:
         (4014, "", 1, ["MESSAGE_CONTENT"]),
         (50024, "request_voice_state", 1, []),
     ]
+
+
+async def test_refused_answers_to_interactions_are_logged(den: Den) -> None:
+    bot = den.bot()
+    await bot.connect(intents=1)
+    ping = {"name": "ping", "description": "Pings"}
+    command = (await bot.post(f"/applications/{bot.id}/commands", ping)).body
+    data = {key: command[key] for key in ("id", "version", "name", "type")}
+    use = {"type": 2, "application_id": bot.id, "channel_id": den.channel, "data": data}
+    assert (await den.bob.post("/interactions", use)).status == 204
+    interaction = await bot.event("INTERACTION_CREATE")
+    # Libraries send no Authorization header to this route.
+    nobody = Client(den.server, 0, "", name="anonymous")
+    den.clients.append(nobody)
+    path = f"/interactions/{interaction['id']}/{interaction['token']}/callback"
+    for content in ("x" * 2001, "pong", "again"):
+        await nobody.post(path, {"type": 4, "data": {"content": content}})
+
+    log = await logged(den, bot, 2)
+    assert {(each["source"], each["subject"]) for each in log} == {
+        ("interaction", f"POST /interactions/{interaction['id']}/…/callback")
+    }
+    fields = {each["code"]: [line.partition(":")[0] for line in each["details"]] for each in log}
+    assert fields == {50035: ["data.content"], 40060: []}
 
 
 async def test_pictures_of_an_application_are_served(den: Den) -> None:

@@ -6,6 +6,7 @@ from contextlib import suppress
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from hearth.actions.bots.endpoints import verify_endpoint
 from hearth.actions.bots.scopes import OfApplication
 from hearth.actions.messages.assets import PICTURE_BODY_BYTES, set_picture
 from hearth.core.commits import Noun
@@ -124,9 +125,7 @@ async def _update(here: Scope, before: Application, body: ApplicationPatch) -> A
         after = with_keys(world, after)
     endpoint = after.interactions_endpoint_url
     if endpoint is not None and endpoint != before.interactions_endpoint_url:
-        raise invalid_form(
-            (("interactions_endpoint_url",), "NOT_SUPPORTED_YET", "Use the gateway.")
-        )
+        await verify_endpoint(world, after, endpoint)
     pictures: list[Noun] = []
     delete: list[Noun] = []
     for name, folder in (("icon", "app-icons"), ("cover_image", "app-covers")):

@@ -5,6 +5,7 @@ from contextlib import suppress
 
 from aiohttp import web
 
+from hearth.actions.bots.answers import application_of_token
 from hearth.actions.bots.refusals import application_behind, former_holder, note_refused
 from hearth.core.errors import UNAUTHORIZED, Refused
 from hearth.world.world import World
@@ -14,10 +15,15 @@ _HARMLESS = re.compile(r"\d{1,20}|@?[a-z][a-z0-9_-]{0,31}|", re.ASCII)
 
 
 async def note_request(world: World, request: web.BaseRequest, refused: Refused) -> None:
-    """Note a refused request if it came from an application."""
+    """Note a refused request if it has a token of an application or of its interactions."""
+    if refused.error.status in (202, 503):  # 202 asks to wait. During a 503, nothing can be stored.
+        return
+    for part in request.path.split("/", 6):
+        if (application_id := application_of_token(world, part)) is not None:
+            note_refused(world, application_id, "interaction", _subject(request), refused)
+            return
     token = request.headers.get("Authorization")
-    # 202 asks to wait, and during a 503 the log cannot be stored.
-    if token is None or refused.error.status in (202, 503):
+    if token is None:
         return
     find = former_holder if refused.error is UNAUTHORIZED else application_behind
     with suppress(Refused):  # The database is away.
