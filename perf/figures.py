@@ -56,6 +56,10 @@ NAMES = {
         "posting", "a mention of a person who is away", "request to the push service p99", "ms"
     ),
     "http.post": Name("posting", "32 connections", "requests per second / empty aiohttp", "×"),
+    "webhook": Name("posting", "a webhook, 32 connections", "posts per second / a bot's", "×"),
+    "webhook.wait": Name(
+        "posting", "a webhook with `wait`, 32 connections", "posts per second / a bot's", "×"
+    ),
     "log.many": Name(
         "posting", "message log, 64 records waiting", "records per second / one commit each", "×"
     ),

@@ -36,6 +36,7 @@ import standbys
 import starts
 import successors
 import used
+import webhooks
 import year
 from harness import Failed, say
 from rows import ROWS, Scale
@@ -62,6 +63,7 @@ MODULES = (
     certificates,
     successors,
     used,
+    webhooks,
 )
 """Importing these modules registers their scenarios."""
 

@@ -201,12 +201,13 @@ class Held(Server):
 
 
 class Answer:
-    """A response: `status`, `headers`, and `body` (the JSON, or None)."""
+    """A response: `status`, `headers`, and `body` (the JSON, a plain text, or None)."""
 
     def __init__(self, status: int, headers: Any, text: str) -> None:
         self.status = status
         self.headers = headers
-        self.body: Any = json.loads(text) if text else None
+        plain = headers.get("Content-Type", "").startswith("text/plain")
+        self.body: Any = (text if plain else json.loads(text)) if text else None
 
     @property
     def code(self) -> int:

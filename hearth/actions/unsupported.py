@@ -21,7 +21,7 @@ from hearth.world.scopes import AsBot, InChannel, InGuild, Open, Scope, SignedIn
 REFUSED: dict[str, Error] = {}
 """The error of each unsupported operation that has no empty answer."""
 
-_WORDS = {"code", "instance_id", "interaction_token", "webhook_token"}
+_WORDS = {"code", "instance_id", "interaction_token"}
 """Path parameters that are not IDs."""
 
 
@@ -197,14 +197,6 @@ _give(
 
 # Objects that do not exist: their IDs are unknown
 
-_refuse(
-    errors.UNKNOWN_WEBHOOK,
-    Open,
-    """
-    execute_github_compatible_webhook POST /webhooks/{webhook_id}/{webhook_token}/github
-    execute_slack_compatible_webhook POST /webhooks/{webhook_id}/{webhook_token}/slack
-    """,
-)
 _refuse(
     errors.UNKNOWN_ENTITLEMENT,
     AsBot,

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from hearth.core.languages.texts import Notices, Texts, counted
 from hearth.core.models.attachments import Attachment
+from hearth.core.models.embeds import decode_embeds
 from hearth.core.models.messages import Message, MessageFlag
 from hearth.core.models.users import User
 from hearth.core.ports.ways import Notice
@@ -195,10 +196,18 @@ def plain_text(message: Message, name: Callable[[str, int], str], words: Notices
             return f":{found[kind]}:"
         return words.spoiler if kind == "spoiler" else ""
 
-    text = " ".join(_MARKUP.sub(plain, message.text).split())
+    text = " ".join(_MARKUP.sub(plain, message.text or _headline(message)).split())
     if not text:
         return _without_text(message, words)
     return text if len(text) <= MOST_TEXT else f"{text[: MOST_TEXT - 1].rstrip()}…"
+
+
+def _headline(message: Message) -> str:
+    """Return the title or the text of the first embed. Most webhooks send nothing else."""
+    if message.embeds is None or message.flags & MessageFlag.SUPPRESS_EMBEDS:
+        return ""
+    first = decode_embeds(message.embeds)[0]
+    return first.title or first.description or ""
 
 
 def _without_text(message: Message, words: Notices) -> str:

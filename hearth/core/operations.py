@@ -76,8 +76,8 @@ class Operation(Struct, frozen=True, kw_only=True):
 
     `parameters` are those of the path: int for IDs, str for others. `body` and `query` are the
     Structs of the request; a body may also be a list. `returns` is the type of the reply; None
-    gives the status 204. `op` is the opcode of a gateway command. An operation without `method` has
-    no route.
+    gives the status 204, and str plain text. `op` is the opcode of a gateway command. An operation
+    without `method` has no route.
     """
 
     name: str

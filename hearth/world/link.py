@@ -123,7 +123,7 @@ def unpack_reply(name: str, frame: bytes) -> Reply:
     value: Any = msgspec.Raw(told.value or b"null")
     if value == msgspec.Raw(b"null"):
         value = None
-    elif not operation.path or operation.returns is File:
+    elif not operation.path or operation.returns in (File, str):
         value = msgspec.json.decode(value, type=operation.returns)
     return Reply(value, told.limit, told.created)
 

@@ -742,6 +742,12 @@ REST: dict[str, Row] = {
     "get_webhook_by_token": Row(by_token(200), prepare=a_webhook),
     "update_webhook_by_token": Row(by_token(200), 0, {"name": "y"}, a_webhook),
     "execute_webhook": Row(by_token(200), 0, {"content": "x"}, a_webhook, {"wait": "true"}),
+    "execute_slack_compatible_webhook": Row(by_token(200), 0, {"text": "x"}, a_webhook),
+    # Without the header that names the event. test_webhook_senders.py sends it.
+    "execute_github_compatible_webhook": Row(by_token(50035), 0, {}, a_webhook),
+    "bulk_delete_webhook_messages": Row(
+        in_channel(200), P.MANAGE_WEBHOOKS | P.MANAGE_MESSAGES, {"seconds": 60}, a_webhook
+    ),
     "get_webhook_message": Row(by_token(200), prepare=a_webhook_message),
     "update_webhook_message": Row(by_token(200), 0, {"content": "y"}, a_webhook_message),
     "delete_webhook_message": Row(by_token(204), prepare=a_webhook_message),

@@ -24,6 +24,7 @@ BEYOND = {
     "update_scheduled_message": "and change them",
     "delete_scheduled_message": "or delete them before that time",
     "replace_webhook_token": "a leaked webhook gets a new address",
+    "bulk_delete_webhook_messages": "and its recent messages are deleted",
     "get_guild_command_index": "clients offer the commands of a guild's bots",
     "get_dm_command_index": "and those of the bot in a DM",
     "list_applications": "people see their applications",

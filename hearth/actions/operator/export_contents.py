@@ -34,6 +34,7 @@ from hearth.core.models.scheduled import NONCES
 from hearth.core.models.settings import LEGACY
 from hearth.core.models.social import note_object, relationship_object
 from hearth.core.models.users import Application, User
+from hearth.core.models.webhooks import webhook_object
 from hearth.core.permissions import P, resolve
 from hearth.core.ports.blobs import NoBlob
 from hearth.core.wire import encode, timestamp
@@ -48,7 +49,7 @@ MESSAGES = "messages.jsonl"
 README = """\
 Your data, as this server keeps it.
 
-account.json        your account and profile, how and where you log in, and your bots
+account.json        your account and profile, how and where you log in, your bots and webhooks
 relationships.json  friends, requests, and blocked people
 authorizations.json the applications that you have authorized
 notes.json          your notes about others
@@ -120,6 +121,7 @@ async def _kept(world: World, user_id: int) -> dict[str, Any]:
             "applications": [
                 await _application(world, each) for each in await directory.applications_of(user_id)
             ],
+            "webhooks": [webhook_object(each) for each in await directory.webhooks_by(user_id)],
         },
         "relationships": [
             relationship_object(each, world.user(each.other_id)) for each in own.relationships

@@ -7,7 +7,7 @@ own, which lasts as long as the guild. Readers never load a picture from another
 import asyncio
 import re
 
-from hearth.actions.messages.assets import picture
+from hearth.actions.messages.assets import picture, picture_type
 from hearth.actions.webhooks.scopes import ByWebhook
 from hearth.core.models.assets import Asset
 from hearth.core.models.webhooks import Webhook
@@ -48,7 +48,7 @@ async def own_picture(world: World, webhook: Webhook, data_uri: str) -> Asset:
     """Store the picture of a data URI; return the row that the commit has to save."""
     blob, content = await picture(world, "avatar", data_uri)
     hash = ("a_" if content.animated else "") + blob.hash.hex()[:32]
-    return asset_of(webhook, hash, blob.hash, (content.content_type or "").removeprefix("image/"))
+    return asset_of(webhook, hash, blob.hash, picture_type(content))
 
 
 async def picture_at(here: ByWebhook, url: str) -> str | None:

@@ -58,6 +58,12 @@ class WebhookObject(Struct, gc=False, kw_only=True):
     last_used_at: str | UnsetType | None = UNSET
 
 
+class WebhookCleanupObject(Struct, gc=False, kw_only=True):
+    """The number of a webhook's messages that were deleted."""
+
+    deleted: int
+
+
 def webhook_object(webhook: Webhook) -> WebhookObject:
     """Return a webhook without its token and its creator."""
     return WebhookObject(
@@ -99,6 +105,12 @@ class WebhookPatch(WebhookLook, kw_only=True):
     """Body of update_webhook."""
 
     channel_id: Snowflake | None = None
+
+
+class WebhookCleanup(Struct, kw_only=True):
+    """Body of bulk_delete_webhook_messages: up to seven days, as for a ban."""
+
+    seconds: Annotated[int, Meta(ge=1, le=604_800)]
 
 
 class ThreadQuery(Struct, kw_only=True):

@@ -2,12 +2,18 @@
 
 from typing import Protocol
 
+from hearth.core.models.webhooks import Webhook
+
 
 class Webhooks(Protocol):
     """Reads of webhooks."""
 
     async def guild_of_webhook(self, webhook_id: int) -> int | None:
         """Return the ID of a webhook's guild, or None for an unknown webhook."""
+        ...
+
+    async def webhooks_by(self, user_id: int) -> list[Webhook]:
+        """Return the webhooks that a user has created, oldest first."""
         ...
 
     async def webhook_uses(self, guild_id: int) -> dict[int, int]:

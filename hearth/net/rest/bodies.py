@@ -52,14 +52,15 @@ async def read_body(
     raw = await _whole(request, most)
     if not raw:
         return decode(form, b"{}"), ()
-    if kind == JSON:
+    # Scripts for webhooks often send JSON with another type, such as the default of curl.
+    if kind == JSON or (operation.scope.token_in_path and raw.lstrip().startswith(b"{")):
         return decode(form, raw), ()
     if kind == "application/x-www-form-urlencoded":
         try:
             fields = MultiDict(parse_qsl(raw.decode(), keep_blank_values=True))
         except UnicodeDecodeError:
             raise _bad_type("form is not UTF-8") from None
-        return decode_query(form, fields), ()
+        return _from_fields(operation, fields), ()
     raise _bad_type("Expected \"Content-Type\" header to be one of {'application/json'}.")
 
 
@@ -92,10 +93,20 @@ async def _read_multipart(
     except (ValueError, AssertionError, LookupError, RuntimeError, HttpProcessingError):
         # aiohttp raises these for incomplete parts, and for unknown charsets and encodings.
         raise _bad_type("multipart body is malformed") from None
-    payload = fields.pop("payload_json", None)
+    return _from_fields(operation, fields), files
+
+
+def _from_fields(operation: Operation, fields: MultiDict[str]) -> Struct:
+    """Return a form from its fields, or from the JSON in one of them.
+
+    GitHub and senders for Slack call that field `payload`.
+    """
+    payload = fields.get("payload_json")
+    if payload is None and operation.scope.token_in_path:
+        payload = fields.get("payload")
     if payload is not None:
-        return decode(operation.body, payload.encode()), files
-    return decode_query(operation.body, fields), files
+        return decode(operation.body, payload.encode())
+    return decode_query(operation.body, fields)
 
 
 async def _parts(

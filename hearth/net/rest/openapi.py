@@ -221,6 +221,8 @@ def _responses(operation: Operation, schemas: Schemas) -> Json:
     good: Json = {"description": "Success.", "headers": _headers(LIMIT_HEADERS)}
     if operation.returns is File:
         good["content"] = {"application/octet-stream": {}}
+    elif operation.returns is str:
+        good["content"] = {"text/plain": {}}
     elif operation.returns is not NoneType:
         schema = schemas.reply(operation.reply)
         good |= {"description": "The reply.", "content": {"application/json": {"schema": schema}}}

@@ -275,6 +275,8 @@ class Rest:
                 params["client"] = _text(request, "Authorization")
         if operation.op is None and operation.name in _WANT_DOOR:
             params["gateway_url"] = self.gateway_url(request)
+        elif operation.name == "execute_github_compatible_webhook":
+            params["event"] = _text(request, "X-GitHub-Event")
         elif operation.method != "GET" and operation.path.startswith(_WANT_CLIENT):
             params["address"] = counted_as(self.client(request))
             params["agent"] = _text(request, "User-Agent")
@@ -307,6 +309,8 @@ class Rest:
             return await self._files.download(
                 request, reply.value, self._limit_headers(reply.limit)
             )
+        if operation.returns is str:
+            return web.Response(text=reply.value, headers=self._limit_headers(reply.limit))
         body, status = encode(reply.value), 201 if reply.created else operation.status
         if "client" in params:
             return self._respond(200, body, {**oauth.NO_STORE}, reply.limit)

@@ -20,6 +20,9 @@ class WebhookQueries(Queries):
     async def guild_of_webhook(self, webhook_id: int) -> int | None:
         return await self._value("SELECT guild_id FROM webhooks WHERE id = ?", webhook_id)
 
+    async def webhooks_by(self, user_id: int) -> list[Webhook]:
+        return await self._few(WEBHOOKS, "WHERE user_id = ? ORDER BY id", user_id)
+
     async def webhook_uses(self, guild_id: int) -> dict[int, int]:
         rest = "WHERE webhook_id IN (SELECT id FROM webhooks WHERE guild_id = ?)"
         uses = await self._few(WEBHOOK_USES, rest, guild_id)

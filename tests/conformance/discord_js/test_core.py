@@ -78,6 +78,27 @@ async def test_channels(den: Den) -> None:
     }
 
 
+async def test_webhooks(den: Den) -> None:
+    node = await den.node()
+    told = await den.run(
+        node,
+        """
+        const hook = await channel.createWebhook({name: "Builds"});
+        await hook.edit({name: "Deploys"});
+        const fetched = await client.fetchWebhook(hook.id, hook.token);
+        const sent = await hook.send({content: "Start", username: "CI"});
+        await hook.editMessage(sent.id, "Done");
+        const message = await hook.fetchMessage(sent.id);
+        const origin = await message.fetchWebhook();
+        await hook.deleteMessage(sent.id);
+        await hook.delete();
+        return [fetched.name, message.author.username, message.content, origin.id === hook.id,
+          (await channel.fetchWebhooks()).size, (await guild.fetchWebhooks()).size];
+        """,
+    )
+    assert told == ["Deploys", "CI", "Done", True, 0, 0]
+
+
 async def test_roles(den: Den) -> None:
     node = await den.node()
     told = await den.run(

@@ -1,0 +1,63 @@
+"""Deletes what a leaked webhook has posted."""
+
+import asyncio
+
+from hearth.actions.messages.attachments import delete_files
+from hearth.actions.messages.messages import delete_messages
+from hearth.actions.messages.reading import all_readable
+from hearth.actions.webhooks.scopes import OfWebhook
+from hearth.core.errors import MISSING_ACCESS, Refused
+from hearth.core.ids import created_ms
+from hearth.core.limits import Rate
+from hearth.core.models.audit import AuditAction
+from hearth.core.models.webhooks import WebhookCleanup, WebhookCleanupObject
+from hearth.core.operations import operation
+from hearth.core.permissions import P
+from hearth.world.scopes import Audit
+
+PAGE = 100
+"""Messages that are read at a time. One event names at most as many deleted ones."""
+
+
+@operation(
+    "POST",
+    "/webhooks/{webhook_id}/bulk-delete",
+    needs=P.MANAGE_WEBHOOKS | P.MANAGE_MESSAGES,
+    rate=Rate(5, per=60),
+)
+async def bulk_delete_webhook_messages(
+    here: OfWebhook, body: WebhookCleanup
+) -> WebhookCleanupObject:
+    """Delete the messages that a webhook posted into its channel in the last `seconds`."""
+    if not here.has_message_access(here.channel):
+        raise Refused(MISSING_ACCESS)
+    # Shielded, because readers must hear of deleted messages even if the caller disconnects.
+    oldest_ms = here.world.wall_ms() - body.seconds * 1000
+    task = here.world.tasks.start(_delete_since(here, oldest_ms), name="webhook-cleanup")
+    count = await asyncio.shield(task)
+    if isinstance(count, Refused):
+        raise count
+    return WebhookCleanupObject(deleted=count)
+
+
+async def _delete_since(here: OfWebhook, oldest_ms: int) -> int | Refused:
+    """Return the number of deleted messages, or the reason why the deletion stopped."""
+    world, channel_id = here.world, here.channel.id
+    before, count = None, 0
+    try:
+        while page := all_readable(await world.log.page(channel_id, PAGE, before=before)):
+            recent = [each for each in page if created_ms(each.id) >= oldest_ms]
+            own = [each for each in recent if each.author_id == here.webhook.id]
+            count += len(await delete_messages(here, channel_id, [each.id for each in own]))
+            await delete_files(world, [file for each in own for file in each.attachments])
+            if len(recent) < len(page):
+                break
+            before = page[-1].id
+        if count:
+            options = {"count": str(count)}
+            await here.write_audit(
+                Audit(AuditAction.MESSAGE_BULK_DELETE, channel_id, options=options)
+            )
+    except Refused as refused:
+        return refused
+    return count

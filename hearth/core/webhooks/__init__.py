@@ -1,0 +1,1 @@
+"""Turns the requests of senders for Slack and of GitHub into messages."""

@@ -1,0 +1,261 @@
+"""Reads the form of Slack's incoming webhooks: text, attachments and blocks.
+
+`channel`, `icon_emoji`, `mrkdwn` and `mrkdwn_in` are ignored, and so are inputs in blocks.
+"""
+
+import re
+from collections.abc import Iterator, Sequence
+
+from msgspec import Struct
+
+from hearth.core import display_names
+from hearth.core.models.embeds import Embed, EmbedAuthor, EmbedField, EmbedFooter, EmbedMedia
+from hearth.core.models.messages import AllowedMentions
+from hearth.core.models.webhooks import NAME_LENGTH, WebhookExecute
+from hearth.core.webhooks.fitting import MAX_FIELDS, address, cut, fitted
+from hearth.core.wire import timestamp
+
+MAX_CONTENT = 2000
+"""Maximum characters of a message."""
+
+MAX_READ = 8000
+"""Maximum characters that are converted of one text. No message shows as many."""
+
+MAX_BLOCKS = 50
+"""Maximum blocks that are read of a list, as on Slack."""
+
+COLORS = {"good": 0x2EB67D, "warning": 0xECB22E, "danger": 0xE01E5A}
+
+_BLANK = "\u200b"
+"""Stands for the name or the value of a field that has only the other."""
+
+
+class SlackText(Struct, kw_only=True):
+    """A text of a block."""
+
+    type: str | None = None
+    text: str | None = None
+
+
+class SlackElement(Struct, kw_only=True):
+    """A part of a block: a text, a picture, a link or a button, or a run of rich text."""
+
+    type: str | None = None
+    text: str | SlackText | None = None
+    url: str | None = None
+
+
+class SlackPart(SlackElement, kw_only=True):
+    """An element that can hold others, as a paragraph of rich text does."""
+
+    elements: list[SlackElement] | None = None
+
+
+class SlackBlock(Struct, kw_only=True):
+    """A block of a message or of an attachment."""
+
+    type: str | None = None
+    text: str | SlackText | None = None
+    fields: list[SlackText] | None = None
+    elements: list[SlackPart] | None = None
+    accessory: SlackElement | None = None
+    image_url: str | None = None
+    alt_text: str | None = None
+
+
+class SlackField(Struct, kw_only=True):
+    """A field of an attachment. Discord's description calls its parts `name` and `inline`."""
+
+    title: str | None = None
+    name: str | None = None
+    value: str | int | float | bool | None = None
+    short: bool | None = None
+    inline: bool | None = None
+
+
+class SlackAttachment(Struct, kw_only=True):
+    """An attachment, which becomes an embed."""
+
+    fallback: str | None = None
+    pretext: str | None = None
+    color: str | None = None
+    title: str | None = None
+    title_link: str | None = None
+    text: str | None = None
+    author_name: str | None = None
+    author_link: str | None = None
+    author_icon: str | None = None
+    fields: list[SlackField] | None = None
+    blocks: list[SlackBlock] | None = None
+    image_url: str | None = None
+    thumb_url: str | None = None
+    footer: str | None = None
+    footer_icon: str | None = None
+    ts: float | str | None = None
+
+
+class SlackMessage(Struct, kw_only=True):
+    """Body of execute_slack_compatible_webhook. With `blocks`, `text` is only their stand-in."""
+
+    text: str | None = None
+    username: str | None = None
+    icon_url: str | None = None
+    attachments: list[SlackAttachment] | None = None
+    blocks: list[SlackBlock] | None = None
+
+
+def from_slack(sent: SlackMessage) -> WebhookExecute:
+    """Return the message that a sender for Slack means."""
+    attachments = (sent.attachments or [])[:MAX_BLOCKS]
+    reader = _Reader()
+    texts = [reader.blocks(sent.blocks) or reader.markdown(sent.text)]
+    texts += [reader.markdown(each.pretext) for each in attachments]
+    # Only Slack's own marks ask for everybody, and only outside of attachments.
+    mentions = AllowedMentions(parse=["users", "everyone"] if reader.everyone else ["users"])
+    name = cut(display_names.clean(sent.username or ""), NAME_LENGTH)
+    return WebhookExecute(
+        content=cut("\n".join(filter(None, texts)), MAX_CONTENT),
+        embeds=fitted(_embed(reader, each) for each in attachments),
+        allowed_mentions=mentions,
+        username=None if display_names.fault(name, 0, NAME_LENGTH) else name,
+        avatar_url=address(sent.icon_url),
+    )
+
+
+def _embed(reader: "_Reader", sent: SlackAttachment) -> Embed:
+    description = "\n".join(filter(None, (reader.markdown(sent.text), reader.blocks(sent.blocks))))
+    if not (description or sent.title or sent.fields or sent.pretext):
+        description = reader.markdown(sent.fallback)
+    fields = [
+        EmbedField(
+            name=_plain(each.title or each.name).strip() or _BLANK,
+            value=reader.markdown("" if each.value is None else str(each.value)) or _BLANK,
+            inline=each.short or each.inline,
+        )
+        for each in (sent.fields or [])[:MAX_FIELDS]
+    ]
+    author = _plain(sent.author_name)
+    return Embed(
+        title=_plain(sent.title),
+        url=sent.title_link,
+        description=description,
+        color=_color(sent.color or ""),
+        timestamp=_time(sent.ts),
+        author=EmbedAuthor(name=author, url=sent.author_link, icon_url=sent.author_icon),
+        footer=EmbedFooter(text=_plain(sent.footer), icon_url=sent.footer_icon),
+        image=EmbedMedia(url=sent.image_url),
+        thumbnail=EmbedMedia(url=sent.thumb_url),
+        fields=fields,
+    )
+
+
+def _color(text: str) -> int | None:
+    found = re.fullmatch(r"#?((?:[0-9a-fA-F]{3}){1,2})", text)
+    if found is None:
+        return COLORS.get(text)
+    return int(found[1] if len(found[1]) == 6 else "".join(digit * 2 for digit in found[1]), 16)
+
+
+def _time(seconds: float | str | None) -> str | None:
+    try:
+        whole = int(float(seconds or 0))
+    except (ValueError, OverflowError):
+        return None
+    return timestamp(whole * 1000) if 0 < whole < 1 << 35 else None
+
+
+# Slack's markup
+
+_ANGLED = re.compile(r"<([^<>|\s]{1,2048})(?:\|([^<>]{0,500}))?>")
+_CODE = re.compile(r"(```.+?```|`[^`\n]+`)", re.DOTALL)
+_MARKED = re.compile(
+    rf"{_ANGLED.pattern}|https?://\S+"
+    r"|(?<![\w*~])(?P<mark>[*~])(?![\s*~])(?P<inner>[^*~\n]{1,500})(?<!\s)(?P=mark)(?![\w*~])"
+)
+_EVERYBODY = {"!channel": "@everyone", "!everyone": "@everyone", "!here": "@here"}
+
+
+def _unescaped(text: str) -> str:
+    """Return a text without Slack's three entities. An escaped mention mentions nobody."""
+    text = text.replace("&lt;@", f"<{_BLANK}@")
+    return text.replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&")
+
+
+def _plain(text: str | None) -> str:
+    """Return a text for a place without links."""
+    return _unescaped(_ANGLED.sub(lambda found: found[2] or found[1], (text or "")[:MAX_READ]))
+
+
+class _Reader:
+    """Turns Slack's markup into Markdown, and notes whether it asks for everybody."""
+
+    def __init__(self) -> None:
+        self.everyone = False
+        self._left = 10 * MAX_READ
+        """Characters that are still converted of this request."""
+
+    def markdown(self, text: str | None) -> str:
+        """Return a text in Markdown. Code stays as it is."""
+        text = (text or "")[: min(MAX_READ, self._left)]
+        self._left -= len(text)
+        parts = _CODE.split(text)
+        parts[::2] = [_MARKED.sub(self._converted, part) for part in parts[::2]]
+        return _unescaped("".join(parts)).strip()
+
+    def _converted(self, found: re.Match[str]) -> str:
+        if mark := found["mark"]:
+            return f"{mark * 2}{_MARKED.sub(self._converted, found['inner'])}{mark * 2}"
+        target, label = found[1], found[2]
+        if target is None:
+            return found[0]
+        if target in _EVERYBODY:
+            self.everyone = True
+            return _EVERYBODY[target]
+        if date := re.match(r"!date\^([0-9]{1,11})\^", target):
+            return f"<t:{date[1]}:f>"
+        if address(target):
+            return _link(label, target)
+        if label and target[0] in "@#":
+            return target[0] + label.removeprefix(target[0])
+        return label or found[0]
+
+    def blocks(self, blocks: Sequence[SlackBlock] | None) -> str:
+        """Return the texts and links of blocks, each block on a line of its own."""
+        lines = (line for block in (blocks or ())[:MAX_BLOCKS] for line in self._lines(block))
+        return "\n".join(filter(None, lines))
+
+    def _lines(self, block: SlackBlock) -> Iterator[str]:
+        text, elements = self._text(block.text), (block.elements or [])[:MAX_BLOCKS]
+        yield f"### {text}" if block.type == "header" and text else text
+        yield from (self._text(each) for each in (block.fields or [])[:MAX_BLOCKS])
+        if block.type == "rich_text":
+            for part in elements:
+                yield "".join(_rich(each) for each in (part.elements or [])[:MAX_BLOCKS])
+        elif line := " · ".join(filter(None, map(self._element, elements))):
+            yield f"-# {line}" if block.type == "context" else line
+        if block.accessory is not None:
+            yield self._element(block.accessory)
+        if block.image_url and address(block.image_url):
+            yield _link(block.alt_text, block.image_url)
+
+    def _element(self, element: SlackElement) -> str:
+        """Return a text, or a button that is a link. Nothing would answer other buttons."""
+        if element.url and address(element.url):
+            return _link(self._text(element.text), element.url)
+        return self.markdown(element.text) if isinstance(element.text, str) else ""
+
+    def _text(self, text: str | SlackText | None) -> str:
+        return self.markdown(text.text if isinstance(text, SlackText) else text)
+
+
+def _rich(element: SlackElement) -> str:
+    text = element.text if isinstance(element.text, str) else ""
+    return _link(text, element.url) if element.url and address(element.url) else text
+
+
+def _link(label: str | None, url: str) -> str:
+    """Return a link in Markdown. One with a label gets no preview."""
+    if not label or label == url:
+        return url
+    label = re.sub(r"[\[\]]", r"\\\g<0>", " ".join(label.split()))
+    return f"[{label}](<{url.replace('(', '%28').replace(')', '%29')}>)"

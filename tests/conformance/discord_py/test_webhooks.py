@@ -1,0 +1,36 @@
+"""discord.py manages webhooks, and posts through them."""
+
+import io
+
+import discord
+
+from tests.conformance.discord_py.conftest import Den
+from tests.pictures import still
+
+
+async def test_a_webhook_from_its_creation_to_its_deletion(den: Den) -> None:
+    bot = await den.bot()
+    guild, channel = den.guild(bot), den.text(bot)
+    made = await channel.create_webhook(name="Builds", avatar=still())
+    assert await bot.told("webhooks_update") == channel
+    assert await channel.webhooks() == await guild.webhooks() == [await bot.fetch_webhook(made.id)]
+    assert (await made.edit(name="Deploys", reason="clearer")).name == "Deploys"
+    entry = await anext(guild.audit_logs(action=discord.AuditLogAction.webhook_update))
+    assert (entry.target, entry.after.name, entry.reason) == (made, "Deploys", "clearer")
+
+    assert made.token is not None
+    hook = discord.Webhook.partial(made.id, made.token, client=bot)
+    assert (await hook.fetch(prefer_auth=False)).avatar == made.avatar
+    assert (await hook.edit(name="Own", prefer_auth=False)).name == "Own"
+    file = discord.File(io.BytesIO(b"log"), "a.txt")
+    sent = await hook.send("Start", username="CI", file=file, wait=True)
+    heard = await bot.told("message", lambda message: message.id == sent.id)
+    assert (heard.webhook_id, heard.author.name, heard.author.bot) == (made.id, "CI", True)
+    assert await heard.author.avatar.read()
+    await sent.edit(content="Done", attachments=[])
+    fetched = await hook.fetch_message(sent.id)
+    assert (fetched.content, fetched.attachments) == ("Done", [])
+    await fetched.delete()
+    await hook.delete(prefer_auth=False)
+    await (await channel.create_webhook(name="Other")).delete()
+    assert await channel.webhooks() == []
