@@ -247,6 +247,16 @@ async def test_a_capped_bot_follows_the_person_who_added_it(house: House) -> Non
     assert await readable(house) == {*(await house.snapshot()).channels}
 
 
+async def test_the_cap_reaches_the_webhooks_that_a_bot_created(house: House) -> None:
+    await capped_administrator(house)
+    await let_mods_manage(house, P.MANAGE_WEBHOOKS)
+    made = await house.call("create_webhook", APP, {"name": "Relay"}, channel_id=TEXT)
+    at: dict[str, Any] = {"webhook_id": int(made["id"]), "webhook_token": made["token"]}
+    await house.call("execute_webhook", NOBODY, {"content": "x"}, **at)
+    await let_mods_manage(house)
+    await house.refused(MISSING_PERMISSIONS, "execute_webhook", NOBODY, {"content": "x"}, **at)
+
+
 async def test_the_cap_outlasts_the_account_and_only_administrators_lift_it(house: House) -> None:
     await capped_administrator(house)
     lift = {"capped": False}
@@ -255,6 +265,10 @@ async def test_the_cap_outlasts_the_account_and_only_administrators_lift_it(hous
     stored = await house.owner.directory.guild(GUILD)
     assert stored is not None
     assert resolve(stored, stored.members[APP], None, 0) == 0
+    await house.call("take_over_guild_bot", ANN, user_id=APP, **HERE)
+    assert await readable(house) == {TEXT, HIDDEN}
+    house.told()
+    await house.refused(USERS_ONLY, "take_over_guild_bot", APP, user_id=APP, **HERE)
     await house.call("update_guild_bots", ANN, lift, **HERE)
     house.told()
     assert await readable(house) == {TEXT, HIDDEN}

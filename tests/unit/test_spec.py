@@ -92,6 +92,7 @@ BEYOND = {
     "delete_my_authorization": "and revoke that",
     "list_guild_bots": "managers see the bots of a guild with their rights",
     "get_guild_bot": "members see what one bot may do",
+    "take_over_guild_bot": "managers answer for a bot in place of the person who added it",
     "update_guild_bots": "administrators cap bots at the people who added them",
     "list_private_channels": "people's clients and bots alike list their DMs",
     "list_relationships": "people have friends",

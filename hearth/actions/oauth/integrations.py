@@ -2,7 +2,7 @@
 
 from msgspec.structs import replace
 
-from hearth.actions.guilds.departing_bots import belongings
+from hearth.actions.guilds.departing_bots import belongings, integration_audit
 from hearth.core.errors import (
     MISSING_PERMISSIONS,
     UNKNOWN_INTEGRATION,
@@ -10,9 +10,11 @@ from hearth.core.errors import (
     Refused,
 )
 from hearth.core.events.guilds import GuildMemberRemove
-from hearth.core.events.integrations import GuildIntegrationsUpdate
+from hearth.core.events.integrations import GuildIntegrationsUpdate, IntegrationUpdate
 from hearth.core.models.audit import AuditAction
 from hearth.core.models.integrations import (
+    BOT,
+    COMMANDS,
     GuildBotObject,
     GuildBotsObject,
     GuildBotsPatch,
@@ -131,4 +133,28 @@ async def update_guild_bots(here: InGuild, body: GuildBotsPatch) -> None:
             save=[replace(guild, bots_capped=body.capped)],
             audit=[Audit(AuditAction.GUILD_UPDATE, guild.id, [change])],
             tell=[GuildIntegrationsUpdate()],
+        )
+
+
+@operation("PUT", "/guilds/{guild_id}/bots/{user_id}/sponsor", needs=P.MANAGE_GUILD, commits=True)
+async def take_over_guild_bot(here: InGuild, user_id: int) -> None:
+    """Count the calling person as the one who added a bot, for example after that person left."""
+    if here.who.kind != "user":
+        raise Refused(USERS_ONLY)
+    application = await here.world.directory.application_of(user_id)
+    if application is None or user_id not in here.snapshot.members:
+        raise Refused(UNKNOWN_INTEGRATION)
+    after = Integration(
+        guild_id=here.guild.id,
+        application_id=application.id,
+        bot_id=user_id,
+        user_id=here.who.user_id,
+        scopes=(COMMANDS, BOT),
+    )
+    if after != here.snapshot.integrations.get(user_id):
+        shown = shown_integration(here.world, application, after, is_member=True)
+        await here.commit(
+            save=[after],
+            audit=[integration_audit(AuditAction.INTEGRATION_UPDATE, application)],
+            tell=[IntegrationUpdate(shown), GuildIntegrationsUpdate()],
         )

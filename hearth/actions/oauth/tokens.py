@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from msgspec import Struct
 from msgspec.structs import replace
 
+from hearth.actions.bots.request_log import note_refusal
 from hearth.actions.oauth.authorize import widened
 from hearth.actions.oauth.clients import client_of, invalid_client, refusal
 from hearth.actions.oauth.incoming import grant_webhook
@@ -61,6 +62,24 @@ class Issue(Struct):
 async def create_oauth2_token(here: Open, body: TokenForm) -> TokenObject:
     """Return a Bearer token for a code, a refresh token, or the application's own credentials."""
     world, application = here.world, await client_of(here, body)
+    try:
+        return await _grant(world, application, body)
+    except Refused as refused:
+        # Anybody can call in the name of an application without a secret, and would fill its log.
+        if application.secret_hash is not None and "error" in refused.more:
+            note_refusal(
+                world,
+                application.id,
+                "rest",
+                "POST /oauth2/token",
+                reason=refused.more["error"],
+                remedy=refused.more["error_description"],
+                status=refused.error.status,
+            )
+        raise
+
+
+async def _grant(world: World, application: Application, body: TokenForm) -> TokenObject:
     match body.grant_type:
         case "authorization_code":
             return await _for_code(world, application, body)

@@ -3,12 +3,12 @@
 import hashlib
 import hmac
 
-from hearth.core.errors import INVALID_WEBHOOK_TOKEN, UNKNOWN_WEBHOOK, Refused
+from hearth.core.errors import INVALID_WEBHOOK_TOKEN, MISSING_PERMISSIONS, UNKNOWN_WEBHOOK, Refused
 from hearth.core.models.channels import Channel, OverwriteType
 from hearth.core.models.guilds import Snapshot
 from hearth.core.models.webhooks import Webhook
 from hearth.core.operations import Principal
-from hearth.core.permissions import P
+from hearth.core.permissions import P, resolve
 from hearth.world.home import Home
 from hearth.world.scopes import InChannel, Open, Params
 from hearth.world.world import World
@@ -87,6 +87,11 @@ class ByWebhook(OfWebhook, TokenInPath):
         self.snapshot, self.member = self.home.snapshot, None
         self.channel = self.snapshot.channels[webhook.channel_id]
         self._permissions = permissions_of_webhooks(self.snapshot, self.channel)
+        if self.snapshot.the_guild.bots_capped and webhook.user_id in self.snapshot.integrations:
+            # A capped bot must not keep posting through a webhook that it created earlier.
+            bot, now = self.snapshot.members.get(webhook.user_id), self.world.wall_ms()
+            if not (bot and resolve(self.snapshot, bot, self.channel, now) & P.MANAGE_WEBHOOKS):
+                raise Refused(MISSING_PERMISSIONS)
 
 
 def _named(home: Home, params: Params) -> Webhook:

@@ -8,7 +8,8 @@ import { duration } from "./core/duration.ts";
 import { entry as text } from "./i18n/entry.ts";
 import { refusals } from "./i18n/refusals.ts";
 import { watchUpdates } from "./parts/update.ts";
-import { Entry, entryOf, Invite, isOpen, MailPage, Settings, Setup, Shell, Sso, Trust, VoiceCheck, Welcome, withoutSecret } from "./routes.ts";
+import { Authorize, Entry, entryOf, Invite, isOpen, MailPage, Settings, Setup, Shell, Sso, Trust, VoiceCheck, Welcome, withoutSecret } from "./routes.ts";
+import { awaited, setAwaited } from "./store/awaited.ts";
 import { applyPrefs, places } from "./store/prefs.ts";
 import { session } from "./store/session.ts";
 import { whenSettled } from "./store/settled.ts";
@@ -35,7 +36,8 @@ if (window.trustedTypes) {
 }
 
 const HOME = "/channels/@me";
-const isView = (at: string) => /^\/(channels|settings|welcome)(\/|$)/.test(at);
+const isView = (at: string) => /^\/(channels|settings|welcome|oauth2\/authorize)(\/|$)/.test(at);
+const isRequest = () => path().startsWith("/oauth2/");
 
 /** The page that a person who was logged out asked for. The log-in leads there. */
 let wanted = isView(path()) ? path() : "";
@@ -49,10 +51,12 @@ function App(): JSX.Element {
     if (isOpen(path())) return;
     if (session.phase === "out") {
       setArriving(true);
+      if (isRequest()) setAwaited((wanted = path() + location.search));
       if (!now) navigate("/login", { replace: true });
     } else if (!now) {
       setArriving(false);
-      if (!isView(path())) navigate(wanted || places()[""] || HOME, { replace: true });
+      if (!isView(path())) navigate(awaited() || wanted || places()[""] || HOME, { replace: true });
+      setAwaited("");
       wanted = "";
     } else if (!arriving() && (now.kind === "login" || now.kind === "register")) navigate(HOME, { replace: true });
   });
@@ -82,6 +86,9 @@ function App(): JSX.Element {
           </Match>
           <Match when={invited()} keyed>
             {(code) => <Invite code={code} />}
+          </Match>
+          <Match when={session.phase === "in" && isRequest()}>
+            <Authorize />
           </Match>
           <Match when={session.phase === "in" && path() === "/welcome"}>
             <Welcome />

@@ -9,6 +9,7 @@ export const Entry = lazy(() => import("./views/Entry.tsx"));
 export const MailPage = lazy(() => import("./views/MailPage.tsx"));
 export const Sso = lazy(() => import("./views/Sso.tsx"));
 export const Invite = lazy(() => import("./views/Invite.tsx"));
+export const Authorize = lazy(() => import("./views/Authorize.tsx"));
 export const Shell = lazy(() => import("./views/Shell.tsx"));
 export const VoiceCheck = lazy(() => import("./views/VoiceCheck.tsx"));
 export const Setup = lazy(() => import("./views/Setup.tsx"));

@@ -67,7 +67,6 @@ async def test_lists_of_unsupported_features_are_empty(den: Den) -> None:
     found = [
         await guild.webhooks(),
         await channel.webhooks(),
-        await guild.integrations(),
         await guild.templates(),
         await guild.fetch_stickers(),
         await guild.fetch_scheduled_events(),

@@ -20,6 +20,14 @@ export function linkedPlace(url: string, origin: string): LinkedPlace | null {
   return found && { guild: found[1] as Id, channel: found[2] ?? null, message: found[3] ?? null };
 }
 
+/** Return the client ID in a link that adds a bot at Discord, and the same request at this server. Libraries write such links. */
+export function linkedApplication(url: string): { id: Id; path: string } | null {
+  if (!url.includes("/oauth2/authorize") || !URL.canParse(url)) return null;
+  const { hostname, search, searchParams } = new URL(url);
+  const id = searchParams.get("client_id") ?? "";
+  return DISCORD.test(hostname) && /^\d{1,19}$/.test(id) ? { id, path: `/oauth2/authorize${search}` } : null;
+}
+
 export type LinkedInvite = { invite: string };
 
 /** Maximum cards below a message. */

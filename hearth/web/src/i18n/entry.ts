@@ -68,6 +68,7 @@ export const entry = texts("entry", {
     expiredIntro: "It expired, was used up or was revoked. Ask for a new one.",
     leave: "Continue",
   },
+  awaited: "An application asks for access. Log in first, then you can decide.",
   loading: "Loading",
   waiting: "The server doesn't answer yet. Trying again…",
 });

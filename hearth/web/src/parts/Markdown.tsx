@@ -1,7 +1,7 @@
 // Markdown as elements. Text that people write becomes elements only here, and never HTML.
 import { createMemo, createSignal, For, type JSX, Match, Show, Switch, untrack } from "solid-js";
 import { emojiUrl } from "../core/cdn.ts";
-import { linkedPlace, shorten } from "../core/links.ts";
+import { linkedApplication, linkedPlace, shorten } from "../core/links.ts";
 import { isBlock, type Node, onlyEmoji, parse, safeUrl } from "../core/markdown.ts";
 import { full } from "../core/time.ts";
 import { messages as words } from "../i18n/messages.ts";
@@ -184,11 +184,15 @@ function pathHere(url: string): string | undefined {
 
 /** A link. Places in Hearth open in this window; other pages open beside it and learn nothing about this page. */
 export function Link(props: { url: string; class?: string; children: JSX.Element }): JSX.Element {
+  const [known, setKnown] = createSignal("");
+  const wanted = linkedApplication(props.url);
+  if (wanted) void import("../actions/oauth.ts").then(async ({ isApplication }) => (await isApplication(wanted.id)) && setKnown(wanted.path));
+  const href = () => (linkedApplication(props.url)?.path === known() ? known() : props.url);
   return (
     <Show
       when={pathHere(props.url)}
       fallback={
-        <a class={props.class} href={props.url} target="_blank" rel="noreferrer noopener" title={props.url}>
+        <a class={props.class} href={href()} target="_blank" rel="noreferrer noopener" title={href()}>
           {props.children}
         </a>
       }

@@ -31,6 +31,7 @@ import { ProfileNote } from "./ProfileNote.tsx";
 
 const text = shell.profile;
 
+const BotCard = lazy(() => import("./bots/BotCard.tsx"));
 const VoiceCard = lazy(() => import("./VoiceCard.tsx"));
 
 /** Return the position of a member's highest role. The owner stands above all roles. */
@@ -195,6 +196,11 @@ export default function Profile(props: { shown: Shown }): JSX.Element {
               </Show>
             </ul>
           </section>
+        </Show>
+        <Show when={user()?.bot && member()}>
+          <Suspense>
+            <BotCard id={id} guildId={guildId as Id} />
+          </Suspense>
         </Show>
         <Show when={isHeard(guildId, id)}>
           <Suspense>

@@ -10,7 +10,7 @@ import { span } from "./durations.ts";
 import { wordsOf } from "./permissionWords.ts";
 
 /** The actions that the log can be filtered by, in the order of the menu. */
-const ORDER = [1, 10, 11, 12, 13, 14, 15, 20, 22, 23, 24, 25, 28, 30, 31, 32, 40, 41, 42, 60, 61, 62, 90, 91, 92, 72, 73, 74, 75, 121] as const;
+const ORDER = [1, 10, 11, 12, 13, 14, 15, 20, 22, 23, 24, 25, 28, 80, 81, 82, 30, 31, 32, 40, 41, 42, 60, 61, 62, 90, 91, 92, 72, 73, 74, 75, 121] as const;
 export const ACTIONS: [value: string, text: string][] = ORDER.map((type) => [String(type), text.kinds[type]]);
 
 /** Values that say nothing about something that was created or deleted. */
@@ -70,6 +70,12 @@ export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(entry
       return deeds.rolesChanged({ by, name });
     case 28:
       return deeds.botAdded({ by, name });
+    case 80:
+      return deeds.applicationAdded({ by, name: target(entry) });
+    case 81:
+      return deeds.applicationChanged({ by, name: target(entry) });
+    case 82:
+      return deeds.applicationRemoved({ by, name: target(entry) });
     case 30:
       return deeds.roleCreated({ by, name: role });
     case 31:

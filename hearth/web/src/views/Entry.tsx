@@ -6,6 +6,7 @@ import { problems } from "../core/account.ts";
 import { passkeysWork } from "../core/passkeys.ts";
 import { Refusal } from "../core/refusal.ts";
 import { entry as text } from "../i18n/entry.ts";
+import { awaited } from "../store/awaited.ts";
 import { session } from "../store/session.ts";
 import { Button } from "../ui/Button.tsx";
 import { TextField } from "../ui/Field.tsx";
@@ -59,6 +60,7 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
   const intro = () => {
     const lost = expired();
     if (lost) return lost.reason;
+    if (step() === "log" && !invited() && awaited()) return text.awaited;
     if (step() === "closed") return mode() === "invite" ? text.create.inviteOnlyIntro : text.create.closedIntro;
     if (!invited() || step() === "second") return text[step() as Exclude<Step, "closed">].intro;
     if (step() === "create") return text.invite.create;

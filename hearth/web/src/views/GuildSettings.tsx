@@ -23,6 +23,7 @@ import styles from "./Settings.module.css";
 import { Transfer } from "./Transfer.tsx";
 
 const Roles = lazy(() => import("./Roles.tsx"));
+const Bots = lazy(() => import("./Bots.tsx"));
 const Emojis = lazy(() => import("./Emojis.tsx"));
 const Stickers = lazy(() => import("./Stickers.tsx"));
 const AuditLog = lazy(() => import("./AuditLog.tsx"));
@@ -38,6 +39,11 @@ export default function GuildSettings(props: { guildId: Id; tab: string }): JSX.
         <Match when={props.tab === "roles"}>
           <Suspense>
             <Roles guildId={props.guildId} />
+          </Suspense>
+        </Match>
+        <Match when={props.tab === "bots"}>
+          <Suspense>
+            <Bots guildId={props.guildId} />
           </Suspense>
         </Match>
         <Match when={props.tab === "emoji"}>

@@ -16,6 +16,7 @@ import { Button, IconButton } from "../ui/Button.tsx";
 import { Switch, TextField } from "../ui/Field.tsx";
 import { Gradual } from "../ui/Gradual.tsx";
 import { Icon } from "../ui/Icon.tsx";
+import { hash } from "../ui/router.ts";
 import { attempt, say } from "../ui/toast.tsx";
 import own from "./Roles.module.css";
 import styles from "./Settings.module.css";
@@ -30,7 +31,7 @@ const EMBER = 0xe0793b;
 const css = (colour: number) => `#${colour.toString(16).padStart(6, "0")}`;
 
 export default function Roles(props: { guildId: Id }): JSX.Element {
-  const [chosen, setChosen] = createSignal<Id>(props.guildId);
+  const [chosen, setChosen] = createSignal<Id>(/^\d+$/.test(hash()) ? hash() : props.guildId);
   const [query, setQuery] = createSignal("");
   const role = () => roles[props.guildId]?.[chosen()] ?? roles[props.guildId]?.[props.guildId];
   const nameOf = (one: Role) => (one.id === props.guildId ? "@everyone" : one.name);

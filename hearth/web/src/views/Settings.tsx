@@ -18,6 +18,7 @@ import styles from "./Settings.module.css";
 
 const VoiceSettings = lazy(() => import("./VoiceSettings.tsx"));
 const Notifications = lazy(() => import("./Notifications.tsx"));
+const Authorizations = lazy(() => import("./Authorizations.tsx"));
 const Keys = lazy(() => import("./Keys.tsx"));
 const GuildSettings = lazy(() => import("./GuildSettings.tsx"));
 
@@ -25,6 +26,7 @@ const TABS: [tab: string, name: string, icon: IconName][] = [
   ["account", text.tabs.account, "user"],
   ["security", text.tabs.security, "key"],
   ["sessions", text.tabs.sessions, "device"],
+  ["authorized", text.tabs.authorized, "check"],
   ["appearance", text.tabs.appearance, "palette"],
   ["notifications", text.tabs.notifications, "bell"],
   ["keys", text.tabs.keys, "keyboard"],
@@ -37,6 +39,7 @@ const GUILD_TABS: [tab: string, name: string, icon: IconName, needs?: Permission
   ["emoji", text.communityTabs.emoji, "smile"],
   ["stickers", text.communityTabs.stickers, "sticker"],
   ["invites", text.communityTabs.invites, "mail", ["MANAGE_GUILD"]],
+  ["bots", text.communityTabs.bots, "bot", ["MANAGE_GUILD"]],
   ["bans", text.communityTabs.bans, "lock", ["BAN_MEMBERS"]],
   ["audit", text.communityTabs.audit, "clock", ["VIEW_AUDIT_LOG"]],
 ];
@@ -101,6 +104,11 @@ export default function Settings(): JSX.Element {
           </Match>
           <Match when={tab() === "sessions"}>
             <Devices />
+          </Match>
+          <Match when={tab() === "authorized"}>
+            <Suspense>
+              <Authorizations />
+            </Suspense>
           </Match>
           <Match when={tab() === "keys"}>
             <Suspense>

@@ -1,0 +1,108 @@
+"""A person logs in to a dashboard, adds its bot, limits and removes the bot, and revokes access."""
+
+import os
+import re
+from collections.abc import Callable
+from urllib.parse import parse_qs, urlencode, urlsplit
+
+import pytest
+from playwright.async_api import Browser, expect
+
+from hearth.core.permissions import P
+from tests.e2e.people import CHROMIUM, WITHIN_MS, Reader
+from tests.e2e.test_screens import AXE, Inspector
+from tests.harness import Client, Server
+
+pytestmark = [
+    pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
+    pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup"),
+]
+
+PICTURES = os.environ.get("HEARTH_PICTURES")
+"""A directory for pictures of the screens, to judge their look."""
+
+
+async def test_a_person_authorizes_limits_and_removes_a_bot(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    owner, back = clients("ann"), f"{server.url}/healthz"
+    id = server.operate("create_bot", {"username": "Warden", "owner": "ann"})["application_id"]
+    settings = {"redirect_uris": [back], "description": "Keeps <b>order</b> and greets newcomers."}
+    assert (await owner.patch(f"/applications/{id}", settings)).status == 200
+    guild = (await owner.get("/users/@me/guilds")).body[0]["id"]
+    channel = (await owner.get(f"/guilds/{guild}")).body["system_channel_id"]
+    link = f"https://discord.com/oauth2/authorize?client_id={id}&scope=bot"
+    await owner.post(f"/channels/{channel}/messages", {"content": f"[Add me]({link})"})
+
+    context = await browser.new_context(service_workers="block")
+    ann, inspector = Reader(await context.new_page()), Inspector()
+    page = ann.page
+
+    async def look(name: str) -> None:
+        for width in (1440, 1024, 390) if PICTURES else ():
+            for scheme in ("dark", "light"):
+                await page.set_viewport_size({"width": width, "height": 1000})
+                await page.emulate_media(color_scheme=scheme)
+                await inspector.look(page, f"{name} {width} {scheme}")
+                await page.screenshot(path=f"{PICTURES}/{name}-{width}-{scheme}.png")
+        await page.set_viewport_size({"width": 1280, "height": 720})
+        await inspector.look(page, name)
+
+    query = {
+        "client_id": id,
+        "scope": "bot identify",
+        "permissions": P.KICK_MEMBERS | P.BAN_MEMBERS | P.MANAGE_MESSAGES,
+        "response_type": "code",
+        "state": "a&b",
+        "code_challenge": "c" * 43,
+        "code_challenge_method": "S256",
+    }
+    await page.goto(f"{server.url}/api/oauth2/authorize?{urlencode(query)}")
+    await expect(page.get_by_text("An application asks for access")).to_be_visible(
+        timeout=WITHIN_MS
+    )
+    await page.reload()  # As after single sign-on, the request must outlast the page.
+    await page.get_by_label("Username", exact=True).wait_for()
+    await ann.log_in("ann")
+    await page.get_by_role("switch", name="Ban members").uncheck()
+    await expect(page.get_by_text("Keeps <b>order</b>")).to_be_visible()
+    await look("authorize")
+    await page.get_by_role("button", name="Add bot").click()
+    await page.wait_for_url(re.compile("/healthz"))
+    answer = parse_qs(urlsplit(page.url).query)
+    assert (answer["state"], answer["guild_id"]) == (["a&b"], [guild])
+    assert answer["permissions"] == [str(P.KICK_MEMBERS | P.MANAGE_MESSAGES)]
+
+    await page.goto(f"{server.url}/channels/{guild}/{channel}")
+    here = link.removeprefix("https://discord.com")
+    await expect(page.get_by_role("link", name="Add me")).to_have_attribute(
+        "href", here, timeout=WITHIN_MS
+    )
+    await page.get_by_role("complementary").get_by_text("warden").click()
+    profile = page.get_by_role("dialog")
+    await profile.get_by_text("Kick members").wait_for()
+    await expect(profile).not_to_contain_text("Ban members")
+    await inspector.look(page, "profile")
+    if PICTURES:
+        await page.screenshot(path=f"{PICTURES}/profile.png")
+    await profile.get_by_role("button", name="Limit").click()
+
+    async with page.expect_response(lambda response: response.request.method == "PATCH"):
+        await page.get_by_role("switch", name="A bot never has more rights").check()
+    assert (await owner.get(f"/guilds/{guild}/bots")).body["capped"]
+    await page.get_by_role("button", name="Limit commands").click()
+    await page.get_by_text("This bot has no commands").wait_for()
+    await look("bots")
+    await page.get_by_role("button", name="Limit commands").click()
+    await page.get_by_role("button", name="Remove", exact=True).click()
+    await page.get_by_role("dialog").get_by_role("button", name="Remove").click()
+    await page.get_by_text("No bots yet").wait_for()
+
+    await page.goto(f"{server.url}/settings/authorized")
+    await page.get_by_text("See your name, picture").wait_for()
+    await look("authorized")
+    await page.get_by_role("button", name="Revoke").click()
+    await page.get_by_role("dialog").get_by_role("button", name="Revoke").click()
+    await page.get_by_text("You haven't authorized any application").wait_for()
+    assert inspector.faults == []
+    assert ann.faults == []
