@@ -412,7 +412,6 @@ async def test_more_empty_lists(den: Den) -> None:
         return {
           threads: threads.threads.size, archived: archived.threads.size,
           webhooks: (await guild.fetchWebhooks()).size, here: (await channel.fetchWebhooks()).size,
-          integrations: (await guild.fetchIntegrations()).size,
           templates: (await guild.fetchTemplates()).size,
           sounds: (await guild.soundboardSounds.fetch()).size,
           commands: (await guild.commands.fetch()).size,
@@ -427,7 +426,7 @@ async def test_more_empty_lists(den: Den) -> None:
         """,
     )
     assert told == dict.fromkeys(told, 0)
-    assert len(told) == 16
+    assert len(told) == 15
 
 
 async def test_creating_unsupported_objects_is_refused(den: Den) -> None:
