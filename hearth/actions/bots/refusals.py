@@ -9,7 +9,7 @@ from typing import Any
 from hearth.actions.bots.request_log import note_refusal
 from hearth.actions.people.ended_sessions import KIND
 from hearth.core import permissions
-from hearth.core.errors import MISSING_PERMISSIONS, UNAUTHORIZED, Refused
+from hearth.core.errors import INVALID_FORM, MISSING_PERMISSIONS, UNAUTHORIZED, Refused
 from hearth.core.ids import MAX_ID
 from hearth.core.models.request_log import Source
 from hearth.world.world import World
@@ -40,6 +40,8 @@ def note_refused(
     reason, remedy = refused.body["message"], error.remedy
     if refused.missing:
         remedy = _BY_NAME
+    elif error is INVALID_FORM and details:
+        remedy = "Correct these fields of the request."
     elif error is MISSING_PERMISSIONS:
         remedy = _BY_RANK
     elif error is UNAUTHORIZED:

@@ -24,7 +24,7 @@ _REMEDIES = {
     conversation.INVALID_SHARD: "Send `shard` as [number, count], with a number below the count.",
     conversation.INVALID_INTENTS: "Send `intents` as a number that has only known bits.",
     conversation.DISALLOWED_INTENTS: (
-        "Turn these intents on, on the application's page Bot. Or remove them from the bot's code."
+        "Turn on these intents under Bot, Privileged intents. Or remove them from the bot's code."
     ),
 }
 """The close codes that a bot causes itself, and what its author can do about each."""

@@ -1,6 +1,5 @@
 // The questions before something is deleted or left. Each names the thing and what happens.
 import { deleteChannel, deleteGuild, deleteRole, leaveGuild } from "../actions/guilds.ts";
-import { deleteEmoji } from "../actions/emojis.ts";
 import { closeDm, removeFromGroup } from "../actions/social.ts";
 import { deleteSticker } from "../actions/stickers.ts";
 import { type Channel, ChannelType, type Emoji, type Guild, type Id, type Role, type Sticker } from "../core/types.ts";
@@ -59,9 +58,9 @@ export function askToRemoveFromGroup(group: Channel, userId: Id): void {
   confirm({ title: words.removeTitle({ name: nameIn(undefined, userId) }), text: words.removeText, action: words.removeAction, run: () => removeFromGroup(group.id, userId) });
 }
 
-export function askToDeleteEmoji(guildId: Id, emoji: Emoji): void {
+export function askToDeleteEmoji(emoji: Emoji, run: () => Promise<unknown>): void {
   const name = emoji.name ?? "";
-  confirm({ title: text.emoji.title({ name }), text: text.emoji.text, action: text.emoji.action, run: () => deleteEmoji(guildId, emoji.id as Id) });
+  confirm({ title: text.emoji.title({ name }), text: text.emoji.text, action: text.emoji.action, run });
 }
 
 export function askToDeleteSticker(guildId: Id, { id, name }: Sticker): void {

@@ -1,7 +1,7 @@
 // The emoji of a community: the list, new ones before they are added, and their names.
-import { createResource, createSignal, For, type JSX, Show } from "solid-js";
+import { createResource, createSignal, For, type JSX, type Resource, Show } from "solid-js";
 import { createStore } from "solid-js/store";
-import { createEmoji, listEmojis, renameEmoji } from "../actions/emojis.ts";
+import { createEmoji, deleteEmoji, listEmojis, renameEmoji } from "../actions/emojis.ts";
 import { emojiUrl } from "../core/cdn.ts";
 import { reasonOf } from "../core/refusal.ts";
 import type { Emoji, Id } from "../core/types.ts";
@@ -42,13 +42,41 @@ function nameOf(file: string): string {
 export default function Emojis(props: { guildId: Id }): JSX.Element {
   const emojis = () => guilds[props.guildId]?.emojis ?? [];
   const [list] = createResource(() => [props.guildId, emojis()] as const, ([id]) => listEmojis(id));
-  const rows = steady(list);
+  const moving = () => emojis().filter((one) => one.animated).length;
+  const canAdd = () => mayIn(props.guildId, "CREATE_GUILD_EXPRESSIONS");
+  return (
+    <div class={styles.section}>
+      <h1>{text.title}</h1>
+      <p class="soft">
+        {text.intro({ code: <code>{text.example}</code> })} {text.used({ fixed: emojis().length - moving(), animated: moving(), limit: MOST })}
+      </p>
+      <EmojiEditor
+        list={list}
+        canAdd={canAdd()}
+        can={(one) => mayIn(props.guildId, "MANAGE_GUILD_EXPRESSIONS") || (canAdd() && one.user?.id === myId())}
+        create={(name, image) => createEmoji(props.guildId, name, image)}
+        rename={(id, name) => renameEmoji(props.guildId, id, name)}
+        remove={(one) => askToDeleteEmoji(one, () => deleteEmoji(props.guildId, one.id as Id))}
+      />
+    </div>
+  );
+}
+
+/** Adds, renames and deletes the emoji of a community or an application. `tools` are further buttons of a row. */
+export function EmojiEditor(props: {
+  list: Resource<Emoji[]>;
+  canAdd: boolean;
+  can: (one: Emoji) => boolean;
+  create: (name: string, image: string) => Promise<void>;
+  onAdded?: () => void;
+  rename: (id: Id, name: string) => Promise<void>;
+  remove: (one: Emoji) => void;
+  tools?: (one: Emoji) => JSX.Element;
+}): JSX.Element {
+  const rows = steady(props.list);
   const [fresh, setFresh] = createStore<Fresh[]>([]);
   const [adding, setAdding] = createSignal(false);
   const [renamed, setRenamed] = createSignal<{ id: Id; name: string } | null>(null);
-  const moving = () => emojis().filter((one) => one.animated).length;
-  const canAdd = () => mayIn(props.guildId, "CREATE_GUILD_EXPRESSIONS");
-  const can = (one: Emoji) => mayIn(props.guildId, "MANAGE_GUILD_EXPRESSIONS") || (canAdd() && one.user?.id === myId());
   let input!: HTMLInputElement;
 
   const choose = async () => {
@@ -66,28 +94,25 @@ export default function Emojis(props: { guildId: Id }): JSX.Element {
     setAdding(true);
     for (const one of [...fresh]) {
       try {
-        await createEmoji(props.guildId, one.name, one.image);
+        await props.create(one.name, one.image);
         drop(one);
       } catch (error) {
         setFresh((each) => each.image === one.image, "error", reasonOf(error));
       }
     }
     setAdding(false);
+    props.onAdded?.();
     if (!fresh.length) say(text.added);
   };
   const rename = (event: SubmitEvent) => {
     event.preventDefault();
     const now = renamed();
-    if (now) void attempt(() => renameEmoji(props.guildId, now.id, now.name)).then((done) => done && setRenamed(null));
+    if (now) void attempt(() => props.rename(now.id, now.name)).then((done) => done && setRenamed(null));
   };
 
   return (
-    <div class={styles.section}>
-      <h1>{text.title}</h1>
-      <p class="soft">
-        {text.intro({ code: <code>{text.example}</code> })} {text.used({ fixed: emojis().length - moving(), animated: moving(), limit: MOST })}
-      </p>
-      <Show when={canAdd()}>
+    <>
+      <Show when={props.canAdd}>
         <div>
           <input ref={input} class="unseen" type="file" multiple accept="image/png,image/jpeg,image/webp,image/gif" tabindex="-1" aria-label={text.pictures} onChange={() => void choose()} />
           <Button icon="plus" kind={fresh.length ? "plain" : "primary"} onClick={() => input.click()}>
@@ -125,7 +150,7 @@ export default function Emojis(props: { guildId: Id }): JSX.Element {
           </form>
         </Show>
       </Show>
-      <Rows found={list} list={rows} nothing={text.none}>
+      <Rows found={props.list} list={rows} nothing={text.none}>
         {(one) => (
           <>
             <img class={own.picture} src={emojiUrl(one)} alt="" loading="lazy" />
@@ -137,12 +162,13 @@ export default function Emojis(props: { guildId: Id }): JSX.Element {
                     <b class="cut">:{one.name}:</b>
                     <Show when={one.user}>{(user) => <span class="soft small cut">{text.by({ name: userName(user()) })}</span>}</Show>
                   </span>
-                  <Show when={can(one)}>
+                  {props.tools?.(one)}
+                  <Show when={props.can(one)}>
                     <Button kind="quiet" onClick={() => setRenamed({ id: one.id as Id, name: one.name ?? "" })}>
                       {text.rename}
                       <span class="unseen"> {one.name}</span>
                     </Button>
-                    <Button kind="quiet" onClick={() => askToDeleteEmoji(props.guildId, one)}>
+                    <Button kind="quiet" onClick={() => props.remove(one)}>
                       {community.delete}
                       <span class="unseen"> {one.name}</span>
                     </Button>
@@ -168,6 +194,6 @@ export default function Emojis(props: { guildId: Id }): JSX.Element {
           </>
         )}
       </Rows>
-    </div>
+    </>
   );
 }

@@ -1,10 +1,11 @@
-// The settings window: personal settings, and those of a community.
+// The settings window: personal settings, and those of a community or an application.
 import { createEffect, For, type JSX, lazy, Match, on, onCleanup, Show, Suspense, Switch } from "solid-js";
 import { logOut } from "../actions/session.ts";
 import type { Permission } from "../core/permissions.ts";
 import { settings as text } from "../i18n/settings.ts";
 import { Dialogs } from "../parts/Dialogs.tsx";
 import { OPEN } from "../ui/open.ts";
+import { applicationOf } from "../store/applications.ts";
 import { mayIn } from "../store/channels.ts";
 import { guilds } from "../store/guilds.ts";
 import { places } from "../store/prefs.ts";
@@ -20,6 +21,7 @@ const VoiceSettings = lazy(() => import("./VoiceSettings.tsx"));
 const Notifications = lazy(() => import("./Notifications.tsx"));
 const Authorizations = lazy(() => import("./Authorizations.tsx"));
 const Keys = lazy(() => import("./Keys.tsx"));
+const Applications = lazy(() => import("./applications/Applications.tsx"));
 const GuildSettings = lazy(() => import("./GuildSettings.tsx"));
 
 const TABS: [tab: string, name: string, icon: IconName][] = [
@@ -31,6 +33,17 @@ const TABS: [tab: string, name: string, icon: IconName][] = [
   ["notifications", text.tabs.notifications, "bell"],
   ["keys", text.tabs.keys, "keyboard"],
   ["voice", text.tabs.voice, "mic"],
+  ["applications", text.tabs.applications, "code"],
+];
+const APPLICATION_TABS: typeof TABS = [
+  ["start", text.applicationTabs.start, "play"],
+  ["general", text.applicationTabs.general, "pencil"],
+  ["bot", text.applicationTabs.bot, "user"],
+  ["add", text.applicationTabs.add, "link"],
+  ["oauth2", text.applicationTabs.oauth2, "key"],
+  ["commands", text.applicationTabs.commands, "code"],
+  ["emoji", text.applicationTabs.emoji, "smile"],
+  ["log", text.applicationTabs.log, "warning"],
 ];
 /** `needs` lists permissions; people with any of them see the tab. Without it, all members do. */
 const GUILD_TABS: [tab: string, name: string, icon: IconName, needs?: Permission[]][] = [
@@ -46,13 +59,19 @@ const GUILD_TABS: [tab: string, name: string, icon: IconName, needs?: Permission
 
 export default function Settings(): JSX.Element {
   const guildId = () => match("/settings/guild/:guild/:tab?", path())?.guild;
-  const tab = () => match("/settings/guild/:guild/:tab?", path())?.tab ?? match("/settings/:tab?", path())?.tab ?? (guildId() ? "overview" : "account");
-  const base = () => (guildId() ? `/settings/guild/${guildId()}` : "/settings");
+  const developing = () => match("/settings/applications/:id?/:tab?", path());
+  const application = () => applicationOf(developing()?.id);
+  const tab = () => {
+    if (developing()) return application() ? (developing()?.tab ?? "start") : "applications";
+    return match("/settings/guild/:guild/:tab?", path())?.tab ?? match("/settings/:tab?", path())?.tab ?? (guildId() ? "overview" : "account");
+  };
+  const base = () => (guildId() ? `/settings/guild/${guildId()}` : application() ? `/settings/applications/${application()?.id}` : "/settings");
   const tabs = () => {
     const id = guildId();
+    if (application()) return APPLICATION_TABS;
     return id ? GUILD_TABS.filter(([, , , needs]) => !needs || needs.some((one) => mayIn(id, one))) : TABS;
   };
-  const title = () => (guildId() ? (guilds[guildId() as string]?.name ?? text.title) : text.title);
+  const title = () => (guildId() ? (guilds[guildId() as string]?.name ?? text.title) : (application()?.name ?? text.title));
   const close = () => navigate(guildId() ? `/channels/${guildId()}` : (places()[""] ?? "/channels/@me"));
   const keys = (event: KeyboardEvent) => {
     if (event.key === "Escape" && !document.querySelector(OPEN)) close();
@@ -70,6 +89,13 @@ export default function Settings(): JSX.Element {
       <nav ref={nav} class={styles.nav} aria-label={text.title}>
         <h2 class="cut">{title()}</h2>
         <ul>
+          <Show when={application()}>
+            <li>
+              <a href="/settings/applications" onClick={follow}>
+                <Icon name="back" size={18} /> {text.applicationTabs.all}
+              </a>
+            </li>
+          </Show>
           <For each={tabs()}>
             {([name, words, icon]) => (
               <li>
@@ -80,7 +106,7 @@ export default function Settings(): JSX.Element {
             )}
           </For>
         </ul>
-        <Show when={!guildId()}>
+        <Show when={!guildId() && !application()}>
           <Button kind="quiet" icon="logout" class={styles.out} onClick={() => void logOut()}>
             {text.logOut}
           </Button>
@@ -95,6 +121,11 @@ export default function Settings(): JSX.Element {
                 <GuildSettings guildId={id} tab={tab()} />
               </Suspense>
             )}
+          </Match>
+          <Match when={developing()}>
+            <Suspense>
+              <Applications id={developing()?.id} tab={tab()} />
+            </Suspense>
           </Match>
           <Match when={tab() === "account"}>
             <Account />

@@ -1,0 +1,100 @@
+"""The developer pages: from a new application to a bot that runs, and to its deletion."""
+
+import re
+
+import pytest
+from playwright.async_api import Browser, Locator, Page, expect
+
+from tests.e2e.people import CHROMIUM, Reader
+from tests.e2e.test_screens import AXE, Inspector
+from tests.harness import PASSWORD, Client, Server
+from tests.pictures import still
+
+pytestmark = [
+    pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
+    pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup"),
+]
+
+
+def button(within: Page | Locator, name: str) -> Locator:
+    return within.get_by_role("button", name=name, exact=True)
+
+
+async def go(page: Page, name: str) -> None:
+    await page.get_by_role("navigation").get_by_role("link", name=name, exact=True).click()
+    await expect(page.get_by_role("heading", level=1)).to_have_text(name)
+
+
+async def value_of(page: Page, name: str) -> str:
+    return await page.get_by_role("group", name=name, exact=True).locator("code").inner_text()
+
+
+async def prove(page: Page) -> None:
+    await page.get_by_label("Current password").fill(PASSWORD)
+    await page.keyboard.press("Enter")
+
+
+async def test_a_person_sets_up_a_bot(browser: Browser, server: Server) -> None:
+    ann = await Reader.open(browser, server, "ann")
+    page, inspector = ann.page, Inspector()
+    await page.goto(f"{server.url}/settings")
+    await go(page, "Applications")
+    await button(page, "Create application").click()
+    await page.get_by_label("Name", exact=True).fill("Pinger")
+    await page.keyboard.press("Enter")
+    await button(page, "Create token").click()
+    await prove(page)
+    bot = Client(server, 0, f"Bot {await value_of(page, 'Token')}", name="pinger")
+    await expect(page.locator("pre")).to_contain_text(f'BASE = "{server.url}/api/v10"')
+    await inspector.look(page, "start")
+    try:
+        await go(page, "Bot")
+        await expect(page.get_by_text("The bot has a token.")).to_be_visible()
+        await page.get_by_role("switch", name="Message content").click()
+        await page.get_by_role("switch", name="Members").click()
+
+        await go(page, "Add to a community")
+        await page.get_by_label("Kick members").check()
+        link = await value_of(page, "Link that adds the bot")
+        await button(page, "Save as default").click()
+
+        await go(page, "OAuth2")
+        await page.get_by_label("Redirect addresses").fill("https://example.org/back\nnowhere")
+        await button(page, "Save").click()
+        await expect(page.get_by_text("nowhere: Enter a whole address")).to_be_visible()
+        await page.get_by_label("Redirect addresses").fill("https://example.org/back")
+        await button(page, "Save").click()
+        await expect(page.get_by_text("One on each line.")).to_be_visible()
+
+        await go(page, "Emoji")
+        picture = {"name": "tick.png", "mimeType": "image/png", "buffer": still()}
+        await page.get_by_label("Pictures for emoji").set_input_files(picture)
+        await button(page, "Add 1 emoji").click()
+        await expect(page.get_by_text(":tick:")).to_be_visible()
+
+        shown = (await bot.get("/applications/@me")).body
+        assert shown["flags"] == 1 << 15 | 1 << 19
+        assert link.endswith(f"&permissions={shown['install_params']['permissions']}")
+        assert int(shown["install_params"]["permissions"]) & 2
+        commands = f"/applications/{shown['id']}/commands"
+        await bot.post(commands, {"name": "ping", "description": "Answers <b>pong</b>"})
+        await go(page, "Commands")
+        await expect(page.get_by_text("Answers <b>pong</b>")).to_be_visible()
+        assert await value_of(page, "Public key") == shown["verify_key"]
+
+        await go(page, "Request log")
+        await expect(page.get_by_text("Nothing was refused.")).to_be_visible()
+        await bot.post(commands, {"name": "pong", "description": "x" * 101})
+        await expect(page.get_by_text(re.compile("^description: "))).to_be_visible()
+        await inspector.look(page, "log")
+
+        await go(page, "General")
+        await button(page, "Delete application").click()
+        await page.get_by_role("dialog").get_by_label(re.compile("Pinger")).fill("Pinger")
+        await prove(page)
+        await expect(button(page, "Create application")).to_be_visible()
+        assert (await bot.get("/users/@me")).status == 401
+    finally:
+        await bot.close()
+    assert inspector.faults == []
+    assert [each for each in ann.faults if "status of 400" not in each] == []
