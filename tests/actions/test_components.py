@@ -74,6 +74,15 @@ async def test_every_component_is_shown_as_discord_describes_it(house: House) ->
     assert msgspec.json.decode(told.components) == shown["components"]
 
 
+async def test_numbers_in_options_become_texts(house: House) -> None:
+    numbered = select(options=[{"label": 1, "value": 0}, {"label": "Ann", "value": ANN}])
+    shown = await post(house, components=[row(numbered)])
+    stored = shown["components"][0]["components"][0]["options"]
+    assert stored == [{"label": "1", "value": "0"}, {"label": "Ann", "value": str(ANN)}]
+    twice = select(options=[{"label": "a", "value": 1}, {"label": "b", "value": "1"}])
+    assert await wrong_edit(house, shown, components=[row(twice)])
+
+
 async def test_an_edit_replaces_keeps_or_removes_components(house: House) -> None:
     shown = await post(house, components=[row(button())])
     assert (await edit(house, shown, content="Hi"))["components"] == shown["components"]

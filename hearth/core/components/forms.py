@@ -23,6 +23,7 @@ Path = tuple[str | int, ...]
 CustomId = Annotated[str, Meta(min_length=1, max_length=100)]
 ShortText = Annotated[str, Meta(max_length=100)]
 Title = Annotated[str, Meta(min_length=1, max_length=45)]
+Whole = Annotated[int, Meta(ge=-(1 << 63), le=(1 << 63) - 1)]
 AltText = Annotated[str, Meta(max_length=1024)]
 
 
@@ -103,12 +104,16 @@ class Select(Component, kw_only=True):
 
 
 class GroupOption(Struct, kw_only=True):
-    """An option of a radio group or a checkbox group."""
+    """An option of a radio group or a checkbox group. Numbers become texts."""
 
-    label: CustomId
-    value: CustomId
+    label: CustomId | Whole
+    value: CustomId | Whole
     description: ShortText | None = None
     default: bool | None = None
+
+    def __post_init__(self) -> None:
+        # Bots put IDs and page numbers here, as the menus of Red-DiscordBot do.
+        self.label, self.value = str(self.label), str(self.value)
 
 
 class SelectOption(GroupOption, kw_only=True):
