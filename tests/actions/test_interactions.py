@@ -15,6 +15,7 @@ from hearth.core.errors import (
     INVALID_WEBHOOK_TOKEN,
     MISSING_ACCESS,
     MISSING_PERMISSIONS,
+    NO_VOICE_MESSAGES,
     UNKNOWN_APPLICATION,
     UNKNOWN_INTERACTION,
     UNKNOWN_MESSAGE,
@@ -30,6 +31,7 @@ from hearth.world.interactions import MOST_KEPT, Interactions
 from tests.actions.house import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, House
 from tests.actions.test_attachments import sent
 from tests.actions.test_commands import BOT, OTHER, add_bots, slash
+from tests.actions.test_voice_messages import FLAG, SAID, sound
 from tests.components import V2, Json, button, codes, label, modal, row, select, text, text_input
 from tests.conformance.facts import faults, reply_faults
 
@@ -207,6 +209,16 @@ async def test_a_bot_answers_where_it_cannot_write_but_mentions_by_its_rights(pl
     play.channel = TEXT
     await allow(play.house, EVERYONE | P.MENTION_EVERYONE)
     assert (await play.say(await play.run(), **loud))["mention_everyone"]
+
+
+async def test_a_bot_answers_with_a_voice_message_if_it_may_send_them(play: Play) -> None:
+    async def speak() -> Json:
+        data = {"flags": FLAG, "attachments": [SAID]}
+        return await play.answer(await play.run(), 4, data, uploads=[await sound(play.house)])
+
+    assert (await speak())["resource"]["message"]["attachments"][0]["waveform"] == "AAH/"
+    await allow(play.house, EVERYONE & ~P.SEND_VOICE_MESSAGES)
+    await refused(NO_VOICE_MESSAGES, speak())
 
 
 async def test_menu_commands_hand_over_their_target(play: Play) -> None:

@@ -64,7 +64,8 @@ from hearth.world.world import World
 class ByInteraction(InChannel, TokenInPath):
     """For callers with the token of an interaction. They act as its bot, in its channel.
 
-    The bot answers even where it cannot see or write. Only mentions need its own permissions.
+    The bot answers even where it cannot see or write. Only mentions and voice messages need its
+    own permissions.
     """
 
     token_name: ClassVar[str]
@@ -108,7 +109,7 @@ class ByInteraction(InChannel, TokenInPath):
         self.snapshot, self.member = snapshot, None
         self.channel = snapshot.channels[claims.channel_id]
         own = app_permissions(self, claims.application_id)
-        self._permissions = GRANTED | own & P.MENTION_EVERYONE
+        self._permissions = GRANTED | own & (P.MENTION_EVERYONE | P.SEND_VOICE_MESSAGES)
 
     def prove(self, interaction: Interaction) -> None:
         """Refuse unless the token is the one that was made for the interaction."""
