@@ -100,6 +100,7 @@ class Operation(Struct, frozen=True, kw_only=True):
     files: int = 0
     creates: bool = False
     oauth: str = ""
+    quiet: bool = False
 
     @property
     def reply(self) -> Any:
@@ -131,6 +132,7 @@ def operation(
     files: int = 0,
     creates: bool = False,
     oauth: str = "",
+    quiet: bool = False,
 ) -> Callable[[Verb], Verb]:
     """Declare the function below as an operation. Its name is Discord's operationId.
 
@@ -139,7 +141,8 @@ def operation(
     the lock of the home. Operations with the same `bucket` share a rate limit. `files` is the
     permission for files in the body; without it, files are refused. With `creates`, a result that
     is `Created` has the status 201. `oauth` is the OAuth2 scope
-    that a Bearer token needs; without it, Bearer tokens are refused.
+    that a Bearer token needs; without it, Bearer tokens are refused. With `quiet`, replies have the
+    headers of the rate limit only once it is reached: libraries expect no limit there.
     """
 
     def declare(verb: Verb) -> Verb:
@@ -170,6 +173,7 @@ def operation(
             files=files,
             creates=creates,
             oauth=oauth,
+            quiet=quiet,
         )
         return verb
 

@@ -122,7 +122,8 @@ def _count(
         major = int(params.get("channel_id") or home.key)
     else:
         major = "" if who.user_id else params.get("address", "")
-    return count_call(world, home, operation.bucket, operation.rate, who, major)
+    limit = count_call(world, home, operation.bucket, operation.rate, who, major)
+    return None if operation.quiet else limit
 
 
 async def _home(world: World, operation: Operation, key: int) -> Home:

@@ -66,7 +66,10 @@ class Answering(ByInteraction):
 
 
 @operation(
-    "POST", "/interactions/{interaction_id}/{interaction_token}/callback", files=P.ATTACH_FILES
+    "POST",
+    "/interactions/{interaction_id}/{interaction_token}/callback",
+    files=P.ATTACH_FILES,
+    quiet=True,
 )
 async def create_interaction_response(
     here: Answering, body: Callback, query: CallbackQuery

@@ -58,7 +58,7 @@ class Issue(Struct):
     for_refresh: bytes | None = None
 
 
-@operation("POST", "/oauth2/token", rate=RATE)
+@operation("POST", "/oauth2/token", rate=RATE, quiet=True)
 async def create_oauth2_token(here: Open, body: TokenForm) -> TokenObject:
     """Return a Bearer token for a code, a refresh token, or the application's own credentials."""
     world, application = here.world, await client_of(here, body)
@@ -224,7 +224,7 @@ async def _use_code(world: World, hash: bytes, tokens: Sequence[AccessToken]) ->
     return replace(code, used=True)
 
 
-@operation("POST", "/oauth2/token/revoke", rate=RATE)
+@operation("POST", "/oauth2/token/revoke", rate=RATE, quiet=True)
 async def revoke_oauth2_token(here: Open, body: RevokeForm) -> dict[str, str]:
     """End the authorization that a token belongs to, with all its tokens. Unknown ones are fine."""
     world, application = here.world, await client_of(here, body)
