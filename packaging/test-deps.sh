@@ -116,4 +116,7 @@ sys.exit(npm(sys.argv[1:]))' ci --ignore-scripts --no-audit --no-fund --no-updat
     fi
     rm -f "$log"
 fi
+
+# Red and the example programs of the libraries, which only long runs start.
+[ -z "${HEARTH_SOAK:-}" ] || tests/conformance/examples/install.sh
 exit 0

@@ -86,8 +86,11 @@ class Machine:
 
         Clients reach the command at this address also while the machine is cut off.
         """
-        enter = "nsenter", "-t", str(self._agent.pid), "-U", "-n", "--preserve-credentials"
-        return sys.executable, "-c", _LISTEN, host, str(port), *enter
+        return sys.executable, "-c", _LISTEN, host, str(port), *self.enter()
+
+    def enter(self) -> tuple[str, ...]:
+        """Return the words before a command that runs on this machine, and that nobody reaches."""
+        return "nsenter", "-t", str(self._agent.pid), "-U", "-n", "--preserve-credentials"
 
     def close(self) -> None:
         """End the namespace, once its last process has ended."""
@@ -133,6 +136,12 @@ class Cables:
         """Let a machine reach the server at this local port of the test."""
         place = "127.0.0.1", port
         self._run(self._listen(machine, place, lambda: _connected(socket.socket(), place)))
+
+    def publish(self, machine: Machine, port: int, outside: int) -> None:
+        """Let the test and its servers reach a TCP port of a machine, at the port `outside`."""
+        there = "127.0.0.1", port
+        place = "127.0.0.1", outside
+        self._run(self._listen(None, place, lambda: _connected(machine.socket("tcp"), there)))
 
     def expose(self, machine: Machine, place: Place) -> None:
         """Let clients of the test reach a UDP port of a machine."""
@@ -184,7 +193,7 @@ class Cables:
         self._loop.add_reader(outside, enter)
 
     async def _listen(
-        self, machine: Machine, place: Place, connect: Callable[[], Awaitable[socket.socket]]
+        self, machine: Machine | None, place: Place, connect: Callable[[], Awaitable[socket.socket]]
     ) -> None:
         async def carry(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
             task = asyncio.current_task()
@@ -203,7 +212,7 @@ class Cables:
                     end.transport.abort()
                 del self._carrying[task]
 
-        listener = machine.socket("tcp")
+        listener = machine.socket("tcp") if machine else socket.socket()
         listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         # Servers cannot probe through a cable. They would keep the connections of a process that
         # ended while it was cut off.

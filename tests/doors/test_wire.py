@@ -492,6 +492,13 @@ async def test_urlencoded_forms_are_accepted(den: Den) -> None:
     assert (answer.status, answer.body["content"]) == (200, "grüß dich")
 
 
+async def test_urlencoded_forms_can_have_payload_json(den: Den) -> None:
+    path = f"/channels/{den.channel}/messages"
+    answer = await den.ann.post(path, data={"payload_json": '{"content": "grüß & dich"}'})
+    assert (answer.status, answer.body["content"]) == (200, "grüß & dich")
+    assert (await den.ann.post(path, data={"payload_json": "{"})).code == 50109
+
+
 @pytest.mark.parametrize(
     ("text", "told"),
     [("True", True), ("true", True), ("1", True), ("False", False), ("false", False), ("0", False)],

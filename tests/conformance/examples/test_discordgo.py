@@ -1,0 +1,125 @@
+"""The examples in the module of discordgo."""
+
+import signal
+
+import pytest
+
+from tests import pictures
+from tests.conformance.examples.conftest import Program, Stage, installed
+from tests.conformance.examples.members import component, is_private, text
+
+pytestmark = pytest.mark.soak
+EXAMPLES = "discordgo-0.29.0"
+
+
+async def start(stage: Stage, name: str, *words: str) -> Program:
+    """Start an example that takes a token and a guild."""
+    program = installed(EXAMPLES) / name
+    started = stage.start(program, "-token", stage.bot.token, "-guild", stage.guild_id, *words)
+    await stage.online()
+    return started
+
+
+async def test_pingpong(stage: Stage) -> None:
+    await stage.start(installed(EXAMPLES) / "pingpong", "-t", stage.bot.token).prints("running")
+    await stage.bob.ask("ping", "Pong!")
+    await stage.bob.ask("pong", "Ping!")
+
+
+async def test_dm_pingpong(stage: Stage) -> None:
+    await stage.start(installed(EXAMPLES) / "dm_pingpong", "-t", stage.bot.token).prints("running")
+    assert "guild_id" not in await stage.bob.ask("ping", "Pong!")
+
+
+async def test_avatar(stage: Stage) -> None:
+    (stage.folder / "face.png").write_bytes(pictures.still())
+    await stage.start(
+        installed(EXAMPLES) / "avatar", "-t", stage.bot.token, "-f", "face.png"
+    ).ends()
+    assert (await stage.bob.call("GET", f"/users/{stage.bot_id}"))["avatar"]
+
+
+async def test_echo(stage: Stage) -> None:
+    await start(stage, "echo", "-app", stage.bot_id)
+    answer = await stage.bob.run("echo", {"message": "Hello", "author": True})
+    assert text(answer) == f"**{stage.bob.name}** says: Hello"
+
+
+async def test_slash_commands(stage: Stage) -> None:
+    program = await start(stage, "slash_commands")
+    await program.prints("Press Ctrl+C")
+    ann, bob = stage.ann, stage.bob
+    assert "your first slash command" in text(await bob.run("basic-command"))
+    [file] = (await bob.run("basic-command-with-files"))["attachments"]
+    assert await bob.download(file["url"]) == b"Hello Discord!!"
+    assert "localized message" in text(await bob.run("localized-command", {"localized-option": 2}))
+    assert text(await ann.run("permission-overview")) == ":x: No permission overwrites"
+    values = {"string": "a", "integer": 10, "number": 1.5, "bool": True}
+    values |= {"channel": stage.channel_id, "user": ann.id, "role": stage.guild_id}
+    answer = await bob.run("options", {f"{name}-option": value for name, value in values.items()})
+    shown = [line.partition(": ")[2] for line in text(answer).splitlines()[1:]]
+    mentions = [f"<#{stage.channel_id}>", f"<@{ann.id}>", f"<@&{stage.guild_id}>"]
+    assert shown == ["a", "10", "1.500000", "true", *mentions]
+    assert "top-level subcommand" in text(await bob.run("subcommands subcommand"))
+    assert "nested commands" in text(
+        await bob.run("subcommands subcommand-group nested-subcommand")
+    )
+
+    response = await ann.run("responses", {"resp-type": 4})
+    assert is_private(await bob.run("followups"))
+    followup = await bob.reads("Followup message has been created")
+    assert (await ann.reads("how to create and edit responses"))["id"] == response["id"]
+    assert (await bob.reads("self-destruct"))["id"] == followup["id"]
+    await ann.loses(response)
+    await bob.loses(followup)
+    await bob.reads("who didn't skip anything")
+
+    program.process.send_signal(signal.SIGINT)
+    await program.ends()
+    left = await stage.bot.get(f"/applications/{stage.bot_id}/guilds/{stage.guild_id}/commands")
+    assert left.body == []
+
+
+async def test_autocomplete(stage: Stage) -> None:
+    await start(stage, "autocomplete")
+    bob = stage.bob
+    typed = {"autocomplete-option": "own"}
+    assert (await bob.suggestions("single-autocomplete", typed))[-2:] == ["Choice 5", "own"]
+    assert text(await bob.run("single-autocomplete", typed)) == 'You picked "own" autocompletion'
+    both = {"autocomplete-option-1": "a", "autocomplete-option-2": "b"}
+    assert (await bob.suggestions("multi-autocomplete", both))[-2:] == ["Choice 5.1", "b"]
+    assert text(await bob.run("multi-autocomplete", both)) == "Option 1: a\nOption 2: b"
+
+
+async def test_components(stage: Stage) -> None:
+    await start(stage, "components", "-app", stage.bot_id)
+    bob = stage.bob
+    question = await bob.run("buttons")
+    assert text(await bob.use(question, "Yes")).startswith("Great!")
+    assert component(await bob.use(question, "No"), "Documentation")["url"]
+    assert (
+        text(await bob.use(await bob.run("selects single"), "select", "go")) == "This is the way."
+    )
+    assert is_private(await bob.reads("/selects multi"))
+    tags = await bob.use(await bob.run("selects multi"), "stackoverflow_tags", "go", "web")
+    assert text(tags).endswith("/go+web")
+    await bob.reads("/selects auto-populated")
+    channels = await bob.run("selects auto-populated")
+    chosen = await bob.use(channels, "channel_select", stage.channel_id)
+    assert f"Your choice was <#{stage.channel_id}>" in text(chosen)
+
+
+async def test_context_menus(stage: Stage) -> None:
+    await start(stage, "context_menus", "-app", stage.bot_id)
+    message = await stage.ann.say("open fire")
+    for site in ("google", "stackoverflow", "godoc", "discordjs", "discordpy"):
+        assert text(await stage.bob.apply(f"{site}-it", message["id"])).endswith("=open+fire")
+    assert is_private(await stage.bob.apply("rickroll-em", stage.ann.id))
+    await stage.ann.reads("sent you this")
+
+
+async def test_modals(stage: Stage) -> None:
+    await start(stage, "modals", "-app", stage.bot_id, "-results", stage.channel_id)
+    modal = await stage.bob.run("modals-survey")
+    assert is_private(await stage.bob.submit(modal, "They work well", "Nothing"))
+    await stage.ann.reads("**Opinion**:\nThey work well\n\n**Suggestions**:\nNothing")

@@ -1,0 +1,58 @@
+"""With the lines of docs/bots.md, one small bot for each library takes an order."""
+
+import re
+
+import pytest
+
+from tests.conformance.discord_js.conftest import INSTALLED, JS
+from tests.conformance.examples.conftest import HERE, Stage, installed
+from tests.conformance.examples.members import is_private, text
+
+BOTS = HERE / "bots"
+
+
+async def order(stage: Stage) -> None:
+    """Use the command with its suggestions, then the button, then the modal."""
+    await stage.online()
+    ann, bob = stage.ann, stage.bob
+    assert await bob.suggestions("order", {"dish": "Pea"}) == ["Pea soup"]
+    offer = await bob.run("order", {"dish": "Soup", "guest": ann.id})
+    assert text(offer) == f"Soup for {ann.name}"
+    assert (await ann.reads("Soup"))["id"] == offer["id"]
+    modal = await bob.use(offer, "Deliver")
+    assert modal["title"] == "Delivery"
+    receipt = await bob.submit(modal, "Mill Lane")
+    assert text(receipt) == "On its way to Mill Lane"
+    assert is_private(receipt)
+
+
+async def test_discord_py(stage: Stage) -> None:
+    stage.python("discord.py", BOTS / "with_discord_py.py")
+    await order(stage)
+
+
+async def test_discord_js(stage: Stage) -> None:
+    stage.node(stage.fill(BOTS / "with_discord_js.mjs", {}))
+    await order(stage)
+
+
+async def test_hikari(stage: Stage) -> None:
+    stage.python("hikari", BOTS / "with_hikari.py")
+    await order(stage)
+
+
+@pytest.mark.soak
+async def test_pycord(stage: Stage) -> None:
+    python = installed("py-cord-2.8.0") / "bin" / "python"
+    stage.python("Pycord", BOTS / "with_pycord.py", python=python)
+    await order(stage)
+
+
+@pytest.mark.skipif(not INSTALLED, reason="discord.js is not installed")
+async def test_the_example_in_the_package_of_discord_js(stage: Stage) -> None:
+    readme = (JS / "node_modules" / "discord.js" / "README.md").read_text()
+    values = "const { DISCORD_TOKEN: TOKEN, APPLICATION_ID: CLIENT_ID } = process.env;\n"
+    script = stage.folder / "bot.mjs"
+    script.write_text(values + "".join(re.findall(r"```js\n(.*?)```", readme, re.DOTALL)))
+    await stage.node(script).prints("Logged in")
+    assert text(await stage.bob.run("ping")) == "Pong!"

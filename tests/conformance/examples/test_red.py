@@ -1,0 +1,93 @@
+"""Red-DiscordBot works for an hour with synchronised slash commands.
+
+`HEARTH_RED_MINUTES` sets another duration.
+"""
+
+import asyncio
+import os
+import sys
+import time
+from collections.abc import Iterator
+from itertools import count
+from pathlib import Path
+
+import pytest
+
+from tests import apart
+from tests.conformance.examples.conftest import HERE, Stage, installed
+from tests.conformance.examples.members import is_private, text
+from tests.harness import Server
+
+pytestmark = pytest.mark.soak
+DURATION_S = 60 * float(os.environ.get("HEARTH_RED_MINUTES", "60"))
+REST_S = 15.0
+"""Pause between two rounds, in seconds."""
+
+
+@pytest.fixture
+def server(tmp_path: Path) -> Iterator[Server]:
+    """A running server with the normal rate limits, and 3 seconds for an answer."""
+    if not apart.is_possible():
+        pytest.skip("this system does not allow network namespaces")
+    running = Server(tmp_path / "server", scale=1, HEARTH_INTERACTIONS_ANSWER_SECONDS="3").start()
+    yield running
+    assert running.stop() == 0
+    assert "Traceback" not in running.log.read_text()
+
+
+async def use_everything(stage: Stage, number: int) -> None:
+    """Use commands of each kind, Red's menus and its modal, and some of its moderation."""
+    ann, bob = stage.ann, stage.bob
+    title, words = f"note{number}", f"Words of round {number}"
+    saved = await bob.run("note write", {"title": title, "words": words})
+    assert (text(saved), is_private(saved)) == (f"Saved {title}", True)
+    assert await bob.suggestions("note show", {"title": "no"}) == [title]
+    shown = await bob.run("note show", {"title": title})
+    assert text(shown) == words
+    assert text(await ann.apply("Count words", shown["id"])) == "4 words"
+
+    menu = await bob.run("pages")
+    select, buttons = sorted(menu["components"], key=lambda row: len(row["components"]))
+    [forward] = [each for each in buttons["components"] if "▶" in each["emoji"]["name"]]
+    assert text(await bob.use(menu, forward["custom_id"])) == "Two"
+    assert text(await bob.use(menu, select["components"][0]["custom_id"], "2")) == "Three"
+    await bob.use(await bob.run("tidy"), "Yes", wait=False)
+    await bob.reads("All notes are deleted")
+
+    modal = await ann.use(await ann.ask("!set api", "set your keys"), "Set API token")
+    assert "have been set" in text(await ann.submit(modal, "weather", f"key {number}"))
+    await bob.ask("!userinfo", "Joined this server on")
+    await ann.ask(f"!rename {bob.id} Bob {number}", "Done.")
+    member = await ann.call("GET", f"/guilds/{stage.guild_id}/members/{bob.id}")
+    assert member["nick"] == f"Bob {number}"
+
+
+async def test_red_works_for_an_hour(stage: Stage) -> None:
+    programs = installed("red-3.5.24") / "bin"
+    instance = "--no-prompt", "--instance-name", "red", "--data-path", stage.folder / "data"
+    await stage.start(programs / "redbot-setup", *instance).ends()
+    script = stage.folder / "red.py"
+    script.write_text(stage.addresses("discord.py") + "from redbot.__main__ import main\nmain()\n")
+    red = stage.start(
+        programs / "python",
+        script,
+        *("red", "--no-prompt", "--token", stage.bot.token, "--prefix", "!"),
+        *("--cog-path", str(HERE / "bots" / "red")),
+    )
+    await red.prints("Invite URL")
+    await stage.ann.ask("!load workshop general mod", "Loaded")
+    await stage.ann.ask("!slash enablecog workshop", "Enabled")
+    await stage.ann.ask("!slash sync", "Synced 4 commands.")
+
+    started = time.monotonic()
+    for number in count(1):
+        await use_everything(stage, number)
+        passed, retries = time.monotonic() - started, stage.ann.retries + stage.bob.retries
+        sys.stdout.write(f"round={number} minutes={passed / 60:.1f} retries={retries}\n")
+        sys.stdout.flush()
+        if passed >= DURATION_S:
+            break
+        await asyncio.sleep(REST_S)
+    assert retries <= number / 10
+    assert red.output.count("has connected to Gateway") <= 1
+    assert "RESUMED" not in red.output
