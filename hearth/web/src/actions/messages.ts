@@ -36,8 +36,13 @@ async function page(channelId: Id, query: Record<string, string | number>): Prom
 
 /** Ask for the members that wrote these messages: of a large guild, only some are known. */
 function meet(guildId: Id | undefined, found: Message[]): void {
+  meetMembers(guildId, found.map((message) => message.author.id));
+}
+
+/** Ask for those of these members that are not known yet. */
+export function meetMembers(guildId: Id | undefined, userIds: Id[]): void {
   if (!guildId || !guilds[guildId]?.large) return;
-  const ids = new Set(found.map((message) => message.author.id).filter((id) => !memberOf(guildId, id)));
+  const ids = new Set(userIds.filter((id) => !memberOf(guildId, id)));
   if (ids.size) command(8, { guild_id: guildId, user_ids: [...ids].slice(0, 100), presences: true });
 }
 

@@ -19,8 +19,10 @@ export default function Components(props: { message: Message }): JSX.Element {
       <Show when={failureAt(props.message.id)}>
         {(failure) => (
           <p class={styles.failure} role="alert">
-            <Icon name="warning" size={16} />
-            <span>{failure().failed}</span>
+            <span>
+              <Icon name="warning" size={16} />
+              {failure().failed}
+            </span>
             <button type="button" onClick={() => failure().retry()}>
               {common.tryAgain}
             </button>

@@ -1,5 +1,5 @@
 // The buttons and selects of a message. Only the one that waits for the bot is busy.
-import { createEffect, createSignal, type JSX, on, Show } from "solid-js";
+import { createEffect, createMemo, createSignal, type JSX, on, Show } from "solid-js";
 import { useComponent } from "../../actions/interactions.ts";
 import type { Button, Select } from "../../core/components.ts";
 import { safeUrl } from "../../core/markdown.ts";
@@ -55,7 +55,7 @@ export function MessageButton(props: { button: Button; message: Message }): JSX.
 /** A select shows the person's choice until the bot edits the message, or fails to answer. */
 export function MessageSelect(props: { select: Select; message: Message }): JSX.Element {
   const [chosen, setChosen] = createSignal<string[]>();
-  const failed = () => failureAt(props.message.id)?.customId === props.select.custom_id;
+  const failed = createMemo(() => failureAt(props.message.id)?.customId === props.select.custom_id);
   createEffect(on([() => props.select, failed], () => setChosen(undefined), { defer: true }));
   const choose = (values: string[]) => {
     useComponent(props.message, { type: props.select.type, custom_id: props.select.custom_id }, values);

@@ -1,6 +1,7 @@
 // A select of any kind: a button with the chosen values, and the list that it opens.
 import { createEffect, createMemo, createSignal, createUniqueId, For, type JSX, on, onCleanup, onMount, Show } from "solid-js";
 import { findMembers } from "../../actions/guilds.ts";
+import { meetMembers } from "../../actions/messages.ts";
 import type { Select } from "../../core/components.ts";
 import type { Id } from "../../core/types.ts";
 import { components } from "../../i18n/components.ts";
@@ -46,6 +47,7 @@ export function SelectBox(props: Choosing & { busy?: boolean; labelId?: string; 
   const placeholder = () => props.select.placeholder ?? PLACEHOLDERS[props.select.type];
   const idle = () => !props.select.disabled && !props.busy;
   createEffect(() => idle() || setOpen(false));
+  onMount(() => offersPeople(props.select) && meetMembers(channels[props.channelId]?.guild_id, props.values));
   let button!: HTMLButtonElement;
   const arrow = (event: KeyboardEvent) => {
     // In the timeline, these keys move between messages.
