@@ -13,6 +13,7 @@ class Name(NamedTuple):
 
 
 _FAN_OUT = "one message to {} sessions"
+_CLICKS = "200 clicks/s, each answered with {}"
 _BIG = "10 million messages, 50,000 members"
 _CALL = "30 people, 8 of them talk, voice in a process of its own"
 
@@ -59,6 +60,11 @@ NAMES = {
     "webhook": Name("posting", "a webhook, 32 connections", "posts per second / a bot's", "×"),
     "webhook.wait": Name(
         "posting", "a webhook with `wait`, 32 connections", "posts per second / a bot's", "×"
+    ),
+    "click": Name("bots", _CLICKS.format("a new message"), "click to answer p99", "ms"),
+    "click.update": Name("bots", _CLICKS.format("an edit"), "click to answer p99", "ms"),
+    "click.ephemeral": Name(
+        "bots", _CLICKS.format("an ephemeral message"), "click to answer p99", "ms"
     ),
     "log.many": Name(
         "posting", "message log, 64 records waiting", "records per second / one commit each", "×"

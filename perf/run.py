@@ -22,6 +22,7 @@ import cold
 import crowd
 import gaps
 import harness
+import interactions
 import loading
 import media
 import notified
@@ -61,6 +62,7 @@ MODULES = (
     standbys,
     starts,
     certificates,
+    interactions,
     successors,
     used,
     webhooks,

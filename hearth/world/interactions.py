@@ -14,7 +14,7 @@ from msgspec import Struct, field
 
 from hearth.core.models.interactions import EphemeralMessage, Interaction
 from hearth.core.ports.directory import Directory
-from hearth.core.ports.failures import StorageFull
+from hearth.core.ports.failures import Conflict, StorageFull
 from hearth.core.ports.interactions import Endpoints
 from hearth.edge.tasks import Tasks
 
@@ -133,6 +133,10 @@ class Interactions:
             try:
                 await self.answered.write(self._directory)
                 await self.ephemeral.write(self._directory)
+            except (
+                Conflict
+            ):  # A channel or user was deleted meanwhile. The next write skips its rows.
+                self._changed()
             except StorageFull as error:
                 logger.warning("interactions not saved reason=%s", error.reason)
                 self._changed(RETRY_S)

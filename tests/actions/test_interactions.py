@@ -250,6 +250,17 @@ async def test_a_silent_bot_fails_after_three_seconds(play: Play) -> None:
     assert (play.house.owner.interactions.waiting, await play.history()) == ({}, [])
 
 
+async def test_a_task_watches_the_deadlines(play: Play) -> None:
+    owner, data = play.house.owner, await play.command()
+    owner.settings.answer_s = 0
+    body = {"type": 2, "application_id": BOT, "channel_id": TEXT, "data": data}
+    for _ in range(2):
+        await play.house.call("create_interaction", BOB, body)
+        for waiting in list(owner.interactions.waiting.values()):
+            await waiting.over.wait()
+        assert (await play.events())[-1][0] == "INTERACTION_FAILURE"
+
+
 async def test_a_refused_callback_leaves_the_interaction_open(play: Play) -> None:
     got = await play.run()
     await refused(EMPTY_MESSAGE, play.answer(got, 4))

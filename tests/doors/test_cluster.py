@@ -14,7 +14,9 @@ import pytest
 
 from tests import apart
 from tests.command import hearth
+from tests.components import button, row
 from tests.doors.personal_data import downloaded, export_with, has_indexed
+from tests.doors.test_interactions import EPHEMERAL, callback, hook
 from tests.harness import Client, Gateway, until
 from tests.nodes import KEY, Node, cluster, insist, linked, owner, put_apart, tried
 from tests.s3_server import S3Server
@@ -202,6 +204,32 @@ async def test_sessions_go_on_while_the_owner_replaces_its_processes(nodes: list
     await talk.say("one")
     assert (await staying.event("MESSAGE_CREATE"))["content"] == "one"
     await asyncio.gather(listener.close(), talk.end())
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("ending", ["stop", "kill"])
+async def test_an_interaction_goes_on_with_the_next_owner(nodes: list[Node], ending: str) -> None:
+    talk, first = await Talk.begin(nodes), await owner(nodes)
+    bot = await asyncio.to_thread(first.bot, f"bot{next(_names)}", talk.ann.name, talk.guild)
+    bot.server, talk.ann.server = (each for each in nodes if each is not first)
+    await asyncio.gather(bot.connect(), talk.ann.connect())
+    message = (await bot.post(talk.place, {"components": [row(button())]})).body
+    place = {"channel_id": message["channel_id"], "message_id": message["id"]}
+    data = {"component_type": 2, "custom_id": "b"}
+    await talk.ann.post(
+        "/interactions", {"type": 3, "application_id": bot.id, "data": data} | place
+    )
+    got = await bot.event("INTERACTION_CREATE")
+    # Only a deferred answer is stored before its reply.
+    answer = {"type": 4 if ending == "stop" else 5, "data": {"content": "a", "flags": EPHEMERAL}}
+    assert (await bot.post(callback(got), answer)).status == 204
+    await talk.ann.event("INTERACTION_SUCCESS")
+    await asyncio.to_thread(getattr(first, ending))
+    nodes.remove(first)
+    path = f"{hook(got)}/messages/@original"
+    edited = await insist(bot, nodes, "PATCH", path, json={"content": "b"})
+    assert (edited["content"], edited["flags"]) == ("b", EPHEMERAL)
+    await asyncio.gather(bot.close(), talk.end())
 
 
 async def test_machines_without_the_key_or_a_name_cannot_join(

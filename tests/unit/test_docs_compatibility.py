@@ -63,6 +63,8 @@ These differences are intended:
 - `GET /gateway/bot` always recommends one shard. 16 shards can identify at the same time.
 - Presences in IDENTIFY and opcode 3 are never refused. The page on events says how they are read.
 - Webhooks have the further field `last_used_at` for those who manage them.
+- Applications are installed in guilds only, so commands work there and in DMs with their bot.
+- A modal can be submitted for an hour. The components of an ephemeral message work for a day.
 - Code 20024 means that registration is closed. Only people's clients can get it.
 - Parameters that Hearth does not support yet are refused with code 40006. They are listed below.
 

@@ -1,6 +1,7 @@
 import { beforeEach, expect, test, vi } from "vitest";
 import type { Message } from "../core/types.ts";
 import { channelTree, hasMessageAccess, may } from "./channels.ts";
+import { dismissMessage, withEphemeral } from "./ephemeral.ts";
 import { apply } from "./index.ts";
 import { authorName } from "./guilds.ts";
 import { listKey, lists } from "./lists.ts";
@@ -67,6 +68,21 @@ test("channels of a category stay together, also if the category is hidden", () 
   const channel = (id: string, parent_id: string | null, position: number) => ({ id, type: 0, name: id, position, parent_id, permission_overwrites: [] });
   ready({ channels: [channel("a", "77", 0), channel("b", "88", 1), channel("c", "77", 2), channel("d", null, 3)] });
   expect(channelTree(GUILD).map((branch) => branch.channels.map((one) => one.name))).toEqual([["d"], ["a", "c"], ["b"]]);
+});
+
+test("an ephemeral message stands in its place, is never unread, and outlasts its history", () => {
+  const shown = () => withEphemeral(ROOM, stretches[ROOM]?.ids ?? [], stretches[ROOM]);
+  const secret = message(id(7005), { flags: 64, mentions: [me] });
+  place(ROOM, page(7000, 7001), "newest", { atEnd: true });
+  apply("MESSAGE_CREATE", secret);
+  expect([hasNews(channels[ROOM]!), mentionsIn(channels[ROOM]!), stretches[ROOM]?.ids]).toEqual([false, 0, [id(7000)]]);
+  ready();
+  place(ROOM, [message(id(7009)), message(id(7000))], "newest", { atEnd: true });
+  expect(shown()).toEqual([id(7000), id(7005), id(7009)]);
+  place(ROOM, page(6000, 6001), "around", {});
+  expect([shown(), messages[secret.id]?.content]).toEqual([[id(6000)], secret.content]);
+  dismissMessage(secret);
+  expect(messages[secret.id]).toBeUndefined();
 });
 
 test("a loaded history has no gaps, keeps live messages, and never brings back deleted ones", () => {
