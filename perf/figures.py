@@ -194,6 +194,9 @@ NAMES = {
         "web client", "fast scroll through 12,000 messages", "frames in time / blank page", "×"
     ),
     "scroll.task": Name("web client", "fast scroll through 12,000 messages", "longest task", "ms"),
+    "picker.open": Name("web client", "100 bots of 100 commands", "opening the picker", "ms"),
+    "picker.index": Name("web client", "100 bots of 100 commands", "loading the index", "ms"),
+    "picker.ready": Name("web client", "100 bots of 100 commands", "growth of READY", "bytes"),
     "load.js": Name("web client", "first channel in a new browser", "JavaScript with gzip", "KB"),
     "load.cold": Name(
         "web client", "9 Mbit/s, 170 ms, processor 4 times slower", "first channel", "ms"

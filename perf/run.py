@@ -28,6 +28,7 @@ import media
 import notified
 import packaged
 import pauses
+import picker
 import pushes
 import rooms
 import scrolling
@@ -55,6 +56,7 @@ MODULES = (
     notified,
     packaged,
     pauses,
+    picker,
     pushes,
     rooms,
     scrolling,

@@ -6,11 +6,11 @@ from typing import Annotated, Literal
 from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.ids import MAX_ID
-from hearth.core.models.command_forms import Name, Path, as_value, number_problem
+from hearth.core.models.command_forms import Name, Number, Path, as_value, number_problem
 from hearth.core.models.commands import BRANCHES, MOST_TEXT, Option, OptionType
 from hearth.core.wire import Problem, Snowflake
 
-Value = str | int | float | bool
+Value = str | Number | bool
 
 
 class GivenValue(Struct, kw_only=True):

@@ -79,9 +79,30 @@ async def fill_in(page: Page, bot: Client, inspector: Inspector) -> None:
     await expect(page.get_by_role("button", name="Choose a file")).to_be_focused()
     async with page.expect_file_chooser() as chooser:
         await keys.press("Enter")
-    await (await chooser.value).set_files({"name": "a.txt", "mimeType": "text/plain", "buffer": b"a"})
+    await (await chooser.value).set_files(
+        {"name": "a.txt", "mimeType": "text/plain", "buffer": b"a"}
+    )
     await expect(page.get_by_role("button", name="Remove a.txt")).to_be_visible()
     await press(page, "Tab", "Tab", "Enter")
+
+
+async def limit(ann: Reader, server: Server, guild: str, inspector: Inspector) -> None:
+    """Give `/purge` to Bob, and take `/note` out of his channel."""
+    page = ann.page
+    await page.goto(f"{server.url}/settings/guild/{guild}/bots")
+    await page.get_by_role("button", name="Limit commands").click()
+    await page.get_by_label("Limits for").select_option(label="/note")
+    await page.get_by_role("button", name="Add channel").click()
+    await page.get_by_role("menuitem", name="#general", exact=True).click()
+    await page.get_by_label("Limits for").select_option(label="/purge")
+    await page.get_by_role("combobox", name="Add member").fill("bo")
+    await page.get_by_role("option", name="bob").click()
+    await inspector.look(page, "limits")
+    await page.get_by_role("button", name="Save limits").click()
+    await expect(page.get_by_text("Limits saved.")).to_be_visible()
+    await page.goto(f"{server.url}/settings/guild/{guild}/audit")
+    await expect(page.get_by_text("changed the command limits of helper")).to_have_count(2)
+    assert ann.faults == []
 
 
 async def test_a_member_uses_commands(
@@ -120,7 +141,7 @@ async def test_a_member_uses_commands(
         await page.keyboard.press("Enter")
         assert (await answer(bot, content="Noted."))["options"][0]["value"] == "cone 6"
 
-        await page.get_by_text("Noted.").click(button="right")
+        await page.get_by_text("Noted.", exact=True).click(button="right")
         await page.get_by_role("menuitem", name="Apps").click()
         await page.get_by_role("menuitem", name="Quote").click()
         (message,) = (await answer(bot, content=f"<@{ann_id}>"))["resolved"]["messages"].values()
@@ -131,7 +152,13 @@ async def test_a_member_uses_commands(
         await page.get_by_role("menuitem", name="High five").click()
         assert (await answer(bot, content="Clap."))["target_id"] == ann_id
 
-        # LIMITS
+        await composer.fill("/noter cone 10")
+        await expect(page.get_by_label("text required")).to_have_value("cone 10")
+        await page.keyboard.press("Escape")
+
+        await composer.fill("/")
+        await limit(await Reader.open(browser, server, "ann"), server, guild, inspector)
+        await expect(offered.locator("b")).to_have_text(["/kiln fire", "/purge"])
     finally:
         await bot.close()
     assert inspector.faults + bob.faults == []

@@ -86,6 +86,7 @@ WRONG: list[tuple[dict[str, Any], str]] = [
     (having(named(type=4, choices=[{"name": "a", "value": 1.5}])), "options.0.choices.0.value"),
     (having(named(type=10, choices=[{"name": "a", "value": "nan"}])), "options.0.choices.0.value"),
     (having(named(type=4, max_value=1 << 53)), "options.0.max_value"),
+    (having(named(type=4, min_value=1 << 70)), "options.0.min_value"),
     (having(named(type=4, min_value=2, max_value=1)), "options.0.max_value"),
     (having(named(type=3, max_length=6001)), "options.0.max_length"),
     (having(named(type=3, choices=CHOICES), named("b", type=3, choices=CHOICES)), ""),

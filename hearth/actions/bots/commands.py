@@ -13,6 +13,7 @@ from hearth.core.errors import (
     MAX_COMMANDS,
     MAX_DAILY_COMMANDS,
     MISSING_ACCESS,
+    UNKNOWN_APPLICATION,
     UNKNOWN_APPLICATION_COMMAND,
     Refused,
     invalid_form,
@@ -32,6 +33,7 @@ from hearth.core.models.command_forms import (
 )
 from hearth.core.models.commands import Command, CommandObject, command_object, translated
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
+from hearth.core.ports.failures import Conflict
 from hearth.core.wire import MOST_PROBLEMS, Problem
 from hearth.world.gate import call
 from hearth.world.scopes import InGuild, Params
@@ -295,9 +297,12 @@ async def _commit(here: OfApplication, save: Sequence[Command], delete: Sequence
     if not save and not delete:
         return
     world, application = here.world, here.application
-    await world.write(save, delete)
+    try:
+        tell = [CommandIndexUpdate()] if here.holds_guild else []
+        await world.commit(here.home, [], delete, tell, beside=save)
+    except Conflict:  # An application is deleted under the lock of its owner's home.
+        raise Refused(UNKNOWN_APPLICATION) from None
     if here.holds_guild:
-        here.tell([CommandIndexUpdate()])
         return
     for guild_id in await world.directory.guilds_with_commands_of(application):
         with suppress(Refused):  # The guild was deleted meanwhile.

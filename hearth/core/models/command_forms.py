@@ -38,6 +38,9 @@ Names = dict[str, Name | None]
 Descriptions = dict[str, Annotated[str, Meta(max_length=100)] | None]
 """Libraries send missing translations as null or as empty text."""
 
+Number = Annotated[int, Meta(ge=-(1 << 62), le=1 << 62)] | float
+"""Larger integers could not travel between processes."""
+
 ChannelKind = Literal[0, 1, 2, 3, 4, 5, 10, 11, 12, 13, 14, 15, 16]
 
 
@@ -46,7 +49,7 @@ class ChoiceForm(Struct, kw_only=True):
 
     name: Description
     name_localizations: Descriptions | None = None
-    value: str | int | float
+    value: str | Number
 
 
 class OptionForm(Struct, kw_only=True):
@@ -61,8 +64,8 @@ class OptionForm(Struct, kw_only=True):
     autocomplete: bool | None = None
     choices: Annotated[list[ChoiceForm], Meta(max_length=25)] | None = None
     channel_types: Annotated[list[ChannelKind], Meta(max_length=25)] | None = None
-    min_value: int | float | None = None
-    max_value: int | float | None = None
+    min_value: Number | None = None
+    max_value: Number | None = None
     min_length: Annotated[int, Meta(ge=0, le=MOST_TEXT)] | None = None
     max_length: Annotated[int, Meta(ge=1, le=MOST_TEXT)] | None = None
 

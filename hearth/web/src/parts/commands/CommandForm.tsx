@@ -215,7 +215,7 @@ export function CommandForm(props: { channel: Channel; entry: Entry; usable: Ent
         <p role="alert" class="bad small grow">
           {now() ? draft().errors.get("") : words.gone}
         </p>
-        <Button kind="primary" type="submit" icon="send">
+        <Button data-entrance kind="primary" type="submit" icon="send">
           {words.run}
         </Button>
       </div>

@@ -74,7 +74,8 @@ export default function Commands(props: Props): JSX.Element {
       if (!props.text.startsWith("/")) setDismissed(false);
       // A space after the whole name chooses a command, unless several bots have it.
       const [only, other] = found();
-      if (only && !other && restAfter(only, typed()) !== null) choose(only);
+      const rest = only && !other ? restAfter(only, typed()) : null;
+      if (only && (rest === "" || (rest && only.options.length))) choose(only);
     }, { defer: true }),
   );
 

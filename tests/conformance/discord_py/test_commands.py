@@ -1,0 +1,57 @@
+"""discord.py registers commands, reads them back, and hears of their permissions."""
+
+import discord
+from discord import app_commands
+
+from tests.conformance.discord_py.conftest import Den
+from tests.conformance.facts import object_faults
+
+CHANGED = "GUILD_APPLICATION_COMMAND_INDEX_UPDATE"
+
+
+@app_commands.command(description="Roll a die")
+@app_commands.default_permissions(kick_members=True)
+async def roll(interaction: discord.Interaction, sides: app_commands.Range[int, 2, 100]) -> None:
+    await interaction.response.send_message(sides)
+
+
+async def test_commands_are_synchronised_changed_and_limited(den: Den) -> None:
+    await den.bob.connect()
+    bot = await den.bot()
+    assert await den.bob.event(CHANGED) == {"guild_id": str(den.guild_id)}
+    tree, guild = app_commands.CommandTree(bot), den.guild(bot)
+    for place in (None, guild):
+        tree.add_command(roll, guild=place)
+        (made,) = await tree.sync(guild=place)
+        await den.bob.event(CHANGED)
+        assert made.default_member_permissions == discord.Permissions(kick_members=True)
+        (listed,) = await tree.fetch_commands(guild=place)
+        assert listed.to_dict() == made.to_dict()
+        await made.edit(description="Throw a die")
+        assert (await tree.fetch_command(made.id, guild=place)).description == "Throw a die"
+
+        path = f"/applications/{made.application_id}/guilds/{guild.id}/commands/{made.id}"
+        nowhere = {"id": str(guild.id - 1), "type": 3, "permission": False}
+        await den.ann.put(f"{path}/permissions", {"permissions": [nowhere]})
+        told = await bot.told("raw_app_command_permissions_update")
+        assert isinstance(told.permissions[0].target, app_commands.AllChannels)
+        assert not (await made.fetch_permissions(guild)).permissions[0].permission
+        (entry,) = [each async for each in guild.audit_logs(limit=1)]
+        assert entry.target == made
+        assert not entry.after.app_command_permissions[0].permission
+        await made.delete()
+        assert await tree.fetch_commands(guild=place) == []
+
+
+async def test_the_event_of_permissions_has_discords_form(den: Den) -> None:
+    bot = den.account()
+    await bot.connect(intents=0)
+    path = f"/applications/{bot.id}/guilds/{den.guild_id}/commands"
+    nobody = {"permissions": [{"id": den.guild_id, "type": 1, "permission": False}]}
+    await den.ann.put(f"{path}/{bot.id}/permissions", nobody)
+    told = await bot.event("APPLICATION_COMMAND_PERMISSIONS_UPDATE")
+    assert object_faults("CommandPermissionsResponse", told, "") == []
+    assert (await den.ann.put(f"{path}/permissions", [])).status == 405
+    await den.bob.connect()
+    await den.ann.delete(f"/guilds/{den.guild_id}/members/{bot.id}")
+    await den.bob.event(CHANGED)
