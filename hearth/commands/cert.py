@@ -84,8 +84,12 @@ def _make(folder: Path, names: list[str]) -> bool:
     from hearth.net.tls import BadCertificate
 
     file = folder / "ca.pem"
+
+    def password() -> bytes:
+        return click.prompt("Password of ca.key", hide_input=True, err=True).encode()
+
     try:
-        known = Authority.read(file) if file.with_suffix(".key").exists() else None
+        known = Authority.read(file, password) if file.with_suffix(".key").exists() else None
     except BadCertificate as error:
         raise click.ClickException(str(error)) from None
     # A later call can name any host, and clients must keep their trust.

@@ -2,9 +2,11 @@
 
 import json
 import os
+import shutil
 import socket
 import ssl
 import stat
+import subprocess
 from collections.abc import AsyncIterator, Iterator
 from pathlib import Path
 from typing import Any
@@ -164,6 +166,31 @@ def test_a_new_certificate_has_the_same_authority(tmp_path: Path) -> None:
         "certificate.pem",
         "key.pem",
     }
+
+
+@pytest.mark.skipif(not shutil.which("openssl"), reason="openssl is missing")
+@pytest.mark.parametrize(
+    ("kind", "more"),
+    [
+        (
+            "rsa:2048",
+            "-nodes -addext subjectKeyIdentifier=0a0b -addext authorityKeyIdentifier=none",
+        ),
+        ("ed25519", "-passout pass:sesame"),
+    ],
+)
+def test_an_authority_of_the_operator_signs(tmp_path: Path, kind: str, more: str) -> None:
+    def openssl(words: str) -> None:
+        subprocess.run(["openssl", *words.split()], cwd=folder, check=True, capture_output=True)
+
+    (folder := tmp_path / "tls").mkdir()
+    openssl(f"req -x509 -newkey {kind} {more} -subj /CN=Club -keyout ca.key -out ca.pem")
+    if "pass" in more:
+        done = hearth("admin", "--data", tmp_path, "cert", stdin="wrong\n")
+        assert (done.returncode, "is wrong or missing" in done.stderr) == (1, True)
+    done = hearth("admin", "--data", tmp_path, "cert", stdin="sesame\n")
+    assert "The authority from before" in done.stdout, done.stderr
+    openssl("verify -CAfile ca.pem -verify_hostname localhost certificate.pem")
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root makes files for others")

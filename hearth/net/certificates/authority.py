@@ -1,12 +1,16 @@
 """An authority for a home network or for tests. The first cannot vouch for other websites."""
 
 import secrets
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Self
 
 from cryptography import x509
-from cryptography.hazmat.primitives import hashes
+from cryptography.exceptions import UnsupportedAlgorithm
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric.ed448 import Ed448PrivateKey
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+from cryptography.hazmat.primitives.asymmetric.types import CertificateIssuerPrivateKeyTypes
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from hearth.edge.hosts import PRIVATE_DOMAINS, PRIVATE_NETWORKS
@@ -17,26 +21,28 @@ from hearth.net.tls import BadCertificate
 AUTHORITY_DAYS, DAYS = 20 * 365, 397
 """Validity of the authority and of a certificate. Browsers accept none that is valid for longer."""
 
+Signer = CertificateIssuerPrivateKeyTypes
+
 
 class Authority:
-    """A root certificate and its key."""
+    """A root certificate and its key. An operator can bring both, with any kind of key."""
 
-    def __init__(self, certificate: x509.Certificate, key: parts.Key) -> None:
+    def __init__(self, certificate: x509.Certificate, key: Signer) -> None:
         self.certificate = certificate
         self._key = key
 
     @classmethod
-    def read(cls, file: Path) -> Self | None:
+    def read(cls, file: Path, password: Callable[[], bytes] = bytes) -> Self | None:
         """Return the authority in a file, or None if there is none. Its key is in a `.key` file.
 
-        Raises BadCertificate and OSError.
+        `password` is called if the key has one. Raises BadCertificate and OSError.
         """
         if not file.exists():
             return None
         try:
             certificate = x509.load_pem_x509_certificate(file.read_bytes())
-            key = parts.read_key(file.with_suffix(".key").read_bytes())
-        except (FileNotFoundError, ValueError):
+            key = _signer(file.with_suffix(".key"), password)
+        except (FileNotFoundError, ValueError, UnsupportedAlgorithm):
             key = certificate = None
         if certificate is None or key is None or certificate.public_key() != key.public_key():
             raise BadCertificate(
@@ -73,18 +79,41 @@ class Authority:
         """Return a new certificate for a server and its key, both in PEM."""
         key = parts.new_key()
         subject = x509.Name([x509.NameAttribute(NameOID.ORGANIZATION_NAME, "Hearth")])
-        issuer = x509.AuthorityKeyIdentifier.from_issuer_public_key(self._key.public_key())
+        has_own_hash = isinstance(self._key, Ed25519PrivateKey | Ed448PrivateKey)
         certificate = (
             parts.draft(subject, self.certificate.subject, key, DAYS)
             .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
             .add_extension(_usage(authority=False), critical=True)
             .add_extension(x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH]), critical=False)
             .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), False)
-            .add_extension(issuer, critical=False)
+            .add_extension(self._identifier(), critical=False)
             .add_extension(parts.alternative_names(hosts), critical=False)
-            .sign(self._key, hashes.SHA256())
+            .sign(self._key, None if has_own_hash else hashes.SHA256())
         )
         return parts.certificate_pem(certificate), parts.key_pem(key)
+
+    def _identifier(self) -> x509.AuthorityKeyIdentifier:
+        """Return the name by which clients find this authority. Other programs derive their own."""
+        for each in self.certificate.extensions:
+            if isinstance(each.value, x509.SubjectKeyIdentifier):
+                return x509.AuthorityKeyIdentifier.from_issuer_subject_key_identifier(each.value)
+        return x509.AuthorityKeyIdentifier.from_issuer_public_key(self._key.public_key())
+
+
+def _signer(file: Path, password: Callable[[], bytes]) -> Signer | None:
+    """Return the key in a file if it can sign. Raises BadCertificate, ValueError and OSError."""
+    pem = file.read_bytes()
+    try:
+        key = serialization.load_pem_private_key(pem, None)
+    except TypeError:
+        try:
+            key = serialization.load_pem_private_key(pem, password())
+        except (TypeError, ValueError):
+            raise BadCertificate(
+                f"The password of the key {file} is wrong or missing. To remove it, run `openssl"
+                f" pkey -in {file} -out NEW`."
+            ) from None
+    return key if isinstance(key, Signer) else None
 
 
 def fingerprint_of(certificate: x509.Certificate) -> str:
