@@ -6,7 +6,14 @@ from typing import Annotated, Any
 
 from msgspec import Meta, Struct
 
-from hearth.config.values import BucketEndpoint, BucketKeyId, BucketRegion, BucketSecret, Port
+from hearth.config.values import (
+    BucketEndpoint,
+    BucketKeyId,
+    BucketRegion,
+    BucketSecret,
+    Password,
+    Port,
+)
 
 _FOLDER = r"/[^\x00-\x1f]*"
 _BUCKET = r"s3://[A-Za-z0-9][A-Za-z0-9._-]{1,62}(/[A-Za-z0-9_-][A-Za-z0-9._-]*)*"
@@ -38,15 +45,6 @@ TimeOfDay = Annotated[
 Periods = Annotated[int, Meta(ge=0, le=10_000, description="a number from 0 to 10000")]
 SftpKey = Annotated[
     Path, Meta(description="the name of a file", examples=["/etc/hearth/sftp_ed25519"])
-]
-SftpPassword = Annotated[
-    str,
-    Meta(
-        min_length=1,
-        max_length=1024,
-        description="text of 1 to 1024 characters",
-        examples=["the password of this user"],
-    ),
 ]
 Fingerprint = Annotated[
     str,
@@ -106,7 +104,7 @@ class Backups(Struct, frozen=True, kw_only=True):
     sftp_key: SftpKey | None = None
     """File with the private SSH key with which Hearth logs in, without a passphrase."""
 
-    sftp_password: SftpPassword | None = None
+    sftp_password: Password | None = None
     """The password with which Hearth logs in, if the SFTP server takes no key. The environment
     variable keeps it out of the settings file."""
 

@@ -30,7 +30,6 @@ from hearth.config.values import (
     Ips,
     Kbps,
     Keyspace,
-    MailPassword,
     MailPort,
     MailServer,
     MailUser,
@@ -40,6 +39,7 @@ from hearth.config.values import (
     NodeRoles,
     Origin,
     OutsideHost,
+    Password,
     PlainAddress,
     PublicEndpoint,
     Region,
@@ -364,7 +364,7 @@ class Mail(Struct, frozen=True, kw_only=True):
     user: MailUser | None = None
     """The user with which Hearth logs in at the mail server. Without it, Hearth does not log in."""
 
-    password: MailPassword | None = None
+    password: Password | None = None
     """The password of `user`. The environment variable keeps it out of the settings file."""
 
     sender: Sender | None = None

@@ -70,7 +70,7 @@ MailUser = Annotated[
         examples=["hearth@example.org"],
     ),
 ]
-MailPassword = Annotated[
+Password = Annotated[
     str,
     Meta(
         min_length=1,
