@@ -147,6 +147,7 @@ async def shared_directory() -> SqlDirectory:
     """
     if not _open:
         _open.append(await open_directory(server().create()))
+        atexit.register(_open[0]._database._close)  # No thread can start at that time.
     await _open[0]._database.write(_empty)
     return _open[0]
 
