@@ -134,6 +134,8 @@ class World:
         """Held while a data export is written or deleted."""
         self.keying = asyncio.Lock()
         """Held while the key for ID tokens is created."""
+        self.spending = asyncio.Lock()
+        """Held while a ticket is marked as used, so that it works for one call only."""
         self.collecting = asyncio.Lock()
         """Held while unused files are deleted, and while a backup needs them."""
 

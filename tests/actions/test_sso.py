@@ -1,5 +1,6 @@
 """Single sign-on with a provider on loopback: new accounts, links, proofs and ID tokens."""
 
+import asyncio
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -8,6 +9,7 @@ from typing import Any
 import pytest
 
 from hearth.actions.people.sso import VISIT_S
+from hearth.actions.people.tickets import SPENT
 from hearth.commands.checkup_sso import check_sso
 from hearth.config import ConfigError, load
 from hearth.core.errors import (
@@ -136,9 +138,27 @@ async def test_an_answer_needs_the_ticket_of_its_browser(house: House, club: Pro
         assert await problem(house, None, LOGIN, body | change) == "INVALID_TICKET"
     assert await problem(house, None, LOGIN, {**body, "code": other["code"]}) == "PROVIDER_FAILED"
     await do(house, None, LOGIN, {**other, "iss": club.issuer})
-    assert await problem(house, None, LOGIN, other) == "PROVIDER_FAILED"
     house.clock.seconds += VISIT_S
     assert await problem(house, None, LOGIN, body) == "INVALID_TICKET"
+
+
+async def test_a_ticket_works_once(house: House, club: Provider) -> None:
+    use(house, club)
+    body = await newcomer(house, club, "dan")
+    token = (await do(house, None, REGISTER, body))["token"]
+    started = await do(house, None, "start_sso_login", {"provider": "club"})
+    # The provider gives a new code for each visit to the same address.
+    visits = [await club.visit(started, "dan") for _ in range(3)]
+    both = [do(house, None, LOGIN, each) for each in visits[:2]]
+    assert (
+        sum(isinstance(r, dict) for r in await asyncio.gather(*both, return_exceptions=True)) == 1
+    )
+    assert await problem(house, None, LOGIN, visits[2]) == "INVALID_TICKET"
+    await do(house, token, "delete_my_account", {"password": await proof(house, club, token)})
+    assert await problem(house, None, REGISTER, {**body, "username": "roy"}) == "INVALID_TICKET"
+    house.clock.seconds += 2 * VISIT_S + 1
+    await newcomer(house, club, "dan")
+    assert len(await house.owner.directory.links(SPENT)) == 1
 
 
 @pytest.mark.parametrize("house", [1], indirect=True)

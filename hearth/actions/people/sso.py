@@ -2,6 +2,7 @@
 
 A visit to a provider has two calls. The first one returns an address and a ticket, which the
 browser keeps. The second one needs this ticket, so nobody can finish a visit in another browser.
+Each ticket works once.
 """
 
 import hmac
@@ -10,7 +11,7 @@ import re
 import secrets
 from unicodedata import normalize
 
-from msgspec import Struct
+from msgspec import Struct, field
 
 from hearth.actions.people import tickets
 from hearth.actions.people.accounts import (
@@ -65,11 +66,12 @@ class Begun(Struct, kw_only=True):
 
 
 class Vouched(Struct, kw_only=True):
-    """The content of a newcomer's ticket."""
+    """The content of a newcomer's ticket. `nonce` tells it from others of the same person."""
 
     provider: str
     issuer: str
     subject: str
+    nonce: str = field(default_factory=secrets.token_urlsafe)
 
 
 def redirect_uri(origin: str, provider_id: str) -> str:
@@ -116,6 +118,8 @@ async def register_with_sso(here: Open, body: SsoRegister) -> Registered:
     be_patient(here)
     vouched = tickets.redeem(world, NEWCOMER, body.ticket, Vouched)
     provider = _provider(world, vouched.provider)
+    # Of two calls at once, only one can store the identity, and this mark with it.
+    spent = await tickets.unspent(world, vouched.nonce, VISIT_S)
     if await world.directory.identity(vouched.issuer, vouched.subject) is not None:
         raise tickets.expired()
     await check_admission(world, provider.new_accounts or world.settings.registration, invite)
@@ -124,7 +128,7 @@ async def register_with_sso(here: Open, body: SsoRegister) -> Registered:
         id=world.make_id(), user_id=user.id, issuer=vouched.issuer, subject=vouched.subject
     )
     no_password = Credential(user_id=user.id, password_hash="")
-    return await welcome(here, user, [no_password, identity], invite)
+    return await welcome(here, user, [no_password, identity, spent], invite)
 
 
 def _suggestion(person: Person) -> str:
@@ -241,10 +245,14 @@ async def _finish(here: Scope, use: str, body: SsoAnswer) -> tuple[Provider, Per
         or (body.iss and body.iss.rstrip("/") != provider.issuer)
     ):
         raise tickets.expired()
+    await tickets.unspent(here.world, begun.visit.state, VISIT_S)
     try:
-        return provider, await provider.person(begun.visit, body.code), tried
+        person = await provider.person(begun.visit, body.code)
     except ProviderFailed as error:
         raise _failed(begun.provider, error) from None
+    # Only now, so that strangers cannot fill the table.
+    await tickets.spend(here.world, begun.visit.state, VISIT_S)
+    return provider, person, tried
 
 
 def _provider(world: World, provider_id: str) -> Provider:

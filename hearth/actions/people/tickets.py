@@ -1,11 +1,13 @@
 """Tickets: sealed values that a client keeps between two calls, so that no process has to."""
 
+import hashlib
 import secrets
 from typing import TypeVar
 
 import msgspec
 
 from hearth.core.errors import UNAUTHORIZED, Refused, invalid_form
+from hearth.core.models.accounts import OneTimeLink
 from hearth.core.models.sign_in import ProofObject
 from hearth.core.seal import NONCE_BYTES, opened, ticket
 from hearth.world.scopes import Scope
@@ -13,6 +15,9 @@ from hearth.world.world import World
 
 PROOF_S = 300
 """Time for which a proof stands for the password."""
+
+SPENT = "spent ticket"
+"""The kind of the rows that remember used tickets, in the table of links."""
 
 T = TypeVar("T")
 
@@ -38,6 +43,26 @@ def redeem(world: World, use: str, text: str, kind: type[T]) -> T:
     if value is None:
         raise expired()
     return value
+
+
+async def unspent(world: World, name: str, seconds: int) -> OneTimeLink:
+    """Return the row that marks a ticket as used, or raise 50035 if that row is stored.
+
+    `name` is a random part of the ticket's value, and `seconds` is its lifetime.
+    """
+    hash = hashlib.sha256(f"{SPENT} {name}".encode()).digest()
+    if await world.directory.link(hash) is not None:
+        raise expired()
+    until = world.wall_ms() + 2 * seconds * 1000  # The row outlives the ticket: clocks differ.
+    return OneTimeLink(hash=hash, kind=SPENT, user_id=None, expires_at_ms=until)
+
+
+async def spend(world: World, name: str, seconds: int) -> None:
+    """Mark a ticket as used, or raise 50035 if it is. Forget the tickets that have expired."""
+    async with world.spending:
+        mark, now = await unspent(world, name, seconds), world.wall_ms()
+        known = await world.directory.links(SPENT)
+        await world.write([mark], [each for each in known if each.expires_at_ms < now])
 
 
 def expired() -> Refused:
