@@ -6,12 +6,15 @@ import time
 from contextlib import AsyncExitStack
 from typing import TYPE_CHECKING
 
+from hearth.actions.messages.direct_uploads import take_in
 from hearth.actions.operator.alerts import clear_alert, raise_alert
 from hearth.config import Config
+from hearth.core.errors import Refused
 from hearth.core.ports.failures import StorageFull
 from hearth.server.files import DISK, place_of
 from hearth.store.blobs_disk import DiskBlobs
 from hearth.store.bucket import Bucket
+from hearth.store.direct import FOLDER
 from hearth.store.file_move import end_move, is_used
 from hearth.store.file_place import keep_place, known_place, leave_place, owner_of, reserve_place
 from hearth.store.moving import BucketSide, DiskSide, Side, copy_files, forget_copy
@@ -37,7 +40,7 @@ async def finish_move(world: "World", config: Config, former: str) -> None:
         try:
             # Backups and the deletion of unused files know one place only, so they wait.
             async with world.collecting:
-                await _finish(config, former)
+                await _finish(world, config, former)
             break
         except (StorageFull, OSError) as error:
             logger.warning("files not moved retry_s=%.0f reason=%s", pause_s, error)
@@ -49,10 +52,12 @@ async def finish_move(world: "World", config: Config, former: str) -> None:
     await clear_alert(world, ALERT)
 
 
-async def _finish(config: Config, former: str) -> None:
+async def _finish(world: "World", config: Config, former: str) -> None:
     data, files = config.server.data, config.storage.files
     while is_used(data, former):  # noqa: ASYNC110
         await asyncio.sleep(LOOK_S)
+    if former != DISK:
+        await _take_in_uploads(world, Bucket(place_of(config.storage, former)))
     async with AsyncExitStack() as stack:
         source, target = side_of(config, former), side_of(config, files, stack)
         done = await copy_files(source, target, files, data, lambda folders, done: None)
@@ -68,6 +73,17 @@ async def _finish(config: Config, former: str) -> None:
     forget_copy(data)
     end_move(data)
     logger.info("files moved from=%s to=%s copied=%d", former, files, done.new)
+
+
+async def _take_in_uploads(world: "World", former: Bucket) -> None:
+    """Store the direct uploads that wait for a message: the old place may be deleted soon."""
+    async for page in former.pages(FOLDER):
+        for item in page:
+            try:
+                await take_in(world, item.key.removeprefix(f"{FOLDER}/"))
+            except Refused as refused:
+                if refused.error.status == 429 or refused.error.status >= 500:
+                    raise OSError(f"An upload was not taken in: {refused}") from refused
 
 
 def side_of(config: Config, place: str, written: AsyncExitStack | None = None) -> Side:

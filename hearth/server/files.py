@@ -49,13 +49,14 @@ class Files(Struct, frozen=True):
 
     def connect(self, world: "World", storage: Storage) -> None:
         """Give a world what only a bucket has: its data exports, and its signed addresses."""
-        here, blobs = self.here, self.blobs
+        here, blobs, former = self.here, self.blobs, self.former
         if not isinstance(here, DiskBlobs):
             world.exports = here.exports(world.settings.key)
-        # After a move to the disk, messages can still name uploads that are in the bucket.
-        s3 = self.former if isinstance(here, DiskBlobs) else here
-        if s3 is None or isinstance(s3, DiskBlobs):
+        # After a move, messages can still name uploads that are in the former bucket.
+        buckets = [each for each in (here, former) if not isinstance(each, DiskBlobs | None)]
+        if not buckets:
             return
+        s3 = buckets[0]
         from hearth.store.direct import BucketDirect
 
         def has_all() -> bool:
@@ -69,6 +70,7 @@ class Files(Struct, frozen=True):
             s3.may_delete,
             downloads=has_all if storage.direct_downloads and s3 is here else None,
             uploads=storage.direct_uploads and s3 is here,
+            former=buckets[1].bucket.place if buckets[1:] else None,
         )
 
 

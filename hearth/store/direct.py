@@ -4,6 +4,7 @@ import asyncio
 import logging
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable
+from functools import cached_property
 
 from hearth.core.ports.blobs import NoBlob
 from hearth.store.bucket import Bucket, Place, key_of
@@ -25,7 +26,7 @@ class BucketDirect:
     """Implements the `Direct` port. Clients reach the S3 server at `endpoint`.
 
     `downloads` says whether readers may go to the bucket now. No client is sent there before the
-    S3 server has passed a trial.
+    S3 server has passed a trial. After a move, uploads can still arrive in the bucket `former`.
     """
 
     def __init__(
@@ -37,6 +38,7 @@ class BucketDirect:
         *,
         downloads: Callable[[], bool] | None,
         uploads: bool,
+        former: Place | None = None,
     ) -> None:
         self._addresses = Addresses(place, endpoint, wall)
         self.origin = self._addresses.origin if downloads or uploads else None
@@ -44,17 +46,22 @@ class BucketDirect:
         self._wall = wall
         self._may_delete = may_delete
         self._downloads, self._uploads = downloads, uploads
-        self._opened: Bucket | None = None
+        self._former = former
         self._trial: Trial | None = None
         self._trying = asyncio.Lock()
         self._try_at = 0.0
 
-    @property
-    def _bucket(self) -> Bucket:
-        """A connection of its own: a client's odd object must not pause the stored files."""
-        if self._opened is None:
-            self._opened = Bucket(self._place)
-        return self._opened
+    @cached_property
+    def _buckets(self) -> list[Bucket]:
+        """Connections of their own: a client's odd object must not pause the stored files."""
+        return [Bucket(each) for each in (self._place, self._former) if each is not None]
+
+    async def _find(self, name: str) -> tuple[Bucket, int] | None:
+        """Return the bucket that has an upload, and its size."""
+        for bucket in self._buckets:
+            if (item := await bucket.item(f"{FOLDER}/{name}")) is not None:
+                return bucket, item.size
+        return None
 
     async def download_url(
         self, blob: bytes, type: str, disposition: str, valid_s: int
@@ -73,22 +80,24 @@ class BucketDirect:
         return self._addresses.upload(f"{FOLDER}/{name}", size, self._trial.guard)
 
     async def size(self, name: str) -> int | None:
-        item = await self._bucket.item(f"{FOLDER}/{name}")
-        return None if item is None else item.size
+        found = await self._find(name)
+        return None if found is None else found[1]
 
     async def read(self, name: str, size: int) -> AsyncIterator[bytes]:
+        found = None if self._former is None else await self._find(name)
+        bucket = self._buckets[0] if found is None else found[0]
         for at in range(0, size, READ_BYTES):
             try:
-                yield await self._bucket.read(f"{FOLDER}/{name}", at, min(at + READ_BYTES, size))
+                yield await bucket.read(f"{FOLDER}/{name}", at, min(at + READ_BYTES, size))
             except FileNotFoundError:
                 raise NoBlob from None
 
     async def delete(self, name: str) -> None:
-        await self._bucket.delete(f"{FOLDER}/{name}")
+        await self._buckets[0].delete(f"{FOLDER}/{name}")
 
     async def names(self) -> AsyncIterator[str]:
         if await self._may_delete():
-            async for page in self._bucket.pages(FOLDER):
+            async for page in self._buckets[0].pages(FOLDER):
                 for item in page:
                     yield item.key.removeprefix(f"{FOLDER}/")
 

@@ -1,5 +1,6 @@
 """Files that travel between clients and the bucket: signed downloads and direct uploads."""
 
+import asyncio
 import hashlib
 import io
 import json
@@ -20,9 +21,10 @@ from hearth.edge.clock import Clock
 from hearth.server.stores import opened
 from hearth.store.bucket import Bucket, Place, key_of
 from hearth.store.direct_addresses import COPY
+from hearth.store.file_move import is_moving
 from tests.command import hearth
 from tests.doors.test_bucket import fetched, sent
-from tests.harness import Answer, Client, Server, own_port
+from tests.harness import Answer, Client, Server, own_port, until
 from tests.pictures import SECRET, photograph
 from tests.s3_server import S3Server, settings
 from tests.weed import Weed
@@ -237,6 +239,28 @@ async def test_abandoned_uploads_are_deleted(s3: S3Server, tmp_path: Path) -> No
         await collect_files(world)
         assert await collect_direct(world) == 1
         assert not await den.waits(left)
+
+
+async def test_waiting_uploads_survive_a_move(s3: S3Server, tmp_path: Path) -> None:
+    old, new = s3.place(), s3.place()
+    server = Server(tmp_path / "data", port=own_port(), **settings(old), **DIRECT).start()
+    async with aiohttp.ClientSession() as http:
+        den = Den(server, old, http)
+        early, (late,) = await den.upload(b"early"), (await den.ask(4)).body["attachments"]
+        words = "files", "copy", "--to", new.name, "--data", server.data
+        assert (await asyncio.to_thread(hearth, *words, **settings(old))).returncode == 0
+        server.kill()
+        server.env |= settings(new)
+        server.start()
+        await until(lambda: not is_moving(server.data))
+        await Bucket(old).delete(f"uploads/{early['upload_filename']}")
+        assert await den.put(late, b"late") == 200
+        for place, data in ((early, b"early"), (late, b"late")):
+            said = await den.say(place)
+            assert said.status == 200, said.body
+            assert await fetched(http, said.body["attachments"][0]["url"]) == data
+        await den.me.close()
+    assert server.stop() == 0
 
 
 def test_the_doctor_prints_the_rule_that_browsers_need(weed: Weed, tmp_path: Path) -> None:
