@@ -5,7 +5,7 @@ import re
 import shutil
 import sys
 import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import click
@@ -45,7 +45,7 @@ def fetch(names: tuple[str, ...], or_newest: bool) -> None:
 @main.command()
 @click.option("--arch", multiple=True, type=click.Choice([*ARCHITECTURES]), help="Default: all.")
 @click.option("--form", multiple=True, type=click.Choice([*FORMS]), help="Default: all.")
-@click.option("--key", type=click.Path(exists=True, dir_okay=False, path_type=Path))
+@click.option("--key", type=click.Path(path_type=Path), help="Secret key of minisign.")
 @click.option("--out", type=click.Path(file_okay=False, path_type=Path), default=ROOT / "dist")
 @click.option("--fast", is_flag=True, help="Compress quickly. The files become larger.")
 @click.option("--offline", is_flag=True, help="Use the downloads that are here, pinned or not.")
@@ -59,6 +59,9 @@ def build(
 ) -> None:
     """Build the packages, the wheel and the source archive."""
     architectures = [ARCHITECTURES[name] for name in dict.fromkeys(arch or ARCHITECTURES)]
+    key = key and key.expanduser()  # Only some shells expand SIGNING_KEY=~/FILE.
+    if key and not key.is_file():
+        raise Failure(f"There is no file {key}. SIGNING_KEY must name a key from `minisign -G`.")
     for each in architectures:
         each.tool("gcc")
     if not (ROOT / "hearth/web/dist/index.html").exists():
@@ -68,8 +71,8 @@ def build(
     for each in architectures:
         if not wheels.folder_of(each).exists():
             raise Failure(f"Nothing is downloaded for {each.name}. Build without --offline.")
-        if others := [package.name for package in debian.unpinned(each)]:
-            print(f"dist: NOT REPEATABLE, these differ from debian.lock: {', '.join(others)}")
+    for reason in _differences(architectures):
+        print(f"dist: NOT REPEATABLE, these differ from {reason}")
     wall = _commit_wall()
     out.mkdir(parents=True, exist_ok=True)
     # The files of the previous build stay until the new ones are complete.
@@ -112,11 +115,24 @@ def _fetch(architectures: list[Architecture], or_newest: bool) -> None:
         wheels.fetch(each)
 
 
+def _differences(architectures: list[Architecture]) -> Iterator[str]:
+    """Yield the inputs that another build of this commit would not have."""
+    for each in dict.fromkeys([*architectures, native()]):
+        if others := [package.name for package in debian.unpinned(each)]:
+            yield f"debian.lock: {', '.join(others)}"
+    if _has_git() and (changed := run("git", "status", "--porcelain", cwd=ROOT).splitlines()):
+        yield f"the commit: {', '.join(line[3:] for line in changed)}"
+
+
+def _has_git() -> bool:
+    return (ROOT / ".git").exists() and shutil.which("git") is not None
+
+
 def _commit_wall() -> int:
     given = os.environ.get("SOURCE_DATE_EPOCH", "")
     if re.fullmatch(r"\d+", given):
         return int(given)
-    if (ROOT / ".git").exists() and shutil.which("git"):
+    if _has_git():
         return int(run("git", "log", "-1", "--format=%ct", cwd=ROOT))
     return _NO_COMMIT_WALL
 

@@ -100,7 +100,10 @@ def need(program: str, package: str) -> None:
 def run(*words: str | Path, cwd: Path | None = None, **variables: str) -> str:
     """Run a program with further environment variables, and return its output. Raises Failure."""
     environment = {**os.environ, "LC_ALL": "C", **variables}
-    done = subprocess.run(words, cwd=cwd, env=environment, capture_output=True, text=True)
+    try:
+        done = subprocess.run(words, cwd=cwd, env=environment, capture_output=True, text=True)
+    except OSError as error:
+        raise Failure(f"{words[0]} cannot be started: {error.strerror}. Install it.") from None
     if done.returncode:
         raise Failure(f"{words[0]} failed:\n{(done.stdout + done.stderr)[-3000:].strip()}")
     return done.stdout

@@ -13,6 +13,8 @@ from release.base import INSTALLED, Build
 
 _TYPE = "application/vnd.oci.image"
 _USER = 1000
+_PORTS = "80/tcp", "443/tcp", "443/udp", "8080/tcp", "8080/udp"
+"""Behind a proxy, calls use UDP port 8080."""
 
 
 def write(build: Build, out: Path) -> Path:
@@ -78,7 +80,7 @@ def _config(build: Build, files_digest: str) -> dict[str, Any]:
             "Cmd": ["serve"],
             "WorkingDir": "/data",
             "Volumes": {"/data": {}},
-            "ExposedPorts": {port: {} for port in ("80/tcp", "443/tcp", "443/udp", "8080/tcp")},
+            "ExposedPorts": {port: {} for port in _PORTS},
             "Labels": {
                 "org.opencontainers.image.title": "Hearth",
                 "org.opencontainers.image.version": build.version,

@@ -46,6 +46,15 @@ def test_a_running_program_locks_its_tree(release: Release, tree: Path, place: P
     assert output(release.file(), env={"HEARTH_UNPACKED": str(place)}) == "locked\n"
 
 
+def test_a_program_that_becomes_another_frees_its_tree(
+    release: Release, tree: Path, place: Path
+) -> None:
+    old, new = place / "old", place / "new"
+    pretend_unpacked(old, tree, f"HEARTH_UNPACKED={new} exec {release.file()}")
+    pretend_unpacked(new, tree, f"flock -n {old / tree.name} echo free || echo locked")
+    assert output(release.file(), env={"HEARTH_UNPACKED": str(old)}) == "free\n"
+
+
 def test_python_ignores_its_surroundings(release: Release, tree: Path, place: Path) -> None:
     for name in ("click.py", "hearth.py"):
         (place / name).write_text("raise SystemExit('the wrong module')")

@@ -21,6 +21,8 @@
 #define SCRATCH "hearth-incomplete"
 /* Lowest descriptor for the lock of the tree. Low numbers belong to inherited sockets. */
 #define LOCK_DESCRIPTOR 100
+/* The environment variable with the descriptor that this lock has got. */
+#define LOCK_VARIABLE "_HEARTH_TREE_LOCK"
 
 static const char *executable, *place;
 
@@ -215,6 +217,17 @@ static void unpack(int trees) {
     umask(mask);
 }
 
+/* Keep the lock of a tree over execv. A server that upgrades itself gives up that of its old tree. */
+static void hand_on_lock(int tree) {
+    struct stat about;
+    char number[16];
+    int former = atoi(getenv(LOCK_VARIABLE) ?: "0");
+    if (former >= LOCK_DESCRIPTOR && former != tree && !fstat(former, &about) && S_ISDIR(about.st_mode))
+        close(former);
+    sprintf(number, "%d", fcntl(tree, F_DUPFD, LOCK_DESCRIPTOR));
+    setenv(LOCK_VARIABLE, number, 1);
+}
+
 int main(int count, char **words) {
     executable = own_path();
     place = choose_place();
@@ -228,7 +241,7 @@ int main(int count, char **words) {
     /* This lock lasts as long as the program, and protects its tree from deletion. */
     int tree = openat(trees, TREE_ID, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     flock(tree, LOCK_SH);
-    fcntl(tree, F_DUPFD, LOCK_DESCRIPTOR);
+    hand_on_lock(tree);
     futimens(tree, NULL);
 
     setenv("HEARTH_EXECUTABLE", executable, 1);
