@@ -16,6 +16,7 @@ import pytest
 
 from tests.command import hearth
 from tests.harness import Server, own_port
+from tests.pebble import CACHE
 
 Recipe = Callable[[Path, Sequence[Server], int, str, str], list[str]]
 """Returns a command for a folder, the servers, the proxy's port, a certificate and its key."""
@@ -27,7 +28,8 @@ ROLES = "rest", "gateway"
 
 def program(recipe: Recipe) -> str:
     """Return the program of a configuration, or skip the test."""
-    found = shutil.which(recipe.__name__, path=f"{os.environ.get('PATH', '')}:/usr/sbin")
+    folders = os.environ.get("PATH", ""), "/usr/sbin", str(CACHE / "hearth/traefik-3.7.1/bin")
+    found = shutil.which(recipe.__name__, path=os.pathsep.join(folders))
     if found is None:
         pytest.skip(f"{recipe.__name__} is not installed: see packaging/test-deps.sh")
     return found

@@ -49,6 +49,7 @@ _TRAEFIK = """\
 # hearth.yml in the folder of the file provider
 # Use the names of your entry point and your resolver.
 # In a container, Traefik needs the network of the host.
+# For slow uploads, raise transport.respondingTimeouts.readTimeout of the entry point.
 http:
   routers:
     hearth:

@@ -1,13 +1,16 @@
 """The lines that `hearth proxy` and the setup page print work in the real programs."""
 
+import json
 import re
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from pathlib import Path
 
+import aiohttp
 import pytest
 
 from tests.command import hearth
-from tests.harness import Server
+from tests.harness import Server, own_port, until_yes
 from tests.proxies import Proxy, Recipe, program
 
 
@@ -53,6 +56,25 @@ def apache2(folder: Path, servers: Sequence[Server], port: int, *pair: str) -> l
     return ["apache2", "-DFOREGROUND", "-d", str(folder), "-f", str(folder / "conf")]
 
 
+def traefik(folder: Path, servers: Sequence[Server], port: int, *pair: str) -> list[str]:
+    (folder / "conf").mkdir()
+    (folder / "conf/hearth.yml").write_text(lines("traefik", servers[0]))
+    certificates = [{"certFile": pair[0], "keyFile": pair[1]}]
+    (folder / "conf/own.yml").write_text(json.dumps({"tls": {"certificates": certificates}}))
+    resolver = "--certificatesResolvers.letsencrypt.acme"
+    return [
+        "traefik",
+        "--global.checkNewVersion=false",
+        "--global.sendAnonymousUsage=false",
+        f"--entryPoints.websecure.address=127.0.0.1:{port}",
+        f"--providers.file.directory={folder / 'conf'}",
+        # The name has a certificate already, so the resolver needs no authority.
+        f"{resolver}.caServer=https://127.0.0.1:{own_port()}/dir",
+        f"{resolver}.storage={folder / 'acme.json'}",
+        f"{resolver}.tlsChallenge=true",
+    ]
+
+
 @pytest.fixture(scope="module")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
     data = tmp_path_factory.mktemp("lines") / "data"
@@ -62,7 +84,7 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 
 
 @pytest.mark.soak
-@pytest.mark.parametrize("recipe", [nginx, caddy, apache2])
+@pytest.mark.parametrize("recipe", [nginx, caddy, apache2, traefik])
 async def test_requests_and_the_gateway_pass(
     recipe: Recipe, server: Server, tmp_path: Path
 ) -> None:
@@ -70,6 +92,14 @@ async def test_requests_and_the_gateway_pass(
     proxy = Proxy(recipe, tmp_path, server)
     try:
         async with proxy.http() as http:
+
+            async def is_up() -> bool:  # Traefik opens its port before it reads the lines.
+                with suppress(aiohttp.ClientConnectorError):
+                    async with http.get(f"{proxy.url}/healthz") as reply:
+                        return reply.status == 200
+                return False
+
+            await until_yes(is_up)
             async with http.get(f"{proxy.url}/api/v10/gateway") as reply:
                 url = (await reply.json())["url"]
             assert url == f"wss://localhost:{proxy.port}/gateway"
@@ -77,8 +107,17 @@ async def test_requests_and_the_gateway_pass(
                 assert (await gateway.receive_json())["op"] == 10
             async with http.get(f"{proxy.url}/metrics") as reply:
                 assert reply.status == 401
+            # Some proxies refuse or decode an escaped character in a path.
+            ann = server.person(recipe.__name__)
+            messages = f"/channels/{server.guild('Den', ann.name)[1]}/messages"
+            path = f"{messages}/{(await ann.post(messages, {'content': 'a'})).body['id']}"
+            await ann.close()
+            url = f"{proxy.url}/api/v10{path}/reactions/%23%EF%B8%8F%E2%83%A3/@me"
+            async with http.put(url, headers={"Authorization": ann.token}) as reply:
+                assert reply.status == 204
     finally:
-        proxy.stop()
+        proxy.process.kill() if recipe is traefik else proxy.process.terminate()
+        proxy.process.wait()  # A Traefik that has just started can hang at an orderly stop.
 
 
 def test_only_a_domain_gets_into_the_lines() -> None:
