@@ -10,7 +10,7 @@ from hearth.core.ports.failures import StorageFull, Unusable
 from hearth.core.versions import rank
 from hearth.net.outside.releases import NoAnswer, newest_version
 from hearth.server.installation import executable, how_to_upgrade
-from hearth.server.upgrades import DAY_S, available, makes_snapshots, try_upgrade
+from hearth.server.upgrades import DAY_S, available, try_upgrade
 from hearth.store.upgrades import snapshot
 from hearth.store.upgrades.metadata import StoredMetadata, known_schema
 from hearth.store.upgrades.program import Program
@@ -58,7 +58,7 @@ def _check_data(config: Config) -> list[Finding]:
         return [Finding(_SUBJECT, "trouble", text, todo)]
     if schema and schema != known_schema():
         text = "The data are from an earlier version. The next start changes their form."
-        if makes_snapshots(config):
+        if config.updates.snapshot:
             return [Finding(_SUBJECT, "ok", f"{text} It makes a snapshot first.")]
         todo = "Run `hearth admin backup` with the earlier version first."
         return [Finding(_SUBJECT, "warning", f"{text} It makes no snapshot.", todo)]

@@ -3,6 +3,7 @@
 import os
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from urllib.parse import urlsplit
 
 import click
@@ -36,34 +37,55 @@ def offers_setup(config: Config, own: Values) -> bool:
 
 def serve_with_setup(
     read: Callable[[], Config], ready: Callable[[str], None], claim: Callable[[str], None]
-) -> None:
-    """Serve until SIGTERM or SIGINT. After each choice, continue with the settings of `read`."""
+) -> int:
+    """Serve until SIGTERM or SIGINT; return the exit code.
+
+    After each choice, continue with the settings of `read`. Of several workers, only the first one
+    runs until the page has closed.
+    """
+    from hearth.commands.workers import serve_with_workers, workers_of
+    from hearth.server.crew import AGAIN, Worker
     from hearth.server.run import Stop, run, serve
     from hearth.server.setup import Setup
 
-    first = again = True
+    first, code = True, AGAIN
 
     def ready_again(address: str) -> None:
         with suppress(BrokenPipeError):  # A script may have read the first line only.
             ready(address)
 
-    async def serve_once() -> None:
-        nonlocal again
-        config, stop = read(), Stop(None)
-        data = config.server.data
-        if not (data / CHOSEN).exists():
-            here = (place_of(LOOPBACK, config.setup.port),)
-            config = replace(config, http=replace(config.http, listen=here))
-        data.mkdir(mode=0o700, parents=True, exist_ok=True)
-        if first:
-            (data / PENDING).touch(0o600)
-        setup = Setup(config, data / PENDING, _tell if first else None)
-        await serve(config, ready if first else ready_again, claim, stop=stop, setup=setup)
-        again = stop.again
+    def serve_once(config: Config, worker: Worker | None = None) -> int:
+        stops: list[Stop] = []
 
-    while again:
-        run(serve_once)
+        async def main() -> None:
+            stops.append(stop := Stop(worker))
+            closed = (lambda: None) if worker is None else worker.up
+            setup = Setup(config, config.server.data / PENDING, _tell if first else None, closed)
+            say = ready if first else ready_again
+            await serve(config, say, claim, worker, stop=stop, setup=setup)
+
+        run(main)
+        return AGAIN if stops[0].again else 0
+
+    while code == AGAIN:
+        config = _settings_for_setup(read())
+        if first:
+            config.server.data.mkdir(mode=0o700, parents=True, exist_ok=True)
+            (config.server.data / PENDING).touch(0o600)
+        if (count := workers_of(config)) == 1:
+            code = serve_once(config)
+        else:
+            code = serve_with_workers(config, count, ready, claim, partial(serve_once, config))
         first = False
+    return code
+
+
+def _settings_for_setup(config: Config) -> Config:
+    """Return the settings with the address that a server has until a choice is made."""
+    if (config.server.data / CHOSEN).exists():
+        return config
+    here = (place_of(LOOPBACK, config.setup.port),)
+    return replace(config, http=replace(config.http, listen=here))
 
 
 def _tell(page: str, claim: str) -> None:

@@ -16,7 +16,7 @@ from hearth.edge.text import indented
 
 if TYPE_CHECKING:
     from hearth.store.upgrades.program import Program
-    from hearth.store.upgrades.rollback import Rollback
+    from hearth.store.upgrades.rollback import Rollback, Stores
 
 _GUARDS = (
     "accounts",
@@ -60,28 +60,30 @@ def rollback(config: Path | None, data: str | None, yes: bool) -> None:
 
 
 def _go_back(config: Config, program: "Program | None", yes: bool) -> None:
-    from hearth.store.moving_state import places_of, require_settled
-    from hearth.store.upgrades.metadata import StoredMetadata
     from hearth.store.upgrades.rollback import finish, interrupted, prepare, switch, way_back
-    from hearth.store.whole import require_whole
 
-    data = config.server.data
-    require_settled(data, places_of(config.storage))
-    require_whole(data, elsewhere=config.storage.metadata is not None)
-    metadata = StoredMetadata(data, config.storage.metadata)
+    data, stores = config.server.data, _stores(config)
+    metadata = stores.metadata
     previous = None if program is None else program.previous()
-    done = interrupted(data)
+    done = interrupted(stores)
     if done is None:
+        nodes, keyspace = stores.nodes, stores.keyspace
+        if follows := nodes is not None and keyspace is not None and nodes.follow(keyspace):
+            click.echo("Another node has rolled the data back. This one will load them again.")
         if program is not None and previous is not None and metadata.schema() <= previous.schema:
-            be_sure(f"Return to version {previous.version}? All data stay as they are.", yes)
+            if not follows:
+                be_sure(f"Return to version {previous.version}? All data stay as they are.", yes)
+                click.echo("The data did not change form, so they stay as they are.")
             program.go_back()
-            click.echo("The data did not change form, so they stay as they are.")
             click.echo(f"{program.path} is version {previous.version} again. Start the server.")
             return
-        upgrade = way_back(metadata)
+        if follows:
+            click.echo("Now start the earlier version. A later one would upgrade the data again.")
+            return
+        upgrade = way_back(stores)
         be_sure(f"Return to the data of {moment(upgrade.wall)}? Newer data are set aside.", yes)
-        done = prepare(metadata, upgrade, config.storage.reserve_bytes)
-    switch(metadata, done)
+        done = prepare(stores, upgrade, config.storage.reserve_bytes)
+    switch(stores, done)
     if program is not None and previous is not None and previous.schema >= done.upgrade.before:
         program.go_back()
         last = f"{program.path} is version {previous.version} again. Start the server."
@@ -90,9 +92,29 @@ def _go_back(config: Config, program: "Program | None", yes: bool) -> None:
             f"version {done.upgrade.version}" if done.upgrade.version else "the earlier version"
         )
         last = f"Now start {version}. A later version would upgrade the data again."
-    for line in (*_report(data, done), last):
+    others = [] if stores.nodes is None else ["Run `hearth rollback` on each other node too."]
+    for line in (*_report(data, done), *others, last):
         click.echo(indented(line))
     finish(data)
+
+
+def _stores(config: Config) -> "Stores":
+    """Return the stores of the settings. Raises `Unusable` if they do not fit the data."""
+    from hearth.net.cluster.key import Key
+    from hearth.store.moving_state import places_of, require_settled
+    from hearth.store.upgrades.keyspace import keyspace_of
+    from hearth.store.upgrades.metadata import StoredMetadata
+    from hearth.store.upgrades.nodes import Nodes
+    from hearth.store.upgrades.rollback import Stores
+    from hearth.store.whole import require_whole
+
+    data, storage, cluster = config.server.data, config.storage, config.cluster
+    require_settled(data, places_of(storage))
+    require_whole(data, elsewhere=storage.metadata is not None)
+    metadata = StoredMetadata(data, storage.metadata)
+    keyspace = keyspace_of(data, storage.messages, storage.map_size_bytes)
+    nodes = Nodes(metadata, Key(cluster.key)) if cluster.address and cluster.key else None
+    return Stores(metadata, keyspace, nodes)
 
 
 def moment(wall: float) -> str:

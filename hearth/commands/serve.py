@@ -44,9 +44,11 @@ def serve(config: Path | None, data: str | None, listen: tuple[str, ...]) -> Non
     with failures(chosen), restarting(), acting_for_owner(chosen.server.data):
         require_expected_data(chosen)
         count = workers_of(chosen)
-        if count > 1 or chosen.cluster.address or is_successor() or is_trial():
+        follows = is_successor() or is_trial()
+        if not follows and offers_setup(chosen, own_settings(*given)):
+            if code := serve_with_setup(lambda: settings(*given), ready, claim):
+                sys.exit(code)
+        elif count > 1 or chosen.cluster.address or follows:
             sys.exit(serve_with_workers(chosen, count, ready, claim))
-        if offers_setup(chosen, own_settings(*given)):
-            serve_with_setup(lambda: settings(*given), ready, claim)
         else:
             run(lambda: serve_until_stopped(chosen, ready, claim))

@@ -20,11 +20,16 @@ def workers_of(config: Config) -> int:
 
 
 def serve_with_workers(
-    config: Config, count: int, ready: Callable[[str], None], claim: Callable[[str], None]
+    config: Config,
+    count: int,
+    ready: Callable[[str], None],
+    claim: Callable[[str], None],
+    set_up: Callable[[Worker], int] | None = None,
 ) -> int:
     """Serve with `count` workers until SIGTERM or SIGINT; return the exit code.
 
-    `ready` gets each address, and `claim` a claim link if nobody can log in yet.
+    `ready` gets each address, and `claim` a claim link if nobody can log in yet. On a new server,
+    the first owner runs `set_up`, which returns its exit code.
     """
     from hearth.server.door import serve_door
     from hearth.server.run import run, serve
@@ -52,6 +57,8 @@ def serve_with_workers(
             with failures(config):
                 if is_node:
                     run(lambda: _serve_in_cluster(config, worker, ready, claim))
+                elif set_up is not None and worker.number == OWNER and not worker.others:
+                    return set_up(worker)
                 elif worker.number == OWNER:
                     run(
                         lambda: serve(

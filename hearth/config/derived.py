@@ -55,10 +55,10 @@ def names_problem(values: Values) -> str | None:
         return "Section [tls] needs names with redirect." if tls.redirect else None
     if tls.certificate is not None:
         return "Section [tls] has both names and certificate. Remove one of them."
-    if values["cluster"].get("address"):
+    if values["cluster"].get("address") and tls.is_own:
         return (
-            "The nodes of a cluster cannot share the certificate for names in section [tls]. Let"
-            " the proxy in front of them provide TLS, or set certificate and key."
+            "A cluster has no own authority for private names in section [tls]. Set issuer ="
+            ' "acme" with an acme_directory of your network, or set certificate and key.'
         )
     private = [name for name in tls.names if is_private(name)]
     public = [name for name in tls.names if name not in private]

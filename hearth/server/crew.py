@@ -38,6 +38,9 @@ PAUSE_S = 1.0
 MOST_FAILURES = 5
 """Workers that may fail one after the other. Then the server stops."""
 
+AGAIN = 76
+"""Exit code of an owner whose server must open again with other settings, before it is `up`."""
+
 _UP = "up"
 _STOP = {signal.SIGTERM, signal.SIGINT}
 _SIGNALS = {*_STOP, signal.SIGCHLD, signal.SIGHUP}
@@ -162,8 +165,8 @@ class Crew:
             self._renew(old)
         elif not self._begin(ready):
             told = _must_stop()
-            self._stop()
-            return 0 if told else 1
+            codes = self._stop()
+            return 0 if told else AGAIN if codes == [AGAIN] else 1
         while (got := signal.sigwait(_SIGNALS)) not in _STOP:
             if got is signal.SIGHUP:
                 succession.succeed(
@@ -299,8 +302,8 @@ class Crew:
         if all(each.place != worker.place for each in self._running.values()):
             self._start(worker.place)
 
-    def _stop(self) -> None:
-        """Stop the workers. The owner waits for the others, because they still need it."""
+    def _stop(self) -> list[int]:
+        """Stop the workers, and return their exit codes. The owner waits for the others."""
         opened = {sock for sockets in self._sockets for sock in sockets}
         close_unix(opened - set(self._passed))
         for sock in opened:
@@ -309,5 +312,4 @@ class Crew:
             # SIGINT says that the whole server stops. Workers that are starting only take SIGTERM.
             os.kill(pid, signal.SIGINT)
             os.kill(pid, signal.SIGTERM)
-        for pid in self._running:
-            os.waitpid(pid, 0)
+        return [os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]) for pid in self._running]

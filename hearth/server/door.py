@@ -31,6 +31,7 @@ from hearth.server.run import (
     Stop,
     Whole,
     allow_sockets,
+    certificate_of,
     doors,
     finish_requests,
     listen,
@@ -65,7 +66,7 @@ async def serve_door(config: Config, worker: Worker) -> None:
         gateway = door.gateway
         # Until now, signals end this process at once: it has no clients yet.
         stop = Stop(worker)
-        listeners = await listen(config, door.http, world.tasks, worker)
+        listeners = await listen(config, door.http, certificate_of(config, world.tasks), worker)
         worker.up()
         logger.info("ready worker=%d listeners=%d", number, len(listeners))
 

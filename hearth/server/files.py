@@ -74,9 +74,12 @@ class Files(Struct, frozen=True):
         )
 
 
-async def open_files(config: Config, directory: SqlDirectory, wall: Callable[[], float]) -> Files:
+async def open_files(
+    config: Config, directory: SqlDirectory, wall: Callable[[], float], keep_until: float = 0.0
+) -> Files:
     """Return the files of a server. If the settings name a prepared place, begin the move to it.
 
+    A bucket keeps unused files until the Unix time `keep_until`, for the snapshot of another node.
     Raises `Unusable` if the settings name another place than the one that has the files.
     """
     data, storage = config.server.data, config.storage
@@ -94,7 +97,7 @@ async def open_files(config: Config, directory: SqlDirectory, wall: Callable[[],
             await _require_disk(config, directory)
         here = DiskBlobs(data / "blobs", wall=wall, reserve_bytes=storage.reserve_bytes)
     else:
-        here = await _open_bucket(config, directory, wall, moving=move is not None)
+        here = await _open_bucket(config, directory, wall, keep_until, moving=move is not None)
     if former is None:
         return Files(here, here)
     old = _beside(config, former, directory, wall, "tmp-former")
@@ -215,7 +218,12 @@ def place_of(storage: Storage, files: str) -> "Place":
 
 
 async def _open_bucket(
-    config: Config, directory: SqlDirectory, wall: Callable[[], float], *, moving: bool
+    config: Config,
+    directory: SqlDirectory,
+    wall: Callable[[], float],
+    keep_until: float,
+    *,
+    moving: bool,
 ) -> "S3Blobs":
     from hearth.store.blobs_s3 import S3Blobs
     from hearth.store.bucket import Bucket, explain
@@ -261,7 +269,8 @@ async def _open_bucket(
         directory.held_blobs,
         wall=wall,
         may_delete=may_delete,
-        keeps_all=(data / SNAPSHOT).exists,  # A rollback needs files that were deleted since.
+        # A rollback needs files that were deleted since.
+        keeps_all=lambda: wall() < keep_until or (data / SNAPSHOT).exists(),
         recent_bytes=config.media.cache_bytes,
     )
 

@@ -2,12 +2,12 @@
 
 import asyncio
 import logging
-from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from hearth.actions.operator.alerts import clear_alert, raise_alert
 from hearth.config import Config
 from hearth.edge.hosts import origin_of
+from hearth.edge.tasks import Tasks
 from hearth.net.certificates.challenges import Challenges
 from hearth.net.listen import Listener, sockets
 from hearth.net.rest.plain import Plain
@@ -19,6 +19,7 @@ from hearth.server.jobs import every
 from hearth.world.world import World
 
 if TYPE_CHECKING:
+    from hearth.server.node_tls import NodeTls
     from hearth.server.renewing import Renewer
 
 logger = logging.getLogger(__name__)
@@ -34,18 +35,10 @@ CLOSE_S = 1.0
 
 
 class PlainPorts:
-    """Ports beside those of `listen`, on which `plain` answers. They share the limits of `main`."""
+    """Ports beside those of `listen`, on which `http` answers."""
 
-    def __init__(self, plain: Plain, rest: Rest, main: HttpServer) -> None:
-        self._http = HttpServer(
-            plain.handle,
-            counts=main.counts,
-            head_timeout_s=main.head_timeout_s,
-            body_rate_bytes=main.body_rate_bytes,
-            request_factory=rest.request,
-            logger=http_logger,
-        )
-        self._tasks = rest.world.tasks
+    def __init__(self, http: HttpServer, tasks: Tasks) -> None:
+        self._http, self._tasks = http, tasks
         self._sweeps: asyncio.Task[None] | None = None
         self.listeners: list[Listener] = []
 
@@ -74,23 +67,37 @@ class PlainPorts:
             await self._http.shutdown(CLOSE_S)
 
 
-class Https:
-    """Looks after the certificate of a server, if it has one."""
+def _ports(plain: Plain, rest: Rest, main: HttpServer) -> PlainPorts:
+    """Return ports on which `plain` answers. They share the limits of `main`."""
+    http = HttpServer(
+        plain.handle,
+        counts=main.counts,
+        head_timeout_s=main.head_timeout_s,
+        body_rate_bytes=main.body_rate_bytes,
+        request_factory=rest.request,
+        logger=http_logger,
+    )
+    return PlainPorts(http, rest.world.tasks)
 
-    def __init__(self, config: Config, rest: Rest, http: HttpServer) -> None:
-        self._config, self._world = config, rest.world
+
+class Https:
+    """Looks after the certificate of a server, if it has one. In a cluster, `node` shares it."""
+
+    def __init__(
+        self, config: Config, rest: Rest, http: HttpServer, node: "NodeTls | None"
+    ) -> None:
+        self._config, self._world, self._node = config, rest.world, node
         self._challenges = Challenges(config.server.data)
         plain = Plain(rest, self._challenges)
-        self.ports = PlainPorts(plain, rest, http)
-        self.setup_ports = PlainPorts(plain, rest, http)
+        self.ports = _ports(plain, rest, http)
+        self.setup_ports = _ports(plain, rest, http)
         """The ports that only the setup page needs."""
         self.renewer: Renewer | None = None
         self._task: asyncio.Task[None] | None = None
 
-    async def open(self, listeners: Sequence[Listener]) -> None:
-        """Begin the work for these listeners. Raises BadCertificate and OSError."""
-        config, world = self._config, self._world
-        certificate = next((each.certificate for each in listeners if each.certificate), None)
+    async def open(self, certificate: Certificate | None) -> None:
+        """Begin the work for the certificate of the listeners. Raises BadCertificate, OSError."""
+        config, world, node = self._config, self._world, self._node
         if certificate is None:
             await clear_alert(world, ALERT)
             return
@@ -101,16 +108,18 @@ class Https:
         from hearth.server.issuers import AcmeIssuer, OwnIssuer
         from hearth.server.renewing import Renewer
 
-        self._challenges.withdraw()
-        for address in config.tls.redirect:
-            await self.ports.open(address)
+        if node is None:
+            self._challenges.withdraw()
+            for address in config.tls.redirect:
+                await self.ports.open(address)
+        has_http = bool((node or self).ports.listeners)
         issuer = (
             OwnIssuer(config)
             if config.tls.is_own
-            else AcmeIssuer(config, self._challenges, has_http=bool(self.ports.listeners))
+            else AcmeIssuer(config, node or self._challenges, has_http=has_http)
         )
         self.renewer = Renewer(config, world, issuer, certificate.refresh)
-        self._task = world.tasks.start(self.renewer.run(), name="renewal")
+        self._task = world.tasks.start(self.renewer.run(node and node.share), name="renewal")
 
     async def settle(self, stop: asyncio.Event) -> None:
         """Wait until there is a valid certificate, a try has failed, or the server stops."""

@@ -17,7 +17,7 @@ from hearth.edge.whole_files import replace_file
 from hearth.net.certificates import parts
 from hearth.net.certificates.acme import Acme, AcmeFailed, NotValidated
 from hearth.net.certificates.authority import Authority, fingerprint_of
-from hearth.net.certificates.challenges import ALPN, HTTP, Challenges
+from hearth.net.certificates.challenges import ALPN, HTTP, Publisher
 from hearth.net.rest.trust import AUTHORITY
 
 logger = logging.getLogger(__name__)
@@ -61,7 +61,7 @@ class OwnIssuer:
 class AcmeIssuer:
     """The authority of `acme_directory`. HTTP-01 is used only if the server `has_http`."""
 
-    def __init__(self, config: Config, challenges: Challenges, *, has_http: bool) -> None:
+    def __init__(self, config: Config, challenges: Publisher, *, has_http: bool) -> None:
         self.name = config.tls.acme_directory
         self._host = urlsplit(self.name).hostname
         self._config = config

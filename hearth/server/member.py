@@ -42,16 +42,19 @@ from hearth.server.jobs import every
 from hearth.server.patience import patiently
 from hearth.server.standby import stand_by
 from hearth.server.status import WORK, Telling, ahead_of, status_of
+from hearth.server.upgrades import expire_daily
 from hearth.store.identity import Identity, adopt, identity_of
 from hearth.store.lock import lock
 from hearth.store.message_place import follow_messages
 from hearth.store.sql.migrate import migrations
 from hearth.store.sql.postgres_claim import Owned
 from hearth.store.sql.postgres_places import PostgresPlaces
+from hearth.store.upgrades.snapshot import require_no_rollback
 from hearth.store.whole import ELSEWHERE, has_data
 from hearth.world.world import World
 
 if TYPE_CHECKING:
+    from hearth.server.node_tls import NodeTls
     from hearth.store.cassandra.following import Follower
 
 T = TypeVar("T")
@@ -85,7 +88,7 @@ class Member:
         self._seeds = [address_of(each) for each in cluster.nodes] or [self._address]
         self._loop = asyncio.new_event_loop()
         self._server_loop = asyncio.get_running_loop()
-        self._key = Key(cluster.key)
+        self.key = Key(cluster.key)
         self._node: LocalNode | None = None
         self._places: PostgresPlaces | None = None
         self._ownership: Ownership | None = None
@@ -100,7 +103,7 @@ class Member:
         )
         self._watching: list[asyncio.Task[None]] = []
         self._lock = -1
-        self.services = Services(self.name, self._key)
+        self.services = Services(self.name, self.key)
         """The services for other nodes."""
         self.services.expect(SERVICE)
         self.services.answer(WORK, self._work)
@@ -118,6 +121,11 @@ class Member:
         """The ID of the node that started last, and when this one heard of it."""
         self._lease_by = 0.0
         """When a node that has just joined should have its first lease."""
+        self.tls: NodeTls | None = None
+        if config.tls.names:
+            from hearth.server import node_tls  # Only servers with names need its modules.
+
+            self.tls = node_tls.NodeTls(config, self)
 
     async def join(self, *, again: bool) -> None:
         """Become a member. Raises `Unusable`, which names the setting to change, and OSError.
@@ -125,6 +133,7 @@ class Member:
         `again` says that the workers of this node run already.
         """
         self._lock = lock(self._data)
+        require_no_rollback(self._data)
         Thread(target=self._loop.run_forever, name="cluster", daemon=True).start()
         await self._there(self._join(again))
         try:
@@ -133,6 +142,9 @@ class Member:
             raise OSError(error.errno, error.strerror, self._config.cluster.address) from None
         self._admin_door = AdminDoor(self.admin.answer, self._data / "admin.sock")
         await self._admin_door.open()
+        if self.tls is not None:
+            await self.tls.open()
+        self._standby.start(expire_daily(self._config), name="updates")
         if not self.watch.willing:
             return
         storage = self._config.storage
@@ -148,6 +160,8 @@ class Member:
         owned = await self._there(_result(self._taken))
         await self._stop_following()
         await self._there(self._prepare())
+        if self.tls is not None:
+            await self.tls.own()
         self.owned = owned
         logger.info("this node is the owner now epoch=%d", owned.epoch)
 
@@ -184,9 +198,37 @@ class Member:
         """Let other nodes use the same stores. Call this once they are open."""
         await self._there(self._share())
 
+    async def others(self) -> list[Address]:
+        """Return the addresses of the other nodes that run."""
+
+        async def look() -> list[Address]:
+            assert self._node is not None
+            assert self._node.gossip is not None
+            return [*{each.address for each in self._node.gossip.running} - {self._address}]
+
+        return await self._there(look())
+
+    async def serving(self) -> None:
+        """Wait until a worker of this node serves clients."""
+        while all(each.lag_s is None for each in [*self._guided.loads.values()]):  # noqa: ASYNC110
+            await asyncio.sleep(LOOK_S)
+
+    async def note(self, name: str) -> bytes:
+        """Return what an owner has noted for all nodes, or nothing. Raises `Unavailable`."""
+        assert self._places is not None
+        return await self._there(self._places.note(name))
+
+    async def keep_note(self, name: str, content: bytes) -> None:
+        """Replace a note. This node is the owner. Raises `Unavailable`."""
+        assert self._places is not None
+        assert self.owned is not None
+        await self._there(self._places.keep_note(name, content, self.owned))
+
     async def close(self) -> None:
         """Let another node take over at once. The stores are closed already."""
         self.services.close()
+        if self.tls is not None:
+            await self.tls.close()
         if self._admin_door is not None:
             await self._admin_door.close()
         await self._stop_following()
@@ -243,7 +285,7 @@ class Member:
             # A takeover would be too late to refuse a foreign directory.
             if not await self._prepare() and not has_data(self._data):
                 await self._check_new(places)
-            node = self._node = LocalNode(self.name, self._key, heard=self._heard, ousted=self._end)
+            node = self._node = LocalNode(self.name, self.key, heard=self._heard, ousted=self._end)
             await node.join(self._address, self._seeds)
             # A node that cannot join must never be the only voter.
             await places.begin(self._address)
@@ -283,7 +325,7 @@ class Member:
 
     async def _identity(self, places: PostgresPlaces) -> Identity | None:
         """Return what the nodes share. Raises `Unusable` if they have another key."""
-        plain = self._key.unseal(await places.shared(self._key.seal(b"")))
+        plain = self.key.unseal(await places.shared(self.key.seal(b"")))
         if plain is None:
             raise Unusable(
                 "key in section [cluster] differs from the key of the other nodes. Set the same key"
@@ -317,7 +359,7 @@ class Member:
         assert self._places is not None
         identity = identity_of(self._data)
         if identity is not None and identity != await self._identity(self._places):
-            await self._places.share(self._key.seal(msgspec.msgpack.encode(identity)))
+            await self._places.share(self.key.seal(msgspec.msgpack.encode(identity)))
 
     async def _leave(self) -> None:
         assert self._ownership is not None

@@ -22,7 +22,14 @@ from hearth.server.crew import Worker
 from hearth.server.door import Door, open_world
 from hearth.server.member import address_of, name_of
 from hearth.server.node_voice import NodeVoice
-from hearth.server.run import OWNER_SOCKET, Stop, allow_sockets, finish_requests, listen
+from hearth.server.run import (
+    OWNER_SOCKET,
+    Stop,
+    allow_sockets,
+    certificate_of,
+    finish_requests,
+    listen,
+)
 from hearth.server.waiting import CLOSED_S, answer_during
 from hearth.store.sql.migrate import migrations
 from hearth.world.bus import MemoryBus
@@ -59,7 +66,7 @@ async def serve_node_door(
         _count(door.metrics, line)
         # Until now, signals end this process at once: it has no clients yet.
         stop = Stop(worker, always_alone=True)
-        listeners = await listen(config, door.http, world.tasks, worker)
+        listeners = await listen(config, door.http, certificate_of(config, world.tasks), worker)
         if worker.place == 1 and "voice" in config.cluster.roles:
             voice.carry([each.place for each in listeners if each.place])
         for listener in listeners:

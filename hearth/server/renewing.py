@@ -2,7 +2,7 @@
 
 import asyncio
 import logging
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from math import inf
 
@@ -66,11 +66,13 @@ class Renewer:
         found = self._certificate
         return found is not None and found.not_valid_after_utc.timestamp() > self._wall()
 
-    async def run(self) -> None:
-        """Renew the certificate whenever that is due."""
+    async def run(self, share: Callable[[], Awaitable[None]] | None = None) -> None:
+        """Renew the certificate whenever that is due. `share` gives the files to other nodes."""
         while True:
             try:
                 await self._look()
+                if share is not None:
+                    await share()
                 pause_s = min(max(self._wait_s(), 0.0), LOOK_S)
             except Exception:
                 logger.exception("look at the certificate failed")

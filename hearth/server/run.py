@@ -176,11 +176,14 @@ async def serve(
         start_backups(config, world, metrics)
         open_previews(config, world)
         open_endpoints(config, world, stack)
-        listeners = await listen(config, http, world.tasks, worker)
+        certificate = certificate_of(config, world.tasks)
+        listeners = await listen(config, http, certificate, worker)
         world.settings.origin = config.http.public_url or (member or listeners[0]).url
-        https = Https(config, rest, http)
+        https = Https(config, rest, http, member and member.tls)
         stack.push_async_callback(https.close)
-        await https.open(listeners)
+        # The owner of a cluster has no listeners, and Unix sockets have no TLS.
+        is_used = member is not None or any(each.certificate for each in listeners)
+        await https.open(certificate if is_used else None)
         places = [each.place for each in listeners if each.place]
         world.settings.listening = [each.url for each in listeners]
         voice = None
@@ -201,7 +204,7 @@ async def serve(
             claim(link)
         for listener in listeners:
             ready(listener.url)
-        if worker is not None:
+        if worker is not None and setup is None:  # Other workers wait for the end of the setup.
             worker.up()
         logger.info("ready listeners=%d subjects=%d", len(listeners), len(MODULES))
 
@@ -400,20 +403,22 @@ def doors(
     return rest, server
 
 
+def certificate_of(config: Config, tasks: Tasks) -> Certificate | None:
+    """Return the certificate of the settings, which `tasks` keep current. Raises BadCertificate."""
+    if config.tls.certificate is None or config.tls.key is None:
+        return None
+    challenges = Challenges(config.server.data) if config.tls.names else None
+    certificate = Certificate(config.tls.certificate, config.tls.key, challenges)
+    certificate.warn(datetime.now(UTC))
+    tasks.start(every(1.0, certificate.refresh), name="certificate")
+    tasks.start(every(DAY_S, lambda: certificate.warn(datetime.now(UTC))), name="certificate-end")
+    return certificate
+
+
 async def listen(
-    config: Config, http: HttpServer, tasks: Tasks, worker: Worker | None
+    config: Config, http: HttpServer, tls: Certificate | None, worker: Worker | None
 ) -> list[Listener]:
     """Accept connections, with TLS if there is a certificate."""
-    tls = None
-    if config.tls.certificate is not None and config.tls.key is not None:
-        challenges = Challenges(config.server.data) if config.tls.names else None
-        certificate = Certificate(config.tls.certificate, config.tls.key, challenges)
-        certificate.warn(datetime.now(UTC))
-        tasks.start(every(1.0, certificate.refresh), name="certificate")
-        tasks.start(
-            every(DAY_S, lambda: certificate.warn(datetime.now(UTC))), name="certificate-end"
-        )
-        tls = certificate
     # The launcher of several workers keeps their sockets open, as systemd does.
     passed = inherited() if worker is None else worker.sockets
     opened = sockets(config.http.listen, passed) if worker is None else worker.sockets

@@ -76,13 +76,18 @@ class Setup:
     """The setup page during one run of the server.
 
     The file `pending` is deleted at the end of the setup. `tell` prints a new link, if that is
-    wanted.
+    wanted. `closed` is called when the page has closed.
     """
 
     def __init__(
-        self, config: Config, pending: Path, tell: Callable[[str, str], None] | None
+        self,
+        config: Config,
+        pending: Path,
+        tell: Callable[[str, str], None] | None,
+        closed: Callable[[], None],
     ) -> None:
         self._config, self._pending, self._tell = config, pending, tell
+        self._closed = closed
         self._address = str(config.setup.host or own_ipv4())
         self._next: Chosen | None = None
         """The choice that the next run applies."""
@@ -97,6 +102,7 @@ class Setup:
         if await self._has_ended():
             rest.setup = None
             self._opened.set()
+            self._closed()
             return
         port = self._config.setup.port
         taken = {each.place for each in (*listeners, *https.ports.listeners) if each.place}
@@ -132,6 +138,7 @@ class Setup:
         self._rest.setup = None
         await self._https.setup_ports.close()
         logger.info("setup page closed")
+        self._closed()
 
     async def answer(self, request: web.BaseRequest) -> web.Response:
         """Answer a request of the page."""

@@ -66,7 +66,7 @@ async def opened(
         await asyncio.to_thread(require_settled, data, places_of(config.storage))
         await asyncio.to_thread(require_whole, data, elsewhere=metadata is not None)
         key = await asyncio.to_thread(secret_key, data)
-        await asyncio.to_thread(before_migration, config, clock.wall())
+        keep_until = await before_migration(config, clock.wall(), member)
         owned = None if member is None else member.owned
         directory = await open_metadata(data, metadata, owned)
         stack.push_async_callback(directory.close)
@@ -93,7 +93,7 @@ async def opened(
             member.watch.log = log
         if metrics is not None:
             log.subscribe(_counter(metrics))
-        files = await open_files(config, directory, clock.wall)
+        files = await open_files(config, directory, clock.wall, keep_until)
         blobs, bucket = files.blobs, files.bucket
         stack.push_async_callback(blobs.close)
         if metrics is not None and bucket is not None:

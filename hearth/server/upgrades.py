@@ -2,19 +2,29 @@
 
 import asyncio
 import logging
+import time
 from contextlib import suppress
+from typing import TYPE_CHECKING
+
+import msgspec
 
 from hearth import __version__
 from hearth.actions.operator.alerts import clear_alert, raise_alert
 from hearth.config import Config
-from hearth.core.ports.failures import Unreachable, Unusable
+from hearth.core.ports.backups import MESSAGES
+from hearth.core.ports.failures import Unavailable, Unreachable, Unusable
 from hearth.core.versions import rank
 from hearth.net.outside.releases import NoAnswer, newest_version
 from hearth.server.installation import how_to_upgrade
 from hearth.store.upgrades import snapshot
+from hearth.store.upgrades.keyspace import keyspace_of
 from hearth.store.upgrades.metadata import StoredMetadata
-from hearth.store.whole import CLUSTERED, has_data
+from hearth.store.upgrades.nodes import NOTE, Holder, holder_in
+from hearth.store.whole import has_data
 from hearth.world.world import World
+
+if TYPE_CHECKING:
+    from hearth.server.member import Member
 
 logger = logging.getLogger(__name__)
 
@@ -34,30 +44,47 @@ def require_expected_data(config: Config) -> None:
         )
 
 
-def makes_snapshots(config: Config) -> bool:
-    """Return whether a migration gets a snapshot. With Cassandra, the disk has only a copy."""
-    in_cassandra = config.storage.messages is not None or (config.server.data / CLUSTERED).exists()
-    return config.updates.snapshot and not in_cassandra
-
-
-def before_migration(config: Config, wall: float) -> None:
+async def before_migration(config: Config, wall: float, member: "Member | None") -> float:
     """Make a snapshot if opening the data will change their form. The caller holds their lock.
 
-    Raises `StorageFull`, `Unusable`, `Unreachable`, OSError.
+    Return the Unix time until which a node of the cluster of `member` has a snapshot, or 0. Raises
+    `StorageFull`, `Unusable`, `Unreachable`, OSError.
     """
     data = config.server.data
+    metadata = StoredMetadata(data, config.storage.metadata, member and member.owned)
+    migrates = await asyncio.to_thread(_take_snapshot, config, metadata, wall)
+    if member is None:
+        return 0.0
+    try:
+        if migrates:
+            note = msgspec.json.encode(Holder(member.name, wall))
+            await member.keep_note(NOTE, note if config.updates.snapshot else b"")
+        holder = holder_in(await member.note(NOTE))
+    except Unavailable as error:
+        raise Unreachable(str(error)) from error
+    return 0.0 if holder is None else holder.wall + config.updates.snapshot_days * DAY_S
+
+
+def _take_snapshot(config: Config, metadata: StoredMetadata, wall: float) -> bool:
+    """Make the snapshot if one is needed and wanted. Return whether the data will change form."""
+    data, storage = config.server.data, config.storage
     snapshot.require_no_rollback(data)
     snapshot.tidy(data)
-    metadata = StoredMetadata(data, config.storage.metadata)
-    if makes_snapshots(config) and snapshot.will_migrate(metadata):
-        snapshot.take_snapshot(metadata, wall, config.storage.reserve_bytes)
+    migrates = snapshot.will_migrate(metadata)
+    if migrates and config.updates.snapshot:
+        if (keyspace := keyspace_of(data, storage.messages, storage.map_size_bytes)) is not None:
+            keyspace.catch_up(metadata, None if metadata.owned is None else metadata.owned.epoch)
+        snapshot.take_snapshot(metadata, wall, storage.reserve_bytes)
+    return migrates
 
 
 def try_upgrade(config: Config) -> None:
     """Raise `StorageFull` if this version could not start for want of room for its snapshot."""
     metadata = StoredMetadata(config.server.data, config.storage.metadata)
     with suppress(Unreachable):  # A start waits for the database.
-        if makes_snapshots(config) and snapshot.will_migrate(metadata):
+        # Nodes that cannot become the owner have no copy of the messages, and make no snapshot.
+        has_log = (config.server.data / MESSAGES).exists()
+        if config.updates.snapshot and has_log and snapshot.will_migrate(metadata):
             snapshot.require_room(metadata, config.storage.reserve_bytes)
 
 
@@ -75,6 +102,19 @@ async def _daily(config: Config, world: World) -> None:
             logger.warning("newest version unknown reason=%s", error)
         except Exception:
             logger.exception("daily work for updates failed")
+        await asyncio.sleep(DAY_S)
+
+
+async def expire_daily(config: Config) -> None:
+    """Delete the snapshot in time on a node that is not the owner, until cancelled."""
+    while True:
+        work = asyncio.create_task(asyncio.to_thread(_expire, config, time.time()))
+        try:
+            await asyncio.shield(work)
+        except OSError as error:
+            logger.warning("snapshot not deleted reason=%s", error)
+        finally:
+            await asyncio.wait([work])  # A takeover writes its snapshot into the same folder.
         await asyncio.sleep(DAY_S)
 
 

@@ -14,7 +14,7 @@ from hearth.net.rest.serve import JSON, http_logger
 from hearth.net.rest.sockets import Counts, HttpServer
 from hearth.server.crew import Worker
 from hearth.server.jobs import every
-from hearth.server.run import LINE_BYTES, listen
+from hearth.server.run import LINE_BYTES, certificate_of, listen
 
 CLOSED_S = 10.0
 """Time for which the ports stay closed at a usual start. Proxies send a request to another node
@@ -52,7 +52,7 @@ async def _answer_until(
     tasks = Tasks()
     # Closing a listener closes its socket, and this node still needs the worker's own ones.
     own = msgspec.structs.replace(worker, sockets=[each.dup() for each in worker.sockets])
-    listeners = await listen(config, http, tasks, own)
+    listeners = await listen(config, http, certificate_of(config, tasks), own)
     tasks.start(every(1.0, http.sweep), name="slow")
     try:
         waits([each.url for each in listeners])

@@ -4,7 +4,6 @@ import asyncio
 import secrets
 import sys
 from collections.abc import Callable
-from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -49,15 +48,11 @@ async def open_messages(
     """
     upstream = None
     if address is not None:
-        connect = partial(
-            _connect, data, address, map_size_bytes, new=new, alone=alone, lease=lease, owns=owns
+        upstream = await asyncio.to_thread(
+            connect, data, address, map_size_bytes, new=new, alone=alone, lease=lease, owns=owns
         )
-        upstream = await asyncio.to_thread(connect)
     elif (data / CLUSTERED).exists():
-        raise Unusable(
-            f"The messages of {data} are in Cassandra. Name the keyspace in messages in section"
-            " [storage]. To move them to this disk, run: hearth messages copy --to disk"
-        )
+        raise unnamed(data)
     elif not new:
         require_messages(data)
     try:
@@ -97,7 +92,15 @@ def follow_messages(data: Path, address: str, map_size_bytes: int) -> "Follower"
     return Follower(data / FOLDER, parsed(address), adopt, map_size_bytes)
 
 
-def _connect(
+def unnamed(data: Path) -> Unusable:
+    """Return the error for settings that lack the keyspace of a data directory."""
+    return Unusable(
+        f"The messages of {data} are in Cassandra. Name the keyspace in messages in section"
+        " [storage]. To move them to this disk, run: hearth messages copy --to disk"
+    )
+
+
+def connect(
     data: Path,
     address: str,
     map_size_bytes: int,
@@ -105,8 +108,9 @@ def _connect(
     new: bool,
     alone: bool,
     lease: int | None,
-    owns: Callable[[], bool],
+    owns: Callable[[], bool] = lambda: True,
 ) -> "Cluster":
+    """Become the owner of the keyspace, and bring the copy up to date. See `open_messages`."""
     require_driver()
     from hearth.store.cassandra.address import parsed
     from hearth.store.cassandra.opening import open_cluster

@@ -16,7 +16,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 
 from hearth.net.certificates import parts
-from hearth.net.certificates.challenges import ALPN, PROTOCOL, Challenges
+from hearth.net.certificates.challenges import ALPN, PROTOCOL, Challenge, Challenges
 from hearth.net.certificates.renewal import read_failure
 from tests import pebble as pebbles
 from tests.harness import WAIT_S, Server, own_port, until
@@ -138,10 +138,8 @@ def test_every_worker_answers_a_challenge_that_comes_in_pieces(
     data, authority = tmp_path / "data", careless()
     authority.set_alpn_protocols([PROTOCOL])
     store(data, ending_in(80, pebble.directory))
-    with (
-        serving(data, pebble, HEARTH_SERVER_WORKERS="2") as server,
-        Challenges(data).published(ALPN, NAME, "token", "answer"),
-    ):
+    with serving(data, pebble, HEARTH_SERVER_WORKERS="2") as server:
+        Challenges(data).publish(Challenge(ALPN, NAME, "token", "answer"))
         for _ in range(12):
             coming, going = ssl.MemoryBIO(), ssl.MemoryBIO()
             client = authority.wrap_bio(coming, going)

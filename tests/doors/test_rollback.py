@@ -462,11 +462,12 @@ def test_postgresql_goes_there_and_back(tmp_path: Path) -> None:
         assert sql.execute("SELECT 1 FROM users WHERE username = 'later'").fetchone()
 
 
-def test_with_cassandra_the_way_back_is_a_backup(data: Path) -> None:
+def test_a_copy_of_messages_in_cassandra_is_never_taken_for_them(data: Path) -> None:
     (data / "messages.cassandra").write_text("mine\n")
-    found = check_versions(settings(None, str(data)))[1]
-    assert (found.state, found.text.endswith("It makes no snapshot.")) == ("warning", True)
-    assert "in Cassandra, where no rollback is possible" in refused(rollback(data))
+    old = content(data)
+    for done in (upgrade(data), rollback(data)):
+        assert "Name the keyspace in messages" in refused(done)
+    assert content(data) == old
 
 
 async def test_a_bucket_keeps_all_files_while_a_snapshot_exists(

@@ -10,6 +10,7 @@ from pathlib import Path
 import aiohttp
 import pytest
 
+from hearth.net.rest.trust import AUTHORITY
 from tests.command import hearth
 from tests.first_start import NewServer, setup_links
 from tests.harness import PASSWORD, Server, own_port, until
@@ -143,3 +144,22 @@ async def test_a_home_network_is_applied_and_kept(new: NewServer) -> None:
     plain = Server(new.data, port=own_port()).start()
     assert (plain.scheme, is_open(new.https_port), is_open(new.http_port)) == ("http", False, False)
     assert plain.stop() == 0
+
+
+async def test_other_workers_start_when_the_setup_has_ended(new: NewServer) -> None:
+    new.env["HEARTH_SERVER_WORKERS"] = "2"
+    assert new.start().ready == f"ready http://127.0.0.1:{new.port}"
+    assert (await new.choose("proxy", "chat.example.org"))["state"] == "ready"
+    assert (await new.choose("home", OUTSIDE))["state"] == "ready"
+    assert len(setup_links(new.log.read_text())) == 1
+    assert "ready worker=1" not in new.log.read_text()
+    new.person("ann")
+    await until(lambda: "ready worker=1" in new.log.read_text())
+    assert not is_open(new.setup_port)
+    trust = ssl.create_default_context(cafile=new.data / AUTHORITY)
+    for _ in range(8):  # Each connection can reach another worker.
+        async with (
+            aiohttp.ClientSession() as http,
+            http.get(f"https://{OUTSIDE}:{new.https_port}/readyz", ssl=trust) as reply,
+        ):
+            assert reply.status == 200

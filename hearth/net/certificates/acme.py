@@ -19,7 +19,7 @@ from msgspec import Struct
 
 from hearth.edge.hosts import address_of
 from hearth.net.certificates import parts
-from hearth.net.certificates.challenges import Challenges
+from hearth.net.certificates.challenges import Challenge, Publisher
 
 T = TypeVar("T")
 
@@ -154,7 +154,7 @@ class Acme:
         self._nonce: str | None = None
 
     async def certificate(
-        self, hosts: Sequence[str], kind: str, challenges: Challenges, old: x509.Certificate | None
+        self, hosts: Sequence[str], kind: str, challenges: Publisher, old: x509.Certificate | None
     ) -> tuple[bytes, bytes]:
         """Return a chain of certificates and its key in PEM. `kind` is the type of challenge."""
         order, url = await self._order(hosts, old)
@@ -216,7 +216,7 @@ class Acme:
             reply = await self._post(directory.new_order, wish)
         return reply.read(_Order), _location(reply)
 
-    async def _authorize(self, url: str, kind: str, challenges: Challenges) -> None:
+    async def _authorize(self, url: str, kind: str, challenges: Publisher) -> None:
         found = (await self._post(url, None)).read(_Authorization)
         if found.status == "valid":
             return
@@ -224,7 +224,8 @@ class Acme:
         if challenge is None:
             raise NotValidated(f"it does not offer {kind}")
         answer = f"{challenge.token}.{self._thumbprint}"
-        with challenges.published(kind, found.identifier.value, challenge.token, answer):
+        asked = Challenge(kind, found.identifier.value, challenge.token, answer)
+        async with challenges.published(asked):
             (await self._post(challenge.url, {})).check()
             found = (await self._settled(url)).read(_Authorization)
         if found.status != "valid":

@@ -2,9 +2,12 @@
 
 import hashlib
 import ssl
-from collections.abc import Generator
-from contextlib import contextmanager
+from collections.abc import AsyncGenerator
+from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from pathlib import Path
+from typing import Protocol
+
+from msgspec import Struct
 
 HTTP, ALPN = "http-01", "tls-alpn-01"
 
@@ -14,6 +17,21 @@ PROTOCOL = "acme-tls/1"
 """The protocol that an authority asks for in its handshake."""
 
 
+class Challenge(Struct, frozen=True):
+    """The type of a challenge, the host that it is about, its token, and the right answer."""
+
+    kind: str
+    host: str
+    token: str
+    answer: str
+
+
+class Publisher(Protocol):
+    """Gives a challenge to every process that the authority can reach."""
+
+    def published(self, challenge: Challenge) -> AbstractAsyncContextManager[None]: ...
+
+
 class Challenges:
     """One challenge at a time. The handshake can reach any worker, so its answer is in a file."""
 
@@ -21,19 +39,23 @@ class Challenges:
         self._file = data / "challenge.pem"
         self._answers: dict[str, str] = {}
 
-    @contextmanager
-    def published(self, kind: str, host: str, token: str, answer: str) -> Generator[None]:
+    @asynccontextmanager
+    async def published(self, challenge: Challenge) -> AsyncGenerator[None]:
         """Answer a challenge during the block. Raises OSError."""
         try:
-            if kind == HTTP:
-                self._answers[token] = answer
-            else:
-                # The authority connects only after this, so no reader needs the file to be whole.
-                self._file.touch(0o600)
-                self._file.write_bytes(_certificate(host, answer))
+            self.publish(challenge)
             yield
         finally:
             self.withdraw()
+
+    def publish(self, challenge: Challenge) -> None:
+        """Answer a challenge until `withdraw`. Raises OSError."""
+        if challenge.kind == HTTP:
+            self._answers[challenge.token] = challenge.answer
+        else:
+            # The authority connects only after this, so no reader needs the file to be whole.
+            self._file.touch(0o600)
+            self._file.write_bytes(_certificate(challenge.host, challenge.answer))
 
     def withdraw(self) -> None:
         """Answer no challenge, not even one that a killed process has left."""

@@ -21,12 +21,8 @@ class Plain:
         origin = rest.world.settings.origin
         if request.method == "POST" and path == SETUP and rest.setup is not None:
             return await rest.setup(request)
-        if request.method not in ("GET", "HEAD"):
-            # A redirect would hide that a bot sends its token in the clear.
-            return web.Response(status=400, text="This port takes no such requests. Use HTTPS.\n")
-        if path.startswith(HTTP_PREFIX):
-            answer = self._challenges.answer(path)
-            return web.Response(status=404 if answer is None else 200, text=answer)
+        if (found := for_authority(request, self._challenges)) is not None:
+            return found
         if (shown := self._page(path, request)) is not None:
             return shown
         if not origin.startswith("https://"):
@@ -34,8 +30,7 @@ class Plain:
             return web.Response(status=404, text=text)
         if path == "/" and rest.trust.offered:
             return web.Response(status=302, headers={"Location": PAGE})
-        target = request.rel_url.raw_path_qs if path.startswith("/") else "/"
-        return web.Response(status=302, headers={"Location": origin + target})
+        return to_https(request, origin)
 
     def _page(self, path: str, request: web.BaseRequest) -> web.Response | None:
         """Return the setup page, the help page for devices, or a file of them."""
@@ -43,3 +38,20 @@ class Plain:
         pages = {SETUP: rest.setup is not None, PAGE: rest.trust.offered}
         is_offered = pages.get(path, False) if VIEWS.match(path) else any(pages.values())
         return rest.page(path, request) if is_offered and path != "/index.html" else None
+
+
+def for_authority(request: web.BaseRequest, challenges: Challenges) -> web.Response | None:
+    """Answer a challenge, or refuse a request that sends data. Return None for all others."""
+    if request.method not in ("GET", "HEAD"):
+        # A redirect would hide that a bot sends its token in the clear.
+        return web.Response(status=400, text="This port takes no such requests. Use HTTPS.\n")
+    if not request.path.startswith(HTTP_PREFIX):
+        return None
+    answer = challenges.answer(request.path)
+    return web.Response(status=404 if answer is None else 200, text=answer)
+
+
+def to_https(request: web.BaseRequest, origin: str) -> web.Response:
+    """Send a visitor to the same page of `origin`."""
+    target = request.rel_url.raw_path_qs if request.path.startswith("/") else "/"
+    return web.Response(status=302, headers={"Location": origin + target})

@@ -154,12 +154,16 @@ def copy_out(
             with env.begin(write=True) as txn:
                 txn.delete(POSITION, db=env.open_db(b"meta", txn=txn))
             env.sync(True)
-        # The next copy into this keyspace begins anew.
-        _save(line, _Filling("left"))
-        line.all("DELETE FROM {}.server WHERE name = 'id'")
+        leave(line)
         return done
     finally:
         line.close()
+
+
+def leave(line: Line) -> None:
+    """Let the keyspace belong to no server. The next copy into it begins anew."""
+    _save(line, _Filling("left"))
+    line.all("DELETE FROM {}.server WHERE name = 'id'")
 
 
 def _source(txn: Any, tables: list[Any]) -> str:

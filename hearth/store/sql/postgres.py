@@ -263,10 +263,16 @@ class Postgres:
         finally:
             connection.close()
 
-    def go_back(self, source: Path, schema: Sequence[Migration], tables: Sequence[str]) -> None:
+    def go_back(
+        self,
+        source: Path,
+        schema: Sequence[Migration],
+        tables: Sequence[str],
+        also: Callable[[PostgresConnection], None],
+    ) -> None:
         """Replace `tables` by the SQLite file `source` with its earlier `schema`, all at once.
 
-        Raises `Unusable`.
+        `also` runs in the same transaction. Raises `Unusable`.
         """
         with closing(self.connect(write=True)) as connection:
             try:
@@ -275,6 +281,7 @@ class Postgres:
                 assert connection.wire is not None
                 rebuild(connection, self.words, schema, tables)
                 fill(connection.wire, source, self._writing)
+                also(connection)
                 connection.commit()
             except (psycopg.Error, InDoubt) as error:
                 place = place_of(self._writing)

@@ -11,15 +11,18 @@ import msgspec
 from hearth.core.cluster.leases import Voters
 from hearth.core.cluster.nodes import Address
 from hearth.core.cluster.places import Place
+from hearth.core.ports.failures import Unavailable
 from hearth.store.sql.database import Connection, Database
 from hearth.store.sql.postgres import Postgres
-from hearth.store.sql.postgres_claim import END_CLAIM
+from hearth.store.sql.postgres_claim import END_CLAIM, Owned
+from hearth.store.sql.postgres_line import RETRY_S
 
 _TABLES = (
     "CREATE TABLE IF NOT EXISTS hearth_places"
     " (slot BIGINT PRIMARY KEY, holder BIGINT NOT NULL, epoch BIGINT NOT NULL, owner TEXT)",
     "CREATE TABLE IF NOT EXISTS hearth_voters (n BIGINT NOT NULL, addresses TEXT NOT NULL)",
     "CREATE TABLE IF NOT EXISTS hearth_shared (sealed BYTEA NOT NULL)",
+    "CREATE TABLE IF NOT EXISTS hearth_notes (name TEXT PRIMARY KEY, content BYTEA NOT NULL)",
 )
 
 _HAS_TIME = (
@@ -174,6 +177,29 @@ class PostgresPlaces:
         await self._database.write(
             lambda connection: connection.execute("UPDATE hearth_shared SET sealed = ?", (sealed,))
         )
+
+    async def note(self, name: str) -> bytes:
+        """Return what an owner has noted for all nodes, or nothing."""
+
+        def read(connection: Connection) -> bytes:
+            row = connection.one("SELECT content FROM hearth_notes WHERE name = ?", (name,))
+            return b"" if row is None else bytes(row[0])
+
+        return await self._database.read(read)
+
+    async def keep_note(self, name: str, content: bytes, owned: Owned) -> None:
+        """Replace a note, unless another node is the owner now."""
+
+        def write(connection: Connection) -> None:
+            if not connection.one(f"SELECT 1 WHERE {owned.condition}"):
+                raise Unavailable("Another node of this cluster writes now.", RETRY_S)
+            connection.execute(
+                "INSERT INTO hearth_notes VALUES (?, ?)"
+                " ON CONFLICT (name) DO UPDATE SET content = excluded.content",
+                (name, content),
+            )
+
+        await self._database.write(write)
 
     async def has_server(self) -> bool:
         """Return whether the database has the metadata of a server already."""

@@ -4,6 +4,7 @@ import sqlite3
 from collections.abc import Callable, Generator
 from contextlib import closing, contextmanager
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from hearth.core.ports.backups import METADATA
 from hearth.core.ports.failures import Unavailable, Unreachable, Unusable
@@ -12,6 +13,9 @@ from hearth.store.sql.database import Connection
 from hearth.store.sql.migrate import migrations
 from hearth.store.sql.sqlite import Sqlite, SqliteConnection, SqliteInstant
 from hearth.store.whole import ELSEWHERE
+
+if TYPE_CHECKING:
+    from hearth.store.sql.postgres_claim import Owned
 
 Schema = frozenset[str]
 """The names of the migrations that metadata have, or that a version knows."""
@@ -36,9 +40,13 @@ def table_names(sql: sqlite3.Connection) -> list[str]:
 
 
 class StoredMetadata:
-    """The metadata of the data directory `data`. `address` is the setting `metadata`."""
+    """The metadata of the data directory `data`. `address` is the setting `metadata`.
 
-    def __init__(self, data: Path, address: str | None) -> None:
+    `owned` is the slot that this node of a cluster owns.
+    """
+
+    def __init__(self, data: Path, address: str | None, owned: "Owned | None" = None) -> None:
+        self.owned = owned
         self.data = data
         self.address = address
         self.file = data / METADATA
@@ -51,7 +59,7 @@ class StoredMetadata:
             there, has_table = self.data / ELSEWHERE, "to_regclass('{}')"
         if not there.exists():
             return frozenset()
-        with self._connected() as connection:
+        with self.connected() as connection:
             if not _number(connection, f"{has_table.format('_sqlite_migrations')} IS NOT NULL"):
                 return frozenset()
             text = "SELECT name FROM _sqlite_migrations WHERE migration_set = 'hearth'"
@@ -61,12 +69,12 @@ class StoredMetadata:
         """Return about how many bytes a copy takes."""
         if self.address is None:
             return sum(each.stat().st_size for each in (self.file, self._wal) if each.exists())
-        with self._connected() as connection:
+        with self.connected() as connection:
             return _number(connection, "pg_database_size(current_database())")
 
     def has_users(self) -> bool:
         """Return whether there is any account."""
-        with self._connected() as connection:
+        with self.connected() as connection:
             return connection.one("SELECT 1 FROM users LIMIT 1") is not None
 
     def copy(self, target: Path, breathe: Callable[[int], None]) -> None:
@@ -76,7 +84,7 @@ class StoredMetadata:
         """
         schema = self.schema()
         target.touch(0o600)
-        with self._connected(claim=True) as source:
+        with self.connected(claim=True) as source:
             if self.address is None:
                 with closing(SqliteInstant(self.file)) as instant:
                     instant.begin()
@@ -90,16 +98,20 @@ class StoredMetadata:
             if not _is_equal(source, target) and not source.damage():
                 raise Unusable(f"The copy {target} differs from the metadata. Check the disk.")
 
-    def put_back(self, earlier: Path, schema: Schema, later: Path) -> None:
+    def put_back(
+        self, earlier: Path, schema: Schema, later: Path, also: Callable[[Connection], None]
+    ) -> None:
         """Replace what PostgreSQL has by the SQLite file `earlier`, whole or not at all.
 
-        `schema` is that of `earlier`, and `later` is a copy of what is replaced.
+        `schema` is that of `earlier`, and `later` is a copy of what is replaced. `also` runs in the
+        same transaction.
         """
         assert self.address is not None
         with frozen(later) as sql:
             tables = table_names(sql)
         engine = postgres()(self.address, self.id(), new=False)
-        engine.go_back(earlier, [m for m in migrations(engine.without) if m.name in schema], tables)
+        known = [each for each in migrations(engine.without) if each.name in schema]
+        engine.go_back(earlier, known, tables, also)
 
     def settle(self) -> None:
         """Leave the SQLite file without a write-ahead log, which would damage another file."""
@@ -117,12 +129,12 @@ class StoredMetadata:
         return Path(f"{self.file.resolve()}-wal")
 
     @contextmanager
-    def _connected(self, *, claim: bool = False) -> Generator[Connection]:
+    def connected(self, *, claim: bool = False) -> Generator[Connection]:
         """Connect. With `claim`, no other server can use the PostgreSQL database meanwhile."""
         engine = (
             Sqlite(self.file, only_reads=True)
             if self.address is None
-            else postgres()(self.address, self.id(), new=False)
+            else postgres()(self.address, self.id(), new=False, owned=self.owned)
         )
         try:
             with closing(engine.connect(write=claim)) as connection:

@@ -2,10 +2,14 @@
 
 `prepare` changes no store, and ends by one rename. From then on no server starts until `switch`
 and `finish` are done. Both can be repeated.
+
+Other nodes of a cluster do not see that rename. With Cassandra, the rollback is therefore decided
+one step later, when it leaves the keyspace.
 """
 
 import logging
 import os
+import secrets
 import sqlite3
 import time
 from contextlib import suppress
@@ -19,9 +23,12 @@ from hearth.core.ports.backups import BLOBS, MANIFEST, MESSAGES, METADATA, Manif
 from hearth.core.ports.failures import StorageFull, Unusable
 from hearth.store.copying import Copier, flush, part_of
 from hearth.store.file_move import is_moving
+from hearth.store.message_place import known_id
 from hearth.store.moving_state import write
 from hearth.store.upgrades.changes import Changed, find_changes
+from hearth.store.upgrades.keyspace import Keyspace
 from hearth.store.upgrades.metadata import StoredMetadata, known_schema
+from hearth.store.upgrades.nodes import Nodes
 from hearth.store.upgrades.snapshot import (
     FOLDER,
     KEPT,
@@ -30,44 +37,73 @@ from hearth.store.upgrades.snapshot import (
     UNFINISHED,
     Upgrade,
     discard,
+    forget_derived,
     last_upgrade,
     note_version,
     staged,
     tidy,
 )
 from hearth.store.upgrades.still_backup import back_up, bucket_of, copy_verified, link_blobs
-from hearth.store.whole import CLUSTERED
 
 logger = logging.getLogger(__name__)
 
 REPORT = "rollback.json"
 
 _BACKUP = "Restore a backup from before the upgrade instead."
+_CLUSTER = "The data belong to a cluster. Name the settings of this node with --config."
 
 
 class Rollback(Struct, frozen=True):
     """A rollback of `upgrade`. `kept` names the folder with the data that it has replaced.
 
     `changes` is what was written between both, or None if damage prevented the comparison.
+    `keyspace` is the next ID of the keyspace, if there is one, and `of_cluster` tells whether
+    other nodes must learn it.
     """
 
     upgrade: Upgrade
     kept: str
     changes: list[Changed] | None
+    keyspace: str = ""
+    of_cluster: bool = False
 
 
-def interrupted(data: Path) -> Rollback | None:
-    """Return the rollback that was prepared and is not finished, if there is one."""
-    path = data / ROLLBACK / REPORT
-    return msgspec.json.decode(path.read_bytes(), type=Rollback) if path.exists() else None
+class Stores(Struct, frozen=True):
+    """The stores of a server. `nodes` are those of its cluster."""
+
+    metadata: StoredMetadata
+    keyspace: Keyspace | None
+    nodes: Nodes | None
 
 
-def way_back(metadata: StoredMetadata) -> Upgrade:
+def interrupted(stores: Stores) -> Rollback | None:
+    """Return the rollback that was decided and is not finished. Drop one that was not decided."""
+    data = stores.metadata.data
+    if not (data / ROLLBACK / REPORT).exists():
+        return None
+    rollback = msgspec.json.decode((data / ROLLBACK / REPORT).read_bytes(), type=Rollback)
+    if stores.keyspace is not None and stores.keyspace.id() == rollback.upgrade.keyspace:
+        _drop(data)  # Other nodes can have written since.
+        return None
+    if rollback.of_cluster and stores.nodes is None:
+        raise Unusable(_CLUSTER)
+    return rollback
+
+
+def _drop(data: Path) -> None:
+    discard(data, ROLLBACK)
+    tidy(data)
+
+
+def way_back(stores: Stores) -> Upgrade:
     """Return the upgrade that can be undone. Raises `Unusable` with the reason if there is none."""
+    metadata = stores.metadata
     data, schema = metadata.data, metadata.schema()
     upgrade = last_upgrade(data)
-    if (data / CLUSTERED).exists():
-        raise Unusable(f"The messages are in Cassandra, where no rollback is possible. {_BACKUP}")
+    if stores.nodes is not None:
+        stores.nodes.require_snapshot()
+    elif stores.keyspace is not None and stores.keyspace.has_nodes():
+        raise Unusable(_CLUSTER)
     if upgrade is None:
         raise Unusable(
             f"There is no snapshot in {data}, so there is nothing to roll back. If the last upgrade"
@@ -77,8 +113,8 @@ def way_back(metadata: StoredMetadata) -> Upgrade:
         raise Unusable("The data still have their earlier form. Start the earlier version.")
     if schema != upgrade.after:
         raise Unusable(f"The data were upgraded again without a snapshot. {_BACKUP}")
-    places = metadata.id(), bucket_of(data)
-    if places != (upgrade.database, upgrade.bucket) or is_moving(data):
+    places = metadata.id(), bucket_of(data), known_id(data)
+    if places != (upgrade.database, upgrade.bucket, upgrade.keyspace) or is_moving(data):
         raise Unusable(
             "The data were moved to other places since the upgrade. Restore the snapshot instead:"
             f" hearth admin restore {data / SNAPSHOT} --data NEW"
@@ -88,12 +124,31 @@ def way_back(metadata: StoredMetadata) -> Upgrade:
     return upgrade
 
 
-def prepare(metadata: StoredMetadata, upgrade: Upgrade, reserve_bytes: int) -> Rollback:
-    """Verify the snapshot, back up the present data, and compare both.
+def prepare(stores: Stores, upgrade: Upgrade, reserve_bytes: int) -> Rollback:
+    """Keep the present data, and decide the rollback.
 
     A failure leaves the data as they were. Raises `StorageFull`, `Unusable`, OSError.
     """
-    data, wall = metadata.data, time.time()
+    metadata, keyspace, nodes = stores.metadata, stores.keyspace, stores.nodes
+    epoch = None if nodes is None else nodes.require_stopped()
+    if keyspace is not None:
+        keyspace.catch_up(metadata, epoch)
+    rollback = _keep(stores, upgrade, reserve_bytes)
+    if nodes is not None:
+        try:
+            nodes.require_stopped(since=epoch)
+        except Unusable:
+            _drop(metadata.data)
+            raise
+    if keyspace is not None:
+        keyspace.leave()
+    return rollback
+
+
+def _keep(stores: Stores, upgrade: Upgrade, reserve_bytes: int) -> Rollback:
+    """Verify the snapshot, back up the present data, and compare both."""
+    metadata, wall = stores.metadata, time.time()
+    data = metadata.data
     snapshot, part = data / SNAPSHOT, data / UNFINISHED / "new"
     tidy(data)
     try:
@@ -108,7 +163,9 @@ def prepare(metadata: StoredMetadata, upgrade: Upgrade, reserve_bytes: int) -> R
             changes = None
         # Files that nothing refers to do no harm, so this step needs no way back.
         link_blobs(copier, snapshot / BLOBS, data / BLOBS)
-        rollback = Rollback(upgrade, _free_name(data, wall), changes)
+        keyspace = upgrade.keyspace and secrets.token_hex(16)
+        kept = _free_name(data, wall)
+        rollback = Rollback(upgrade, kept, changes, keyspace, stores.nodes is not None)
         for folder in (part, part / "kept"):
             write(folder / REPORT, msgspec.json.encode(rollback, order="sorted"))
         os.sync()
@@ -151,30 +208,36 @@ def _free_name(data: Path, wall: float) -> str:
         wall += 1
 
 
-def switch(metadata: StoredMetadata, rollback: Rollback) -> None:
+def switch(stores: Stores, rollback: Rollback) -> None:
     """Replace the stores.
 
     The metadata come last. Until then, earlier versions refuse the data as too new, even those
     that know nothing of rollbacks.
     """
-    data, upgrade = metadata.data, rollback.upgrade
+    metadata, upgrade = stores.metadata, rollback.upgrade
+    data = metadata.data
     if (data / ROLLBACK / "kept").exists():
         (data / ROLLBACK / "kept").rename(data / rollback.kept)
         flush(data / FOLDER)
     if metadata.schema() == upgrade.before:
         return
-    # Sessions would resume with events that never happened, and the index would find such texts.
-    for path in (*data.glob("sessions*"), *data.glob("search.db*")):
-        path.unlink()
+    forget_derived(data)
     note_version(data, upgrade.version)
     flush(data)
     _replace(data, MESSAGES)
+    if stores.keyspace is not None:
+        stores.keyspace.refill(rollback.keyspace)
     if metadata.address is None:
         metadata.settle()
         _replace(data, METADATA)
     else:
         later = data / rollback.kept / METADATA
-        metadata.put_back(data / SNAPSHOT / METADATA, upgrade.before, later)
+        also = _nothing if stores.nodes is None else stores.nodes.tell
+        metadata.put_back(data / SNAPSHOT / METADATA, upgrade.before, later, also)
+
+
+def _nothing(connection: object) -> None:
+    pass
 
 
 def _replace(data: Path, name: str) -> None:

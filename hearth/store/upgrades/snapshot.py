@@ -21,6 +21,7 @@ from hearth.core.ports.backups import MESSAGES
 from hearth.core.ports.failures import StorageFull, Unreachable, Unusable
 from hearth.store.copying import flush, flush_disk
 from hearth.store.free_space import NO_ROOM, disk_full, free_bytes
+from hearth.store.message_place import known_id
 from hearth.store.moving_state import write
 from hearth.store.upgrades.metadata import Schema, StoredMetadata, known_schema
 from hearth.store.upgrades.still_backup import back_up, needed_bytes
@@ -42,7 +43,8 @@ class Upgrade(Struct, frozen=True):
     """The upgrade that a snapshot was made for, at the Unix time `wall`.
 
     `version` wrote the data; early versions left no note, so it can be empty. `before` and `after`
-    are the migrations of the data. `database` and `bucket` name the storage servers, if any.
+    are the migrations of the data. `database` and `bucket` name the storage servers, if any, and
+    so does `keyspace`.
     """
 
     version: str
@@ -51,6 +53,7 @@ class Upgrade(Struct, frozen=True):
     after: Schema
     database: str
     bucket: str
+    keyspace: str = ""
 
 
 def last_upgrade(data: Path) -> Upgrade | None:
@@ -94,9 +97,8 @@ def take_snapshot(metadata: StoredMetadata, wall: float, reserve_bytes: int) -> 
     try:
         manifest = back_up(metadata, new, wall, reserve_bytes)
         schema = frozenset(manifest.schema)
-        upgrade = Upgrade(
-            version_of(data), wall, schema, known_schema(), metadata.id(), manifest.bucket
-        )
+        places = metadata.id(), manifest.bucket, known_id(data)
+        upgrade = Upgrade(version_of(data), wall, schema, known_schema(), *places)
         write(new / UPGRADE, msgspec.json.encode(upgrade, order="sorted"))
         flush_disk(new)
         if (data / SNAPSHOT).exists():
@@ -148,6 +150,12 @@ def tidy(data: Path) -> None:
 def staged(data: Path) -> dict[str, Path]:
     """Return where a rollback prepares each store: beside it, which may be on another disk."""
     return {name: Path(f"{(data / name).resolve()}.rollback") for name in (MESSAGES, "metadata.db")}
+
+
+def forget_derived(data: Path) -> None:
+    """Delete saved sessions and the search index, which know of things that a rollback undoes."""
+    for path in (*data.glob("sessions*"), *data.glob("search.db*")):
+        path.unlink()
 
 
 def version_of(data: Path) -> str:

@@ -1,0 +1,180 @@
+"""The snapshot and `hearth rollback` with messages in Cassandra: one machine, and a cluster."""
+
+import asyncio
+import os
+import signal
+import sys
+import tempfile
+from collections.abc import Iterator
+from contextlib import ExitStack
+from itertools import count
+from pathlib import Path
+
+import pytest
+
+from hearth.store.message_place import known_id, move_in
+from tests import cassandra, earlier, forks, killing
+from tests.doors.test_rollback import Done, good, kept_in, kill_at, refused, rollback, upgrade
+from tests.earlier import FILES, TEXTS, history
+from tests.harness import Server, until_yes
+from tests.nodes import Node, cluster, insist, linked, owner
+from tests.s3_server import S3Server
+
+pytestmark = [pytest.mark.soak, pytest.mark.timeout(900)]
+
+MAP_BYTES = 1 << 30
+NEXT = "CREATE TABLE next_things (id ID PRIMARY KEY) STRICT;\n"
+
+ARMED = f"""
+import runpy, sys
+runpy.run_path({killing.__file__!r})["arm"]()
+sys.argv = sys.argv[3:]
+runpy.run_module("hearth", run_name="__main__")
+"""
+"""Runs `python -m hearth` so that `kill_at` works, also with the code of another version."""
+
+
+@pytest.fixture
+def stack() -> Iterator[ExitStack]:
+    with ExitStack() as made:
+        yield made
+
+
+def end(server: Server) -> None:
+    if server.process is not None:
+        server.kill()
+
+
+def lose_copy(data: Path) -> None:
+    """Delete the copy of the messages, so that the next start shows what the keyspace has."""
+    (data / "messages/data.mdb").unlink()
+
+
+async def test_one_machine_goes_there_and_back_whatever_step_is_killed(
+    tmp_path: Path, stack: ExitStack
+) -> None:
+    data, env = tmp_path / "data", {"HEARTH_STORAGE_MESSAGES": cassandra.emptied()}
+    lived, server = earlier.lived_in(data), Server(data, **env)
+    stack.callback(end, server)
+    move_in(data, env["HEARTH_STORAGE_MESSAGES"], MAP_BYTES)
+    lose_copy(data)  # The snapshot must have what Cassandra has.
+    for step in count(1, 11):
+        if upgrade(data, **env, **kill_at(step, data)).returncode != -signal.SIGKILL:
+            break
+    bot = earlier.scribe(server.start(), lived)
+    await bot.post(f"/channels/{lived['channel']}/messages", {"content": "later"})
+    await bot.close()
+    server.kill()
+    lose_copy(data)
+
+    former = known_id(data)
+    assert kill_everywhere(data, (), env) > 2
+    assert known_id(data) != former
+    assert "later" in (kept_in(data) / "messages.jsonl").read_text()
+    lose_copy(data)
+    assert await history(server.start(), lived) == [*TEXTS, *FILES]
+    assert server.operate("check_storage")["faults"] == []
+    assert server.stop() == 0
+    assert "- messages:" not in good(rollback(data, **env))
+
+
+def kill_everywhere(data: Path, prefix: tuple[str, ...], env: dict[str, str]) -> int:
+    """Kill a rollback later and later, until it is complete. Return the kills after its decision.
+
+    A run that continues has fewer steps, so the count begins again with the decision.
+    """
+    step, late = 1, 0
+    while (data / "upgrades/snapshot").exists() or (data / "upgrades/rollback").exists():
+        done = run(data, prefix, env | kill_at(step, data))
+        assert done.returncode in (0, -signal.SIGKILL), done.stderr
+        if any(data.glob("upgrades/rolled-back-*")):
+            step, late = step + 1 if late else 1, late + 1
+        else:
+            step += 5
+    return late
+
+
+def run(data: Path, prefix: tuple[str, ...], env: dict[str, str]) -> Done:
+    """Run `hearth rollback` with the code that `prefix` chooses."""
+    words = ["rollback", "--data", str(data)]
+    with tempfile.TemporaryFile() as said:
+        armed = (*prefix, sys.executable, "-c", ARMED) if prefix else ()
+        running = forks.start(words, os.environ | env, said, stdin=said, stdout=said, prefix=armed)
+        code = running.wait()
+        said.seek(0)
+        text = said.read().decode()
+    return Done(words, code, text, text)
+
+
+async def test_a_cluster_goes_there_and_back(
+    tmp_path: Path, s3: S3Server, stack: ExitStack
+) -> None:
+    nodes = (await cluster(tmp_path, s3))[:3]
+    code = earlier.next_version(tmp_path / "next", "9.0.0", NEXT)
+    newer = "env", "-C", str(code)
+    # This version knows nothing of snapshots in a cluster.
+    older = earlier.checked_out("253a4e2e", tmp_path / "older")
+
+    async def start(prefix: tuple[str, ...], *some: Node) -> Node:
+        for each in some:
+            each.prefix = prefix
+        await asyncio.gather(*(asyncio.to_thread(each.start) for each in some))
+        await linked(nodes)
+        return await owner(nodes)
+
+    async def stop(*some: Node) -> None:
+        await asyncio.gather(*(asyncio.to_thread(each.stop) for each in some))
+
+    async def found(word: str) -> int:
+        path = f"/guilds/{lived['guild']}/messages/search?content={word}"
+        return (await insist(bot, nodes, "GET", path)).get("total_results", -1)
+
+    for each in nodes:
+        stack.callback(end, each)
+    lived = await earlier.live(await start(older, *nodes))
+    bot, messages = earlier.scribe(nodes[0], lived), f"/channels/{lived['channel']}/messages"
+    last = await owner(nodes)
+    for each in sorted(nodes, key=lambda node: node is last):
+        await stop(each)
+        each.prefix = newer
+        await asyncio.to_thread(each.start)
+    await linked(nodes)
+    (holder,) = (each for each in nodes if (each.data / "upgrades/snapshot").exists())
+    others = [each for each in nodes if each is not holder]
+    newest = (await insist(bot, nodes, "GET", messages))[0]
+    await insist(bot, nodes, "DELETE", f"{messages}/{newest['id']}")
+    await stop(holder)  # Its copy lacks the next message.
+    await insist(bot, others, "POST", messages, json={"content": "later"})
+    assert "Stop Hearth on all machines" in refused(run(holder.data, newer, holder.env))
+    await stop(*others)
+    name = holder.env["HEARTH_CLUSTER_NAME"]
+    assert f"was made on {name}" in refused(run(others[0].data, newer, others[0].env))
+    alone = {key: value for key, value in holder.env.items() if "_CLUSTER_" not in key}
+    assert "belong to a cluster" in refused(run(holder.data, newer, alone))
+
+    assert kill_everywhere(holder.data, newer, holder.env) > 2
+    assert "later" in (kept_in(holder.data) / "messages.jsonl").read_text()
+    others[0].prefix = older
+    with pytest.raises(RuntimeError, match="belongs to another server"):
+        others[0].start()
+    others[0].kill()
+    for each in others:
+        assert "Another node has rolled the data back" in good(run(each.data, newer, each.env))
+
+    for prefix in (older, newer):
+        first = await start(prefix, *nodes)
+        rest = [each for each in nodes if each is not first]
+        assert await history(first, lived) == [*TEXTS, *FILES]
+        await stop(first)
+        second = await owner(rest)
+        await linked(rest)
+        assert await history(second, lived) == [*TEXTS, *FILES]
+        assert second.operate("check_storage")["faults"] == []
+
+        async def is_indexed() -> bool:
+            return await found("three") == 1
+
+        await until_yes(is_indexed)
+        assert await found("later") == 0
+        await stop(*rest)
+    await bot.close()
