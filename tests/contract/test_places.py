@@ -5,8 +5,10 @@ import socket
 import threading
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import suppress
+from pathlib import Path
 from typing import Any
 
+import msgspec
 import psycopg
 import pytest
 
@@ -15,6 +17,7 @@ from hearth.core.cluster.nodes import Address
 from hearth.core.cluster.places import Place
 from hearth.core.models.users import User
 from hearth.core.ports.failures import Unavailable, Unusable
+from hearth.net.cluster.key import Key
 from hearth.server.member import check_clock
 from hearth.server.status import ahead_of
 from hearth.store.directory import SqlDirectory
@@ -22,6 +25,9 @@ from hearth.store.sql.database import Connection
 from hearth.store.sql.postgres import Postgres
 from hearth.store.sql.postgres_claim import Owned
 from hearth.store.sql.postgres_places import PostgresPlaces
+from hearth.store.upgrades.metadata import StoredMetadata
+from hearth.store.upgrades.nodes import NOTE, Holder, Nodes
+from hearth.store.upgrades.snapshot import SNAPSHOT, UPGRADE, Upgrade
 from tests.harness import until
 from tests.postgres import Server, server
 
@@ -146,3 +152,35 @@ async def test_a_node_with_a_wrong_clock_is_refused(places: PostgresPlaces) -> N
     for wrong_s, side in ((60, "ahead of"), (-60, "behind")):
         with pytest.raises(Unusable, match=f"{side} the clock of the database. Set both clocks"):
             check_clock(ahead_s + wrong_s)
+
+
+async def test_only_the_owner_leaves_notes(places: PostgresPlaces) -> None:
+    assert await places.take(Place(0, 0, 0), 5, ONE, 1)
+    assert await places.note("a") == b""
+    for content in (b"first", b"second"):
+        await places.keep_note("a", content, Owned(0, 1))
+    assert await places.take(Place(0, 5, 1, ONE), 6, TWO, 1)
+    with pytest.raises(Unavailable, match="Another node"):
+        await places.keep_note("a", b"late", Owned(0, 1))
+    assert await places.note("a") == b"second"
+
+
+async def test_a_rollback_needs_the_noted_snapshot_and_a_still_cluster(
+    address: str, places: PostgresPlaces, tmp_path: Path
+) -> None:
+    nodes = Nodes(StoredMetadata(tmp_path, address), Key("the-secret-of-this-cluster"))
+    (tmp_path / SNAPSHOT).mkdir(parents=True)
+    made = Upgrade("", 7.0, frozenset(), frozenset(), "", "")
+    (tmp_path / SNAPSHOT / UPGRADE).write_bytes(msgspec.json.encode(made))
+    assert await places.take(Place(0, 0, 0), 5, ONE, 1)
+    with pytest.raises(Unusable, match="has no snapshot"):
+        nodes.require_snapshot()
+    await places.keep_note(NOTE, msgspec.json.encode(Holder("node2", 8.0)), Owned(0, 1))
+    with pytest.raises(Unusable, match="was made on node2"):
+        nodes.require_snapshot()
+    await places.keep_note(NOTE, msgspec.json.encode(Holder("node1", 7.0)), Owned(0, 1))
+    nodes.require_snapshot()
+    await places.close()
+    assert nodes.require_stopped() == 1
+    with pytest.raises(Unusable, match="Stop Hearth on all machines"):
+        nodes.require_stopped(since=0)

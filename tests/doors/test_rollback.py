@@ -19,7 +19,9 @@ import pytest
 from hearth import __version__
 from hearth.commands.checkup_versions import check_versions
 from hearth.commands.settings import settings
+from hearth.server.files import open_files
 from hearth.server.stores import opened
+from hearth.store.directory import SqlDirectory
 from hearth.store.metadata import postgres
 from hearth.store.sql.migrate import migrate, migrations
 from hearth.store.sql.postgres_copy import fill
@@ -488,3 +490,10 @@ async def test_a_bucket_keeps_all_files_while_a_snapshot_exists(
     assert content(data) == old
     monkeypatch.setenv("HEARTH_UPDATES_SNAPSHOT", "false")
     assert await deletable() == len(FILES)
+    # In a cluster, the snapshot can be on another node.
+    config, later = settings(None, str(data)), time.time() + 3600
+    async with opened(config) as world:
+        assert isinstance(world.directory, SqlDirectory)
+        blobs = (await open_files(config, world.directory, time.time, keep_until=later)).blobs
+        assert [some async for some in blobs.older(later)] == []
+        await blobs.close()

@@ -265,6 +265,9 @@ def test_a_cluster_names_the_setting_that_is_missing():
     assert load(None, environ).cluster.address == CLUSTER["address"]
     longer = {**environ, "HEARTH_CLUSTER_ADDRESS": "[FD00:0::2]:7000"}
     assert load(None, longer).cluster.address == "[fd00::2]:7000"
+    assert load(None, environ | {"HEARTH_TLS_NAMES": "chat.example.org"}).tls.certificate
+    with pytest.raises(ConfigError, match="A cluster has no own authority"):
+        load(None, environ | {"HEARTH_TLS_NAMES": "chat.lan"})
     for name, said in {
         "HEARTH_CLUSTER_ADDRESS": r"\[cluster\] needs address with ",
         "HEARTH_CLUSTER_KEY": r"\[cluster\] needs key with address.* HEARTH_CLUSTER_KEY",
