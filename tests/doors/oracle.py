@@ -137,6 +137,9 @@ class Oracle:
                 if event.content and not session.intents & CONTENT:
                     d = readable(d, user_id)
                 yield event.name, d
+        moved = [e for e in commit.tell if e.name in ("GUILD_MEMBER_ADD", "GUILD_MEMBER_REMOVE")]
+        if session.wants_all and any(home.user(each.user_id).bot for each in moved):
+            yield "GUILD_APPLICATION_COMMAND_INDEX_UPDATE", {"guild_id": str(home.key)}
 
     def channel(self, home: Home, channel: Channel) -> Any:
         """Return a channel as events show it."""
@@ -154,6 +157,9 @@ class Oracle:
         if event.name == "GUILD_AUDIT_LOG_ENTRY_CREATE":
             member = snapshot.members[session.user_id]
             return bool(resolve(snapshot, member, None, 0) & P.VIEW_AUDIT_LOG)
+        if event.name.startswith("INTEGRATION_"):
+            member = snapshot.members[session.user_id]
+            return bool(resolve(snapshot, member, None, 0) & P.MANAGE_GUILD)
         if event.name == "PRESENCE_UPDATE" and not session.wants_all:
             return about != session.user_id
         return True

@@ -13,6 +13,7 @@ from hearth.core.commits import Commit
 from hearth.core.errors import Refused
 from hearth.core.events.base import ALL_INTENTS, Intent
 from hearth.core.models.channels import Channel, Overwrite
+from hearth.core.models.integrations import Integration
 from hearth.core.models.members import Member
 from hearth.core.models.private import Recipient
 from hearth.core.models.roles import Role
@@ -32,6 +33,9 @@ SOAK = 20 if os.environ.get("HEARTH_SOAK") == "1" else 1
 pytestmark = pytest.mark.timeout(120 * SOAK)
 
 GUILDS = (1000, 2000)
+CAPPED = 2000
+"""The guild in which bots see no more than the people who added them."""
+
 PEOPLE, BOTS = range(11, 16), range(21, 25)
 
 BEGINNINGS = ("READY", "GUILD_CREATE", "RESUMED")
@@ -100,7 +104,13 @@ class Play:
                 )
                 for i in range(4)
             ]
-            await self.inside.guild(guild_id, 11, nouns=[*roles, *channels, *members])
+            added = [
+                Integration(guild_id=guild_id, application_id=bot, bot_id=bot, user_id=bot - 9)
+                for bot in BOTS
+            ]
+            await self.inside.guild(guild_id, 11, nouns=[*roles, *channels, *members, *added])
+            owner, cap = Principal(kind="user", user_id=11), {"capped": guild_id == CAPPED}
+            await self.inside.call("update_guild_bots", owner, cap, guild_id=guild_id)
             for oracle in self.oracles:
                 oracle.watch(await oracle.gateway.world.home(guild_id))
         for channel_id, people in PRIVATE.items():
@@ -466,7 +476,7 @@ async def test_every_session_gets_exactly_the_events_that_it_may_see(
 
 async def test_a_second_process_sends_the_same_events_as_the_owner(guilds_shown: list[str]) -> None:
     total = 0
-    for seed in range(WORLDS * SOAK // 10):
+    for seed in range(WORLDS * SOAK // 7):
         async with game(seed, 2, guilds_shown) as playing:
             for client, _ in playing.clients:
                 playing.read(client)
