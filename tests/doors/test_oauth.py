@@ -122,7 +122,8 @@ async def test_authlib_logs_a_person_in(den: Den, method: str) -> None:
 async def test_a_browser_at_the_route_of_the_api_reaches_the_page(server: Server) -> None:
     query = "client_id=1&scope=bot+identify&state=a%26b%0D%0A"
     url = f"{server.url}/api/oauth2/authorize?{query}"
-    async with aiohttp.ClientSession() as session, session.get(url) as page:
+    browser = aiohttp.ClientSession(headers={"Accept": "text/html"})
+    async with browser, browser.get(url) as page:
         assert (page.status, page.url.path) == (200, "/oauth2/authorize")
         assert [*page.url.query.values()] == ["1", "bot identify", "a&b\r\n"]
 

@@ -27,7 +27,7 @@ async def bearer_of(world: World, header: str) -> Principal | None:
 
 def is_browser(path: str, request: web.BaseRequest) -> bool:
     """Return whether a person has opened the API's route: many libraries link to it."""
-    return path == AUTHORIZE and request.method == "GET" and "Authorization" not in request.headers
+    return path == AUTHORIZE and "text/html" in request.headers.get("Accept", "")
 
 
 def to_page(request: web.BaseRequest) -> web.Response:

@@ -17,6 +17,7 @@ from hearth.core.events.base import ALWAYS, EVENTS, Intent
 from hearth.core.models.search import FoundObject
 from hearth.core.operations import OPERATIONS, File, Operation
 from hearth.core.permissions import names
+from hearth.net.rest.oauth import TOKEN_ROUTES
 from hearth.net.rest.routes import is_text
 from hearth.net.rest.schemas import ID, Json, Schemas
 from hearth.world.scopes import AsBot, AsPerson, Open, Scope
@@ -227,7 +228,8 @@ def _responses(operation: Operation, schemas: Schemas) -> Json:
         schema = schemas.reply(operation.reply)
         good |= {"description": "The reply.", "content": {"application/json": {"schema": schema}}}
     possible = {400, 403, 404, 429, 503}
-    if operation.scope.token_in_path or not issubclass(operation.scope, Open):
+    own_secret = operation.scope.token_in_path or operation.name in TOKEN_ROUTES
+    if own_secret or not issubclass(operation.scope, Open):
         possible.add(401)
     if operation.body is not None:
         possible.add(413)
