@@ -30,6 +30,12 @@ FORMS: Mapping[str, dict[str, Any]] = {
         "due_at_ms": 1,
     },
     "show_saved": {"message_ids": [1]},
+    "start_interaction": {
+        "type": 2,
+        "application_id": 1,
+        "channel_id": 1,
+        "data": {"id": 1, "version": 1},
+    },
     "show_mentions": {"message_ids": [1], "roles": True, "everyone": True},
 }
 """Valid bodies of the operations that have a required field."""

@@ -2,6 +2,7 @@
 
 import json
 from pathlib import Path
+from types import UnionType
 from typing import Any, get_args, get_origin
 
 import pytest
@@ -216,6 +217,10 @@ LACKS = {
 
 def keys_of(form: Any) -> set[str]:
     """Return the JSON keys of a request, or of each item of a list."""
+    if isinstance(form, UnionType) and all(
+        hasattr(each, "__struct_config__") for each in get_args(form)
+    ):
+        return {"type"}.union(*map(keys_of, get_args(form)))
     while get_origin(form) is not None:
         form = get_args(form)[0]
     return set() if form is None else {each.encode_name for each in fields(form)}
