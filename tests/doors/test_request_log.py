@@ -10,7 +10,7 @@ import pytest
 from hearth.core.events.base import Intent
 from hearth.core.permissions import P
 from tests.doors.conftest import Den
-from tests.harness import Client, Gateway, Server, until_yes
+from tests.harness import PASSWORD, Client, Gateway, Server, until_yes
 from tests.pictures import data_uri, still
 
 pytestmark = pytest.mark.usefixtures("clean_log")
@@ -116,6 +116,22 @@ async def test_refused_answers_to_interactions_are_logged(den: Den) -> None:
     }
     fields = {each["code"]: [line.partition(":")[0] for line in each["details"]] for each in log}
     assert fields == {50035: ["data.content"], 40060: []}
+
+
+@pytest.mark.parametrize("password", [PASSWORD], ids=["password"])
+async def test_refused_access_tokens_are_logged(den: Den) -> None:
+    bot = den.bot()
+    proof = {"password": PASSWORD}
+    secret = (await den.ann.post(f"/applications/{bot.id}/reset", proof)).body["secret"]
+    form = {"grant_type": "client_credentials", "scope": "identify"}
+    form |= {"client_id": str(bot.id), "client_secret": secret}
+    token = (await den.bob.call("POST", "/oauth2/token", data=form)).body["access_token"]
+    for path in ("/users/@me", "/users/@me/guilds", "/applications"):
+        await den.bob.get(path, headers={"Authorization": f"Bearer {token}"})
+
+    remedies = {each["subject"]: each["remedy"] for each in await logged(den, bot, 2)}
+    assert remedies.keys() == {"GET /users/@me/guilds", "GET /applications"}
+    assert "OAuth2" in remedies["GET /applications"]
 
 
 async def test_pictures_of_an_application_are_served(den: Den) -> None:

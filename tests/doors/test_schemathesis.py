@@ -211,6 +211,8 @@ def test_every_operation_requires_its_authentication(field: Field, token: str | 
         operation = OPERATIONS[name]
         if field.operations[name].definition.raw["security"] == [{}]:
             continue
+        if token is None and (operation.method, operation.path) == ("GET", "/oauth2/authorize"):
+            continue  # Browsers are sent to the page.
         path = "/".join("1" if part.startswith("{") else part for part in operation.path.split("/"))
         answer = field.http.request(
             operation.method, f"{field.server.url}/api/v10{path}", headers=headers, timeout=10

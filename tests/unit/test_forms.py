@@ -412,6 +412,13 @@ def test_requests_without_deferred_fields_are_accepted() -> None:
     )
 
 
+SAMPLES: dict[str, Any] = {
+    "description.localizations": {"description": {"default": "a", "localizations": {"de": "b"}}},
+    "event_webhooks_types": {"event_webhooks_types": ["APPLICATION_AUTHORIZED"]},
+}
+"""Requests for the deferred parameters that take no plain text."""
+
+
 def required(form: Any) -> list[str]:
     """Return the required fields of a form."""
     return [field.name for field in msgspec.structs.fields(form) if field.required]
@@ -424,6 +431,7 @@ def test_each_deferred_parameter_is_refused_by_name(row: Any) -> None:
     value: Any = row.values[0] if row.values else row.bits or "1"
     for name in reversed(names):
         value = {name: value, "message_id": 1} if name == "type" and names[1:] else {name: value}
+    value = SAMPLES.get(row.parameter, value)
     value = dict.fromkeys(required(form), "xy") | value
     with pytest.raises(Refused) as refused:
         refuse_deferred(row.operation, make(form, **value))

@@ -32,9 +32,15 @@ _TOKEN = re.compile(r"([\w-]{2,27})\.[\w-]+\.[\w-]+", re.ASCII)
 
 
 def note_refused(
-    world: World, application_id: int, source: Source, subject: str, refused: Refused
+    world: World,
+    application_id: int,
+    source: Source,
+    subject: str,
+    refused: Refused,
+    *,
+    if_unauthorized: str = AFTER_RESET,
 ) -> None:
-    """Add a refused call to an application's request log."""
+    """Add a refused call to an application's request log. The last argument is a remedy."""
     error = refused.error
     details = [*permissions.names(refused.missing), *_fields(refused.more.get("errors", {}))]
     reason, remedy = refused.body["message"], error.remedy
@@ -42,10 +48,10 @@ def note_refused(
         remedy = _BY_NAME
     elif error is INVALID_FORM and details:
         remedy = "Correct these fields of the request."
+    elif error is UNAUTHORIZED:
+        remedy = if_unauthorized
     elif error is MISSING_PERMISSIONS:
         remedy = _BY_RANK
-    elif error is UNAUTHORIZED:
-        remedy = AFTER_RESET
     elif refused.more.get("global"):
         reason = "The bot sent more requests in one second than all routes together allow."
     note_refusal(
@@ -73,15 +79,13 @@ def _fields(errors: Mapping[str, Any], path: tuple[str, ...] = ()) -> Iterator[s
 
 
 async def application_behind(world: World, token: str) -> int | None:
-    """Return the ID of the application that has this token, or had it before a reset.
+    """Return the ID of the application whose bot has this token, or had it before a reset.
 
     Guessed tokens give None, so strangers cannot write into a request log.
     """
     who = await world.tokens.authenticate(token)
     if who is None:
         return await former_holder(world, token)
-    if who.bearer is not None:
-        return who.bearer.application_id
     return who.user_id if who.kind == "bot" else None
 
 

@@ -15,11 +15,11 @@ from hearth.core.errors import (
     CANNOT_DELETE_CHANNEL,
     MAX_CHANNELS,
     MAX_OVERWRITES,
-    MISSING_PERMISSIONS,
     NOT_A_TEXT_CHANNEL,
     UNKNOWN_OVERWRITE,
     Refused,
     invalid_form,
+    lacking,
 )
 from hearth.core.events.base import Event
 from hearth.core.events.guilds import ChannelUpdate, GuildUpdate
@@ -356,8 +356,8 @@ def _may_overwrite(
     for key in old.keys() | new.keys():
         was = old.get(key, Overwrite(key, 0))
         now = new.get(key, Overwrite(key, 0))
-        if (was.allow ^ now.allow | was.deny ^ now.deny) & ~givable:
-            raise Refused(MISSING_PERMISSIONS)
+        if missing := (was.allow ^ now.allow | was.deny ^ now.deny) & ~givable:
+            raise lacking(missing)
     for each in after:
         was = old.get(each.id)
         known = here.snapshot.roles if each.type == OverwriteType.ROLE else here.snapshot.members

@@ -18,6 +18,7 @@ from hearth.core.errors import (
     USERS_ONLY,
     WRONG_CHANNEL_TYPE,
     Refused,
+    lacking,
 )
 from hearth.core.events.guilds import GuildMemberAdd, InviteDelete
 from hearth.core.events.guilds import InviteCreate as InviteCreated
@@ -224,8 +225,8 @@ async def invite_revoke(here: ByInvite, code: str) -> InviteObject:
         raise Refused(UNKNOWN_INVITE)
     if not here.may(P.MANAGE_GUILD):
         there = here.permissions_in(channel)
-        if not there & P.MANAGE_CHANNELS or not there & P.VIEW_CHANNEL:
-            raise Refused(MISSING_PERMISSIONS)
+        if missing := (P.MANAGE_CHANNELS | P.VIEW_CHANNEL) & ~there:
+            raise lacking(missing)
     shown = await _object(here.world, invite, here.guild, channel)
     await here.commit(
         delete=[invite],

@@ -22,6 +22,7 @@ from hearth.core.errors import (
     UNKNOWN_ROLE,
     Refused,
     invalid_form,
+    lacking,
 )
 from hearth.core.events.base import Event
 from hearth.core.events.guilds import ChannelUpdate, GuildRoleUpdate
@@ -93,8 +94,8 @@ async def bulk_update_guild_channels(here: InGuild, body: list[ChannelPosition])
         if before is None or before.is_thread:
             raise Refused(UNKNOWN_CHANNEL)
         there = here.permissions_in(before)
-        if not there & P.VIEW_CHANNEL or not there & P.MANAGE_CHANNELS:
-            raise Refused(MISSING_PERMISSIONS)
+        if missing := (P.VIEW_CHANNEL | P.MANAGE_CHANNELS) & ~there:
+            raise lacking(missing)
         values: dict[str, Any] = {}
         if each.position is not UNSET and each.position is not None:
             values["position"] = each.position
@@ -104,7 +105,7 @@ async def bulk_update_guild_channels(here: InGuild, body: list[ChannelPosition])
         after = replace(moved.get(each.id, before), **values)
         if each.lock_permissions and after.parent_id is not None:
             if not there & P.MANAGE_ROLES:
-                raise Refused(MISSING_PERMISSIONS)
+                raise lacking(P.MANAGE_ROLES)
             overwrites = channels[after.parent_id].overwrites
             may_overwrite(here, before, overwrites)
             after = replace(after, overwrites=overwrites)

@@ -19,6 +19,7 @@ from hearth.core.errors import (
     MISSING_PERMISSIONS,
     UNKNOWN_ROLE,
     Refused,
+    lacking,
 )
 from hearth.core.events.base import Event
 from hearth.core.events.guilds import (
@@ -264,8 +265,8 @@ def may_change(here: InGuild, role: Role) -> None:
 
 def _may_give(here: InGuild, permissions: int) -> None:
     """Raise 50013 if the caller lacks one of the permissions."""
-    if permissions & ~here.permissions:
-        raise Refused(MISSING_PERMISSIONS)
+    if missing := permissions & ~here.permissions:
+        raise lacking(missing)
 
 
 def shown_changes(before: Role | None, after: Role | None) -> list[Change]:

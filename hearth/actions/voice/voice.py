@@ -242,7 +242,7 @@ async def get_voice_state(here: InGuild, user_id: int) -> VoiceStateObject:
         if not permissions & P.VIEW_CHANNEL:
             raise Refused(UNKNOWN_VOICE_STATE)
         if not permissions & P.CONNECT:
-            raise Refused(MISSING_PERMISSIONS)
+            raise lacking(P.CONNECT)
     return _shown(here, state)
 
 
@@ -264,7 +264,7 @@ async def update_self_voice_state(here: InGuild, body: SelfVoicePatch) -> None:
                 (path, "DATE_TIME_TYPE_PARSE", "Must be a time that has not passed.")
             )
         if not permissions & P.REQUEST_TO_SPEAK:
-            raise Refused(MISSING_PERMISSIONS)
+            raise lacking(P.REQUEST_TO_SPEAK)
         after = replace(after, request_to_speak_ms=at_ms)
     elif asked is None:
         after = replace(after, request_to_speak_ms=None)
@@ -272,7 +272,7 @@ async def update_self_voice_state(here: InGuild, body: SelfVoicePatch) -> None:
         after = replace(after, suppress=True)
     elif body.suppress is False and state.suppress:
         if not permissions & P.MUTE_MEMBERS:
-            raise Refused(MISSING_PERMISSIONS)
+            raise lacking(P.MUTE_MEMBERS)
         after = replace(after, suppress=False, request_to_speak_ms=None)
     if after != state:
         change(here.world, here.home, [(state, after)])
@@ -286,7 +286,7 @@ async def update_voice_state(here: InGuild, user_id: int, body: VoicePatch) -> N
     if not here.permissions_in(channel) & P.VIEW_CHANNEL:
         raise Refused(UNKNOWN_VOICE_STATE)
     if not _on_stage(here, state, body.channel_id) & P.MUTE_MEMBERS:
-        raise Refused(MISSING_PERMISSIONS)
+        raise lacking(P.MUTE_MEMBERS)
     after = state
     if body.suppress:
         after = replace(after, suppress=True, request_to_speak_ms=None)

@@ -18,6 +18,7 @@ from hearth.core.errors import (
     UNKNOWN_CHANNEL,
     WRONG_CHANNEL_TYPE,
     Refused,
+    lacking,
 )
 from hearth.core.events.webhooks import WebhooksUpdate
 from hearth.core.limits import Rate
@@ -184,8 +185,10 @@ async def delete_webhook_by_token(here: ByWebhook) -> None:
 def require_room(here: InGuild, channel: Channel) -> None:
     """Refuse unless the caller may put one more webhook into a channel."""
     permissions = here.permissions_in(channel)
-    if permissions & _MANAGER != _MANAGER:
-        raise Refused(MISSING_PERMISSIONS if permissions & P.VIEW_CHANNEL else MISSING_ACCESS)
+    if missing := _MANAGER & ~permissions:
+        raise lacking(
+            missing, MISSING_PERMISSIONS if permissions & P.VIEW_CHANNEL else MISSING_ACCESS
+        )
     if channel.type not in TEXT_CHANNELS or channel.is_thread:
         raise Refused(WRONG_CHANNEL_TYPE)
     if len(in_channel(here.snapshot.webhooks.values(), channel.id)) >= MOST_IN_CHANNEL:

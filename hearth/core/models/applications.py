@@ -7,6 +7,7 @@ from urllib.parse import urlsplit
 from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.display_names import limits
+from hearth.core.models.oauth import SCOPES
 from hearth.core.models.users import CONTENT_FLAGS, Application, User, UserObject, user_object
 from hearth.core.permissions import ALL
 from hearth.core.wire import Bits, Form, Problem, Snowflake
@@ -24,12 +25,8 @@ INTENT_FLAGS = 1 << 13 | 1 << 15 | 1 << 19
 GUILD_INSTALL = "0"
 """The key of `integration_types_config` for applications that are added to guilds."""
 
-SCOPES = (
-    "identify", "email", "guilds", "guilds.join", "guilds.members.read", "gdm.join", "bot",
-    "webhook.incoming", "applications.commands", "applications.commands.permissions.update",
-    "applications.commands.update", "openid",
-)  # fmt: skip
-"""The OAuth2 scopes that every application can request."""
+ELIGIBLE = tuple(scope for scope in SCOPES if scope != "profile")
+"""The OAuth2 scopes that every application can request. Discord's API lacks `profile`."""
 
 
 class InstallParamsObject(Struct, gc=False):
@@ -79,7 +76,7 @@ class ApplicationObject(Struct, gc=False, kw_only=True):
     approximate_user_authorization_count: int = 0
     explicit_content_filter: int = 0
     team: None = None
-    eligible_oauth2_scopes: tuple[str, ...] = SCOPES
+    eligible_oauth2_scopes: tuple[str, ...] = ELIGIBLE
     has_token: bool | UnsetType = UNSET
     """Whether the bot has a token. Only list_applications has this field and the next."""
     has_secret: bool | UnsetType = UNSET

@@ -50,6 +50,10 @@ _PICTURE = re.compile(
     rf"|guilds/{_ID}/users/{_ID}/(?:avatars|banners))"
     r"/((?:a_)?[0-9a-f]{32})\.(png|jpe?g|gif|webp)$"
 )
+_COVER = re.compile(
+    rf"^app-(?:icons|assets)/({_ID})(?:/store)?/((?:a_)?[0-9a-f]{{32}})\.(png|jpe?g|gif|webp)$"
+)
+"""The cover image of an application. Libraries look for it in three places."""
 _EXPRESSION = re.compile(rf"^((?:emojis|stickers)/{_ID})()\.(png|jpe?g|gif|webp)$")
 _ATTACHMENT = re.compile(rf"^attachments/({_ID})/({_ID})/[^/]+$")
 _DEFAULT = re.compile(r"^embed/avatars/([0-5])\.png$")
@@ -86,10 +90,11 @@ class Files:
             # Emojis and stickers have no hash, in the database and in the path.
             if asset is not None and (asset.hash or "") == found[2]:
                 return await self._picture(request, asset, _TYPES[found[3]])
-            if found[1].startswith("app-icons/"):  # Cover images are in the same folder.
-                cover = await self._world.directory.asset(found[1].replace("icons", "covers"))
-                if cover is not None and cover.hash == found[2]:
-                    return await self._picture(request, cover, _TYPES[found[3]])
+        found = _COVER.match(path)
+        if found is not None:
+            asset = await self._world.directory.asset(f"app-covers/{found[1]}")
+            if asset is not None and asset.hash == found[2]:
+                return await self._picture(request, asset, _TYPES[found[3]])
         attachment = _ATTACHMENT.match(path)
         if attachment is not None:
             return await self._attachment(request, int(attachment[1]), int(attachment[2]))

@@ -8,7 +8,10 @@ from aiohttp import web
 from hearth.actions.bots.answers import application_of_token
 from hearth.actions.bots.refusals import application_behind, former_holder, note_refused
 from hearth.core.errors import UNAUTHORIZED, Refused
+from hearth.net.rest.oauth import bearer_of
 from hearth.world.world import World
+
+_NO_BEARER = "Use the bot's token: this route does not take the access tokens of OAuth2."
 
 _HARMLESS = re.compile(r"\d{1,20}|@?[a-z][a-z0-9_-]{0,31}|", re.ASCII)
 """Parts of a path that are IDs or words of the API. Tokens are longer."""
@@ -27,9 +30,12 @@ async def note_request(world: World, request: web.BaseRequest, refused: Refused)
         return
     find = former_holder if refused.error is UNAUTHORIZED else application_behind
     with suppress(Refused):  # The database is away.
-        application_id = await find(world, token)
-        if application_id is not None:
-            note_refused(world, application_id, "rest", _subject(request), refused)
+        who = await bearer_of(world, token)
+        if who is not None and who.bearer is not None:
+            id, subject = who.bearer.application_id, _subject(request)
+            note_refused(world, id, "rest", subject, refused, if_unauthorized=_NO_BEARER)
+        elif (id := await find(world, token)) is not None:
+            note_refused(world, id, "rest", _subject(request), refused)
 
 
 def _subject(request: web.BaseRequest) -> str:

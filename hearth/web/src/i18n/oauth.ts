@@ -86,5 +86,7 @@ export const oauth = texts("oauth", {
     removeText: "Its bot, role, commands and webhooks leave this community. Its messages stay.",
     webhooks: "Other services can also post through {link}.",
     webhooksLink: "webhooks",
+    own: "To run a bot of your own, {link}.",
+    ownLink: "create an application",
   },
 });

@@ -54,6 +54,7 @@ export default function Bots(props: { guildId: Id }): JSX.Element {
             {(bot) => <Card guildId={props.guildId} bot={bot} capped={capped()} />}
           </For>
         </ul>
+        <p class="soft">{text.own({ link: <a href="/settings/applications" onClick={follow}>{text.ownLink}</a> })}</p>
         <Show when={mayIn(props.guildId, "MANAGE_WEBHOOKS")}>
           <p class="soft">{text.webhooks({ link: <a href={`/settings/guild/${props.guildId}/webhooks`} onClick={follow}>{text.webhooksLink}</a> })}</p>
         </Show>

@@ -1,5 +1,6 @@
 // The picture of an application, and the scopes that it has or asks for.
 import { For, type JSX } from "solid-js";
+import { applicationIconUrl } from "../../core/applications.ts";
 import { avatarUrl } from "../../core/cdn.ts";
 import type { PublicApplication } from "../../core/oauth.ts";
 import { oauth as text } from "../../i18n/oauth.ts";
@@ -25,10 +26,7 @@ const SCOPES: Record<string, string> = {
 };
 
 export function ApplicationIcon(props: { application: PublicApplication; size: number }): JSX.Element {
-  const src = () => {
-    const { id, icon, bot } = props.application;
-    return icon ? `/cdn/app-icons/${id}/${icon}.webp?size=128` : avatarUrl(bot);
-  };
+  const src = () => applicationIconUrl(props.application) ?? avatarUrl(props.application.bot);
   return <Avatar id={props.application.id} name={props.application.name} src={src()} size={props.size} square />;
 }
 

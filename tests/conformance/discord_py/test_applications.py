@@ -1,0 +1,48 @@
+"""discord.py changes its application, and uses the application's emojis."""
+
+import discord
+
+from tests.conformance.discord_py.conftest import Den
+from tests.pictures import still
+
+PNG = still("png")
+
+
+async def test_the_application_is_changed(den: Den) -> None:
+    bot = await den.bot()
+    before = await bot.application_info()
+    await before.edit(
+        description="Answers.",
+        icon=PNG,
+        cover_image=PNG,
+        tags=["games"],
+        flags=discord.ApplicationFlags(gateway_message_content_limited=True),
+        guild_install_scopes=["bot"],
+        guild_install_permissions=discord.Permissions(send_messages=True),
+    )
+    after = await bot.application_info()
+    assert (after.description, after.tags, after.flags.value) == ("Answers.", ["games"], 1 << 19)
+    assert after.install_params is not None
+    assert after.install_params.permissions == discord.Permissions(send_messages=True)
+    for picture in (after.icon, after.cover_image):
+        assert picture is not None
+        assert await picture.read() == PNG
+
+
+async def test_an_emoji_of_the_application_is_used(den: Den) -> None:
+    bot = await den.bot()
+    made = await bot.create_application_emoji(name="wave", image=PNG)
+    assert made.is_application_owned()
+    assert await made.read() == PNG
+    view = discord.ui.View().add_item(discord.ui.Button(url="https://example.org", emoji=made))
+    sent = await den.text(bot).send(str(made), view=view)
+    await sent.add_reaction(made)
+    message = await den.text(bot).fetch_message(sent.id)
+    (row,) = message.components
+    assert isinstance(row, discord.ActionRow)
+    assert isinstance(button := row.children[0], discord.Button)
+    assert [str(message.reactions[0].emoji), str(button.emoji), message.content] == [str(made)] * 3
+    await made.edit(name="hello")
+    assert (await bot.fetch_application_emoji(made.id)).name == "hello"
+    await made.delete()
+    assert await bot.fetch_application_emojis() == []
