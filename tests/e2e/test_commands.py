@@ -155,6 +155,8 @@ async def test_a_member_uses_commands(
         await composer.fill("/noter cone 10")
         await expect(page.get_by_label("text required")).to_have_value("cone 10")
         await page.keyboard.press("Escape")
+        await expect(composer).to_be_focused()
+        await expect(composer).to_have_value("")
 
         await composer.fill("/")
         await limit(await Reader.open(browser, server, "ann"), server, guild, inspector)

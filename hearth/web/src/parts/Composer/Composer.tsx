@@ -1,5 +1,5 @@
 // The composer of a channel: it writes, replies, attaches files, and says why a person can't post.
-import { createEffect, createSignal, type JSX, lazy, on, Show, Suspense } from "solid-js";
+import { batch, createEffect, createSignal, type JSX, lazy, on, Show, Suspense } from "solid-js";
 import type { Planned } from "../../actions/scheduled.ts";
 import * as actions from "../../actions/messages.ts";
 import { send, type Written } from "../../actions/send.ts";
@@ -97,10 +97,12 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
     if (over) say(composer.files.tooMany({ count: over, most: MOST_FILES }), true);
     area?.focus();
   };
-  const write = (next: string) => {
-    setText(next);
-    draft(id, next);
-  };
+  // One step, because the name of a command empties the text again.
+  const write = (next: string) =>
+    batch(() => {
+      setText(next);
+      draft(id, next);
+    });
   const insert = (what: string, from: number, to: number) => {
     write(text().slice(0, from) + what + text().slice(to));
     area.focus();

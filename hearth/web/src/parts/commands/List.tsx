@@ -6,7 +6,7 @@ import styles from "./Commands.module.css";
 /** The ID of the list, which the composer names too. */
 export const LIST_ID = "choices";
 /** Rows that are added at a time. A community can have thousands of commands. */
-const PAGE = 20;
+const PAGE = 14;
 
 export interface Navigation<T> {
   /** The rows that exist so far. */
