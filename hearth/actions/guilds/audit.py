@@ -38,13 +38,12 @@ async def list_guild_audit_log_entries(here: InGuild, query: AuditLogQuery) -> A
     # A webhook can be the target of an entry, act with its token, or be the author of a message.
     ids = named | {entry.target_id for entry in entries}
     webhooks = [each for each in here.snapshot.webhooks.values() if each.id in ids]
-    named -= {each.id for each in webhooks}
     limited = AuditAction.APPLICATION_COMMAND_PERMISSION_UPDATE
     ids = {entry.target_id or 0 for entry in entries if entry.action_type == limited}
     commands = [await world.directory.command(id) for id in sorted(ids)]
     return AuditLogObject(
         application_commands=tuple(command_object(each) for each in commands if each),
         audit_log_entries=[audit_entry_object(entry) for entry in entries],
-        users=[user_object(world.user(user_id)) for user_id in sorted(named)],
+        users=[user_object(user) for id in sorted(named) if (user := world.known_user(id))],
         webhooks=tuple(webhook_object(each) for each in webhooks),
     )

@@ -147,9 +147,12 @@ def refuse_thread(query: ThreadQuery) -> None:
 
 async def post_message(here: ByWebhook, body: WebhookExecute) -> MessageObject:
     """Post a message of a webhook, with the name and the picture that it asks for."""
-    webhook, world = here.webhook, here.world
     here.limit("webhook messages", LASTING_RATE)
-    avatar = await picture_at(here, body.avatar_url) if body.avatar_url else None
+    avatar = None
+    if body.avatar_url:
+        avatar = await picture_at(here, body.avatar_url)
+        here.admit()  # The token may have been replaced during the download.
+    webhook, world = here.webhook, here.world
     name = body.username or webhook.name
     via = Via(webhook.id, webhook.application_id, name, avatar or webhook.avatar)
     message, _ = await compose_message(here, body.as_message(), via)

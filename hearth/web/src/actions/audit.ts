@@ -1,6 +1,7 @@
 // Reads the audit log of a guild.
 import { request } from "../api/client.ts";
 import type { AuditEntry, Id, User } from "../core/types.ts";
+import type { Webhook } from "../core/webhooks.ts";
 import { learn } from "../store/users.ts";
 
 /** Entries per request. */
@@ -15,9 +16,10 @@ export interface AuditQuery {
 
 /** Return a page of entries, the newest first, and store the users that they mention. */
 export async function readAudit(guildId: Id, query: AuditQuery): Promise<AuditEntry[]> {
-  const reply = await request<{ audit_log_entries: AuditEntry[]; users: User[] }>("GET", `/guilds/${guildId}/audit-logs`, {
+  const reply = await request<{ audit_log_entries: AuditEntry[]; users: User[]; webhooks: Webhook[] }>("GET", `/guilds/${guildId}/audit-logs`, {
     query: { limit: AUDIT_PAGE, ...query },
   });
   for (const user of reply.users) learn(user);
+  for (const { id, name, avatar } of reply.webhooks) learn({ id, username: name, global_name: null, avatar, bot: true });
   return reply.audit_log_entries;
 }

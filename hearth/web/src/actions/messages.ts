@@ -3,7 +3,7 @@ import { request } from "../api/client.ts";
 import { PAGE, takePage } from "../core/early.ts";
 import { Refusal } from "../core/refusal.ts";
 import { compare } from "../core/snowflake.ts";
-import { type Channel, type Emoji, type Id, type Message, MessageFlag, type User } from "../core/types.ts";
+import { type Channel, type Emoji, type Id, isWebhook, type Message, MessageFlag, type User } from "../core/types.ts";
 import { channels } from "../store/channels.ts";
 import { guilds, memberOf } from "../store/guilds.ts";
 import { apply } from "../store/index.ts";
@@ -36,7 +36,7 @@ async function page(channelId: Id, query: Record<string, string | number>): Prom
 
 /** Ask for the members that wrote these messages: of a large guild, only some are known. */
 function meet(guildId: Id | undefined, found: Message[]): void {
-  meetMembers(guildId, found.map((message) => message.author.id));
+  meetMembers(guildId, found.flatMap(({ author }) => (isWebhook(author) ? [] : author.id)));
 }
 
 /** Ask for those of these members that are not known yet. */

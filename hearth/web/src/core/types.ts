@@ -9,7 +9,12 @@ export interface User {
   global_name: string | null;
   avatar: string | null;
   bot?: boolean;
+  /** "0000" marks a webhook as the author of a message. */
+  discriminator?: string;
 }
+
+/** Return whether an author is a webhook. It has one ID, but a name and a picture for each message. */
+export const isWebhook = (author: User): boolean => author.discriminator === "0000";
 
 export interface OwnUser extends User {
   email: string | null;

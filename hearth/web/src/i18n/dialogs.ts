@@ -83,6 +83,7 @@ export const dialogs = texts("dialogs", {
     settings: "Settings",
     overview: "Overview",
     permissions: "Permissions",
+    webhooks: "Webhooks",
     topic: "Topic",
     slow: "Slow mode",
     slowHint: "How long members wait between two messages.",

@@ -25,6 +25,8 @@ export const messages = texts("messages", {
   undo: "Undo",
   more: "More",
   bot: "Bot",
+  app: "APP",
+  webhook: "About this webhook",
   edited: "edited",
   blocked: "Message from someone you blocked. Show it.",
   reaction: { one: "{emoji}, {count} reaction", other: "{emoji}, {count} reactions" },

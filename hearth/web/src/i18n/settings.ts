@@ -27,6 +27,7 @@ export const settings = texts("settings", {
     stickers: "Stickers",
     invites: "Invites",
     bots: "Bots",
+    webhooks: "Webhooks",
     bans: "Bans",
     audit: "Audit log",
   },

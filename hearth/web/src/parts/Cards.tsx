@@ -17,7 +17,7 @@ import { Icon } from "../ui/Icon.tsx";
 import { follow, navigate } from "../ui/router.ts";
 import { attempt } from "../ui/toast.tsx";
 import styles from "./Cards.module.css";
-import { Face, PrivateFace } from "./Face.tsx";
+import { AppMark, AuthorFace, PrivateFace } from "./Face.tsx";
 import { firstLine, plainText } from "./plainText.ts";
 
 export default function Cards(props: { links: (LinkedInvite | LinkedPlace)[] }): JSX.Element {
@@ -180,10 +180,10 @@ function MessageCard(props: { channel: Channel; id: Id }): JSX.Element {
           const name = () => authorName(props.channel.guild_id, found().author);
           return (
             <Card
-              face={<Face id={found().author.id} guildId={props.channel.guild_id} size={44} />}
+              face={<AuthorFace author={found().author} guildId={props.channel.guild_id} size={44} />}
               title={
                 <>
-                  <bdi>{name()}</bdi> <span class={styles.where}>{nameOf(props.channel)}</span>
+                  <bdi>{name()}</bdi> <AppMark author={found().author} /> <span class={styles.where}>{nameOf(props.channel)}</span>
                 </>
               }
               text={firstLine(found(), props.channel.guild_id)}

@@ -101,7 +101,7 @@ function Entry(props: { channel: Channel }): JSX.Element {
     list.push({ text: shell.notifications, icon: "bell", run: () => openDialog({ kind: "notify", guildId: props.channel.guild_id, channelId: props.channel.id }) });
     if (manage() && canStep(props.channel, -1)) list.push({ text: text.up, icon: "up", apart: true, run: () => moveStep(props.channel, -1) });
     if (manage() && canStep(props.channel, 1)) list.push({ text: text.down, icon: "down", run: () => moveStep(props.channel, 1) });
-    if (manage() || may(props.channel, "MANAGE_ROLES")) {
+    if (manage() || may(props.channel, "MANAGE_ROLES") || may(props.channel, "MANAGE_WEBHOOKS")) {
       list.push({ text: text.edit, icon: "gear", apart: true, run: () => openDialog({ kind: "edit", channelId: props.channel.id }) });
     }
     return list;

@@ -24,6 +24,7 @@ const SetStatus = lazy(() => import("./dialogs/SetStatus.tsx"));
 const EditFolder = lazy(() => import("./dialogs/EditFolder.tsx"));
 const Remind = lazy(() => import("./dialogs/Remind.tsx"));
 const Reactors = lazy(() => import("./dialogs/Reactors.tsx"));
+const AboutWebhook = lazy(() => import("./webhooks/AboutWebhook.tsx"));
 const Keys = lazy(() => import("./dialogs/Keys.tsx"));
 const Share = lazy(() => import("./share/Share.tsx"));
 
@@ -69,6 +70,9 @@ export function Dialogs(): JSX.Element {
         <Match when={of("folder")}>{(asked) => <EditFolder folderId={asked().folderId} onClose={closeDialog} />}</Match>
         <Match when={of("remind")}>{(asked) => <Remind message={asked().message} onClose={closeDialog} />}</Match>
         <Match when={of("reactors")}>{(asked) => <Reactors message={asked().message} emoji={asked().emoji} onClose={closeDialog} />}</Match>
+        <Match when={of("webhook")} keyed>
+          {(asked) => <AboutWebhook message={asked.message} onClose={closeDialog} />}
+        </Match>
         <Match when={of("share")}>{(asked) => <Share shared={asked().shared} onClose={closeDialog} />}</Match>
         <Match when={of("keys")}>
           <Keys onClose={closeDialog} />

@@ -1,11 +1,13 @@
 // The picture of a user, and of a DM or group.
 import { type JSX, Show } from "solid-js";
 import { avatarUrl, groupIconUrl } from "../core/cdn.ts";
-import { type Channel, ChannelType } from "../core/types.ts";
+import { type Channel, ChannelType, isWebhook, type User } from "../core/types.ts";
+import { messages as words } from "../i18n/messages.ts";
 import { channelName } from "../store/channels.ts";
-import { nameIn } from "../store/guilds.ts";
+import { authorName, nameIn } from "../store/guilds.ts";
 import { statusOf, users } from "../store/users.ts";
 import { Avatar } from "../ui/Avatar.tsx";
+import styles from "./Message.module.css";
 
 export function Face(props: { id: string; guildId?: string; size?: number; status?: boolean }): JSX.Element {
   return (
@@ -17,6 +19,23 @@ export function Face(props: { id: string; guildId?: string; size?: number; statu
       status={props.status ? statusOf(props.id) : undefined}
     />
   );
+}
+
+/** The picture of a message's author. */
+export function AuthorFace(props: { author: User; guildId?: string; size?: number }): JSX.Element {
+  return (
+    <Avatar
+      id={props.author.id}
+      name={authorName(props.guildId, props.author)}
+      src={avatarUrl((!isWebhook(props.author) && users[props.author.id]) || props.author)}
+      size={props.size}
+    />
+  );
+}
+
+/** Tells a webhook from a member with the same name. */
+export function AppMark(props: { author: User }): JSX.Element {
+  return <>{isWebhook(props.author) && <span class={styles.bot}>{words.app}</span>}</>;
 }
 
 export function PrivateFace(props: { channel: Channel; size: number }): JSX.Element {

@@ -15,7 +15,7 @@ import { readGuilds } from "./reading.ts";
 import styles from "./GuildHead.module.css";
 
 /** Each of these permissions gives access to a part of the settings. */
-const SETTINGS: Permission[] = ["MANAGE_GUILD", "MANAGE_ROLES", "BAN_MEMBERS", "VIEW_AUDIT_LOG", "CREATE_GUILD_EXPRESSIONS", "MANAGE_GUILD_EXPRESSIONS"];
+const SETTINGS: Permission[] = ["MANAGE_GUILD", "MANAGE_ROLES", "MANAGE_WEBHOOKS", "BAN_MEMBERS", "VIEW_AUDIT_LOG", "CREATE_GUILD_EXPRESSIONS", "MANAGE_GUILD_EXPRESSIONS"];
 
 export function GuildHead(props: { guild: Guild }): JSX.Element {
   const [menu, setMenu] = createSignal<Spot | null>(null);

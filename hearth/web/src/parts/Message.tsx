@@ -2,7 +2,7 @@
 import { type Accessor, createMemo, createSignal, type JSX, untrack } from "solid-js";
 import { createdMs } from "../core/snowflake.ts";
 import { clockTime, full, stamp } from "../core/time.ts";
-import { type Channel, MessageFlag, type Message as MessageObject } from "../core/types.ts";
+import { type Channel, isWebhook, type Message as MessageObject, MessageFlag } from "../core/types.ts";
 import { messages as words } from "../i18n/messages.ts";
 import { authorName, colourIn } from "../store/guilds.ts";
 import { messages } from "../store/messages.ts";
@@ -15,7 +15,8 @@ import { atPointer, below, Menu, type Spot } from "../ui/Menu.tsx";
 import { longPress } from "../ui/press.ts";
 import { reachedByKey, reachedByTouch } from "../ui/reached.ts";
 import { Used } from "./AnswerHosts.tsx";
-import { Face } from "./Face.tsx";
+import { openDialog } from "./dialogs.ts";
+import { AuthorFace } from "./Face.tsx";
 import styles from "./Message.module.css";
 import { MessageBody } from "./MessageBody.tsx";
 import { isWrittenByPerson, menuOf, runKey } from "./messageMenu.ts";
@@ -74,7 +75,8 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
   };
   const openAt = (x: number, y: number) => !menu() && open(atPointer(x, y));
   const pressed = longPress(openAt);
-  const profile = (event: MouseEvent & { currentTarget: Element }) => showProfile(author().id, guildId, event.currentTarget);
+  const profile = (event: MouseEvent & { currentTarget: Element }) =>
+    isWebhook(author()) ? openDialog({ kind: "webhook", message: message() }) : showProfile(author().id, guildId, event.currentTarget);
   const keys = (event: KeyboardEvent) => {
     if (event.ctrlKey || event.metaKey || event.altKey || moveInside(article, event) || event.target !== article) return;
     // After a click, letters are text for the composer.
@@ -93,13 +95,13 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
     </div>
   );
   const sign = !written && <Icon class={styles.sign} name={systemSign(untrack(message))} size={18} />;
-  const botMark = bot && <span class={styles.bot}>{words.bot}</span>;
+  const botMark = bot && <span class={styles.bot}>{isWebhook(untrack(author)) ? words.app : words.bot}</span>;
   const named = () => props.head && written;
   const beside = createMemo(() => (!written ? "" : props.head ? "face" : over() ? "time" : ""));
   const besideShown = (what: string) =>
     what === "face" ? (
       <button type="button" class={styles.face} tabindex="-1" aria-hidden="true" onClick={profile}>
-        <Face id={author().id} guildId={guildId} />
+        <AuthorFace author={author()} guildId={guildId} />
       </button>
     ) : (
       what && (

@@ -10,7 +10,7 @@ import { authorName } from "../store/guilds.ts";
 import { setPanel } from "../store/place.ts";
 import { IconButton } from "../ui/Button.tsx";
 import { Icon, type IconName } from "../ui/Icon.tsx";
-import { Face } from "./Face.tsx";
+import { AppMark, AuthorFace } from "./Face.tsx";
 import { type Marker, Markdown } from "./Markdown.tsx";
 import { Stickers } from "./Stickers.tsx";
 import styles from "./Panel.module.css";
@@ -86,8 +86,9 @@ export function MessageCard(
         <p class="soft small cut">{own.where}</p>
       </Show>
       <p class={styles.who}>
-        <Face id={author().id} guildId={guildId()} size={24} />
+        <AuthorFace author={author()} guildId={guildId()} size={24} />
         <b class="cut">{name()}</b>
+        <AppMark author={author()} />
         <time class="soft small">{stamp(createdMs(own.message.id), Date.now())}</time>
       </p>
       <Show when={own.message.content || own.message.components?.length || !(own.message.attachments.length || own.message.sticker_items?.length)}>

@@ -2,9 +2,9 @@
 import { type JSX, Show } from "solid-js";
 import type { Message } from "../core/types.ts";
 import { messages as words } from "../i18n/messages.ts";
-import { nameIn } from "../store/guilds.ts";
+import { authorName } from "../store/guilds.ts";
 import { messages } from "../store/messages.ts";
-import { Face } from "./Face.tsx";
+import { AppMark, AuthorFace } from "./Face.tsx";
 import styles from "./Message.module.css";
 import { firstLine } from "./plainText.ts";
 
@@ -15,13 +15,14 @@ export function ReplyBar(props: { message: Message; guildId?: string; onJump: (i
     <div class={styles.reply}>
       <Show when={original()} fallback={<span class={styles.gone}>{words.replyGone}</span>}>
         {(found) => {
-          const name = () => nameIn(props.guildId, found().author.id);
+          const name = () => authorName(props.guildId, found().author);
           const text = () => firstLine(found(), props.guildId);
           return (
             <button type="button" onClick={() => props.onJump(id())}>
               <span class="unseen">{words.replyTo}</span>
-              <Face id={found().author.id} guildId={props.guildId} size={18} />
+              <AuthorFace author={found().author} guildId={props.guildId} size={18} />
               <bdi class={styles.by}>{name()}</bdi>
+              <AppMark author={found().author} />
               <span class="cut" dir="auto">
                 {text()}
               </span>

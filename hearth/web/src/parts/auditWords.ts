@@ -6,16 +6,17 @@ import type { AuditChange, AuditEntry, Id } from "../core/types.ts";
 import { audit as text } from "../i18n/audit.ts";
 import { channelName, channels } from "../store/channels.ts";
 import { guilds, nameIn, roles } from "../store/guilds.ts";
+import { users } from "../store/users.ts";
 import { span } from "./durations.ts";
 import { wordsOf } from "./permissionWords.ts";
 
 /** The actions that the log can be filtered by, in the order of the menu. */
-const ORDER = [1, 10, 11, 12, 13, 14, 15, 20, 22, 23, 24, 25, 28, 80, 81, 82, 30, 31, 32, 40, 41, 42, 60, 61, 62, 90, 91, 92, 72, 73, 74, 75, 121] as const;
+const ORDER = [1, 10, 11, 12, 13, 14, 15, 20, 22, 23, 24, 25, 28, 80, 81, 82, 30, 31, 32, 40, 41, 42, 50, 51, 52, 60, 61, 62, 90, 91, 92, 72, 73, 74, 75, 121] as const;
 export const ACTIONS: [value: string, text: string][] = ORDER.map((type) => [String(type), text.kinds[type]]);
 
 /** Values that say nothing about something that was created or deleted. */
 const NOTHING = new Set<string>([text.no, text.noColour, text.off, text.unlimited]);
-const SILENT = new Set(["type", "uses", "inviter_id", "flags", "code", "id", "format_type"]);
+const SILENT = new Set(["type", "uses", "inviter_id", "flags", "code", "id", "format_type", "token_replaced", "application_id"]);
 
 function value(entry: AuditEntry, key: string, pick: "old_value" | "new_value"): unknown {
   return entry.changes?.find((one) => one.key === key)?.[pick];
@@ -88,6 +89,12 @@ export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(entry
       return deeds.inviteChanged({ by, code });
     case 42:
       return deeds.inviteRevoked({ by, code });
+    case 50:
+      return deeds.webhookCreated({ by, name: target(entry) });
+    case 51:
+      return (value(entry, "token_replaced", "new_value") ? deeds.webhookReplaced : deeds.webhookChanged)({ by, name: users[id ?? ""]?.username ?? target(entry) });
+    case 52:
+      return deeds.webhookDeleted({ by, name: target(entry) });
     case 60:
       return deeds.emojiCreated({ by, name: target(entry) });
     case 61:

@@ -20,6 +20,7 @@ export type Asked =
   | { kind: "status" }
   | { kind: "folder"; folderId: number }
   | { kind: "remind"; message: Message }
+  | { kind: "webhook"; message: Message }
   | { kind: "keys" }
   | { kind: "share"; shared: Shared }
   | { kind: "reactors"; message: Message; emoji?: Emoji };

@@ -2,7 +2,7 @@
 import { createSignal } from "solid-js";
 import * as actions from "../actions/messages.ts";
 import { textOf } from "../core/components.ts";
-import { type Channel, type Emoji, type Id, type Message, MessageFlag } from "../core/types.ts";
+import { type Channel, type Emoji, type Id, isWebhook, type Message, MessageFlag } from "../core/types.ts";
 import { messages as words } from "../i18n/messages.ts";
 import { channels, may } from "../store/channels.ts";
 import { dismissMessage } from "../store/ephemeral.ts";
@@ -106,6 +106,7 @@ export function menuOf(message: Message, of: Channel, row: Element): MenuItem[] 
   }
   if (textOf(message)) list.push({ text: words.copyText, icon: "copy", run: () => void copy(textOf(message)) });
   if (isEphemeral(message)) return [...list, { text: words.dismiss, icon: "close", run: () => dismissMessage(message) }];
+  if (isWebhook(message.author)) list.push({ text: words.webhook, icon: "key", run: () => openDialog({ kind: "webhook", message }) });
   list.push({ text: words.copyLink, icon: "link", run: () => void copy(linkTo(message, of.guild_id)) });
   if (can.remove) list.push({ text: words.delete, icon: "trash", bad: true, apart: true, run: can.remove });
   return list;

@@ -18,6 +18,8 @@ import { attempt } from "../ui/toast.tsx";
 import styles from "./Settings.module.css";
 import own from "./AuditLog.module.css";
 
+const WEBHOOK_CHANGED = 51;
+
 export default function AuditLog(props: { guildId: Id }): JSX.Element {
   const [who, setWho] = createSignal("");
   const [what, setWhat] = createSignal("");
@@ -56,8 +58,9 @@ export default function AuditLog(props: { guildId: Id }): JSX.Element {
         if (entry?.guild_id !== props.guildId) return;
         note([entry]);
         if (fits(entry) && !entries().some((one) => one.id === entry.id)) setEntries([entry, ...entries()]);
-        // A page of entries brings the names of its people.
-        if (entry.user_id && !users[entry.user_id]) void attempt(() => readAudit(props.guildId, { user_id: entry.user_id ?? undefined }));
+        // A page of entries brings the names of its people and webhooks.
+        const ids = [entry.user_id, entry.action_type === WEBHOOK_CHANGED && entry.target_id];
+        if (ids.some((id) => id && !users[id])) void attempt(() => readAudit(props.guildId, { user_id: entry.user_id ?? undefined }));
       },
       { defer: true },
     ),

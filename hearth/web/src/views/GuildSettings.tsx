@@ -7,6 +7,7 @@ import { inviteLink } from "../core/setup.ts";
 import type { Id, Invite } from "../core/types.ts";
 import { community as text } from "../i18n/community.ts";
 import { locale } from "../i18n/index.ts";
+import { settings } from "../i18n/settings.ts";
 import { mayIn } from "../store/channels.ts";
 import { guilds } from "../store/guilds.ts";
 import { userName } from "../store/users.ts";
@@ -26,6 +27,7 @@ const Roles = lazy(() => import("./Roles.tsx"));
 const Bots = lazy(() => import("./Bots.tsx"));
 const Emojis = lazy(() => import("./Emojis.tsx"));
 const Stickers = lazy(() => import("./Stickers.tsx"));
+const WebhookList = lazy(() => import("../parts/webhooks/WebhookList.tsx"));
 const AuditLog = lazy(() => import("./AuditLog.tsx"));
 
 export default function GuildSettings(props: { guildId: Id; tab: string }): JSX.Element {
@@ -63,6 +65,14 @@ export default function GuildSettings(props: { guildId: Id; tab: string }): JSX.
         </Match>
         <Match when={props.tab === "invites"}>
           <Invites guildId={props.guildId} />
+        </Match>
+        <Match when={props.tab === "webhooks"}>
+          <div class={styles.section}>
+            <h1>{settings.communityTabs.webhooks}</h1>
+            <Suspense>
+              <WebhookList guildId={props.guildId} />
+            </Suspense>
+          </div>
         </Match>
         <Match when={props.tab === "bans"}>
           <Bans guildId={props.guildId} />

@@ -53,6 +53,7 @@ const GUILD_TABS: [tab: string, name: string, icon: IconName, needs?: Permission
   ["stickers", text.communityTabs.stickers, "sticker"],
   ["invites", text.communityTabs.invites, "mail", ["MANAGE_GUILD"]],
   ["bots", text.communityTabs.bots, "bot", ["MANAGE_GUILD"]],
+  ["webhooks", text.communityTabs.webhooks, "link", ["MANAGE_WEBHOOKS"]],
   ["bans", text.communityTabs.bans, "lock", ["BAN_MEMBERS"]],
   ["audit", text.communityTabs.audit, "clock", ["VIEW_AUDIT_LOG"]],
 ];

@@ -1,8 +1,8 @@
 // The bar above the composer that names the person whose message gets a reply.
 import { type JSX, Show } from "solid-js";
-import type { Id } from "../../core/types.ts";
+import { type Id, isWebhook } from "../../core/types.ts";
 import { composer } from "../../i18n/composer.ts";
-import { nameIn } from "../../store/guilds.ts";
+import { authorName } from "../../store/guilds.ts";
 import { replyingTo, setReplyingTo } from "../../store/place.ts";
 import { myId } from "../../store/session.ts";
 import { IconButton } from "../../ui/Button.tsx";
@@ -13,11 +13,11 @@ export function Replying(props: { guildId?: Id; ping: boolean; onPing: (on: bool
   return (
     <Show when={replyingTo()}>
       {(message) => {
-        const name = () => nameIn(props.guildId, message().author.id);
+        const name = () => authorName(props.guildId, message().author);
         return (
           <div class={styles.replying}>
             <span class="cut grow">{composer.reply.to({ name: <bdi>{name()}</bdi> })}</span>
-            <Show when={message().author.id !== myId()}>
+            <Show when={message().author.id !== myId() && !isWebhook(message().author)}>
               <button type="button" class={styles.ping} aria-pressed={props.ping} aria-label={composer.reply.mentions({ name: name() })} onClick={() => props.onPing(!props.ping)}>
                 <Icon name="at" size={16} /> {props.ping ? composer.reply.on : composer.reply.off}
               </button>

@@ -1,10 +1,11 @@
 // Suggestions for search filters, and the filters that typed text means.
 import { begunFilter, dayAt, dayIn, type Filter, type Kind, KINDS } from "../../core/search.ts";
 import { longDate } from "../../core/time.ts";
-import { type Channel, ChannelType, type Id } from "../../core/types.ts";
+import { type Channel, ChannelType, type Id, isWebhook } from "../../core/types.ts";
 import { search } from "../../i18n/search.ts";
 import { channelName, channels, isPrivate, isWritten, may } from "../../store/channels.ts";
 import { members, nameIn } from "../../store/guilds.ts";
+import { messages } from "../../store/messages.ts";
 import { myId } from "../../store/session.ts";
 import { userName, users } from "../../store/users.ts";
 import { best } from "../complete.ts";
@@ -30,6 +31,12 @@ const DAYS: [days: number, words: string][] = [
 const DAY_MS = 86_400_000;
 
 const midday = (day: string) => new Date(`${day}T12:00`).getTime();
+
+/** Return the webhooks that wrote the loaded messages of a guild. */
+function webhooksIn(guildId: Id): Set<Id> {
+  const theirs = Object.values(messages).filter((one) => isWebhook(one.author) && channels[one.channel_id]?.guild_id === guildId);
+  return new Set(theirs.map((one) => one.author.id));
+}
 
 /** Return a filter as a person reads it, such as "from: bob". */
 export function wordsOf(filter: Filter, guildId: Id | undefined): string {
@@ -69,6 +76,7 @@ function values(kind: Kind, typed: string, channel: Channel): Choice[] {
     case "from":
     case "mentions": {
       const ids = guildId ? Object.keys(members[guildId] ?? {}) : [...(channel.recipient_ids ?? []), myId()];
+      if (kind === "from" && guildId) ids.push(...webhooksIn(guildId));
       const found = best(ids, typed, (id) => [nameIn(guildId, id), userName(users[id]), users[id]?.username ?? ""]);
       return found.map((id) => made(id, nameIn(guildId, id), users[id]?.username ?? "", id));
     }

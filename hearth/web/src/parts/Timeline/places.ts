@@ -2,7 +2,7 @@
 import { type Accessor, createComputed, createMemo, createSignal, onCleanup, untrack } from "solid-js";
 import { createdMs } from "../../core/snowflake.ts";
 import { dayOf } from "../../core/time.ts";
-import { type Id, MessageFlag } from "../../core/types.ts";
+import { type Id, isWebhook, MessageFlag } from "../../core/types.ts";
 import { messages } from "../../store/messages.ts";
 import { outgoingIn } from "../../store/outbox.ts";
 import { isKeptUnread } from "../../store/reads.ts";
@@ -28,7 +28,10 @@ export function rowPlaces(channelId: Id, shown: Accessor<string[]>, newAfter: Ac
     const at = createdMs(key);
     // An ephemeral message is never unread, like the person's own.
     if (message && message.flags & MessageFlag.EPHEMERAL) return { key, author: myId(), at, day: dayOf(at), alone: true };
-    return message && { key, author: message.author.id, at, day: dayOf(at), alone: message.type !== 0 };
+    if (!message) return undefined;
+    // A webhook with another name or picture begins a new group.
+    const { id, username, avatar } = message.author;
+    return { key, author: isWebhook(message.author) ? `${id} ${avatar} ${username}` : id, at, day: dayOf(at), alone: message.type !== 0 };
   };
   const places = createMemo<Map<string, Place>>((before) => {
     const next = new Map<string, Line>();

@@ -1,5 +1,5 @@
-// Settings of a channel or category: name, topic, slow mode, region, link previews and permissions.
-import { createSignal, type JSX, lazy, onMount, Show, Suspense } from "solid-js";
+// Settings of a channel or category: name, topic, slow mode, region, link previews, permissions and webhooks.
+import { createMemo, createSignal, type JSX, lazy, onMount, Show, Suspense } from "solid-js";
 import { changeChannel, voiceRegions } from "../../actions/guilds.ts";
 import { ChannelType, type Id } from "../../core/types.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
@@ -13,14 +13,17 @@ import { draftOf } from "../drafts.ts";
 import { askToDeleteChannel } from "../questions.ts";
 
 const Overwrites = lazy(() => import("../Overwrites.tsx"));
+const WebhookList = lazy(() => import("../webhooks/WebhookList.tsx"));
 
 const text = dialogs.channel;
+
+type Tab = "overview" | "permissions" | "webhooks";
 
 const SLOW_S = [5, 10, 30, 60, 300, 3600];
 
 export default function EditChannel(props: { channelId: Id; onClose: () => void }): JSX.Element {
   const channel = () => channels[props.channelId];
-  const [tab, setTab] = createSignal<"overview" | "permissions">("overview");
+  const [tab, setTab] = createSignal<Tab>("overview");
   const name = draftOf(`${props.channelId}.name`, () => channel()?.name ?? "");
   const topic = draftOf(`${props.channelId}.topic`, () => channel()?.topic ?? "");
   const slow = draftOf(`${props.channelId}.slow`, () => String(channel()?.rate_limit_per_user ?? 0));
@@ -41,6 +44,11 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
   };
   const category = () => channel()?.type === ChannelType.CATEGORY;
   const manage = () => may(channel(), "MANAGE_CHANNELS");
+  const hasWebhooks = createMemo(() => !category() && may(channel(), "MANAGE_WEBHOOKS"));
+  const tabs = (): [Tab, string][] => {
+    const hooks: [Tab, string][] = hasWebhooks() ? [["webhooks", text.webhooks]] : [];
+    return [["overview", text.overview], ["permissions", text.permissions], ...hooks];
+  };
   const slowModes = (): [string, string][] => {
     const all = [...new Set([...SLOW_S, Number(slow())])].filter(Boolean).sort((a, b) => a - b);
     return [["0", text.off], ...all.map((each): [string, string] => [String(each), span(each)])];
@@ -78,10 +86,12 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
             </Show>
           }
         >
-          <Choice plain label={text.settings} value={tab()} options={[["overview", text.overview], ["permissions", text.permissions]]} onChange={setTab} />
+          <Choice plain label={text.settings} value={tab()} options={tabs()} onChange={setTab} />
           <Show when={tab() === "overview"} fallback={
             <Suspense>
-              <Overwrites channelId={props.channelId} />
+              <Show when={tab() === "webhooks"} fallback={<Overwrites channelId={props.channelId} />}>
+                <WebhookList guildId={one().guild_id as Id} channelId={props.channelId} />
+              </Show>
             </Suspense>
           }>
             <TextField label={dialogs.name} maxlength="100" disabled={!manage()} value={name()} onInput={(event) => name.set(event.currentTarget.value)} />

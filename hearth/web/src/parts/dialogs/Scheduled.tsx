@@ -10,7 +10,7 @@ import { later } from "../../i18n/later.ts";
 import { messages as words } from "../../i18n/messages.ts";
 import { scheduled as text } from "../../i18n/scheduled.ts";
 import { channelName, channels, isPrivate } from "../../store/channels.ts";
-import { nameIn } from "../../store/guilds.ts";
+import { authorName } from "../../store/guilds.ts";
 import { messages } from "../../store/messages.ts";
 import { reasonOf, type ScheduledMessage, scheduled } from "../../store/scheduled.ts";
 import { Button } from "../../ui/Button.tsx";
@@ -73,7 +73,7 @@ function Entry(props: { one: ScheduledMessage; onEdit: () => void; onRemove: () 
   };
   const reply = () => {
     const to = messages[props.one.reply_to ?? ""];
-    return to ? text.reply({ name: nameIn(channels[props.one.channel_id]?.guild_id, to.author.id) }) : text.replyElsewhere;
+    return to ? text.reply({ name: authorName(channels[props.one.channel_id]?.guild_id, to.author) }) : text.replyElsewhere;
   };
   return (
     <>

@@ -1,0 +1,110 @@
+// Stands in for the profile of a webhook: where a message came from, and the remedies for a leaked address.
+import { createSignal, type JSX, onMount, Show } from "solid-js";
+import { deleteMessagesOf, getWebhook, replaceAddress } from "../../actions/webhooks.ts";
+import { reasonOf, Refusal } from "../../core/refusal.ts";
+import type { Message } from "../../core/types.ts";
+import type { Webhook } from "../../core/webhooks.ts";
+import { webhooks as text } from "../../i18n/webhooks.ts";
+import { channels, may } from "../../store/channels.ts";
+import { userName, users } from "../../store/users.ts";
+import { Button } from "../../ui/Button.tsx";
+import { Dialog } from "../../ui/Dialog.tsx";
+import { SelectField } from "../../ui/Field.tsx";
+import { attempt, say } from "../../ui/toast.tsx";
+import { confirm } from "../dialogs.ts";
+import { span } from "../durations.ts";
+import { Address, placeOf, Summary } from "./pieces.tsx";
+import styles from "./webhooks.module.css";
+
+const UNKNOWN_WEBHOOK = 10015;
+const SPANS_S = [3600, 86_400, 604_800];
+
+export default function AboutWebhook(props: { message: Message; onClose: () => void }): JSX.Element {
+  const { author, application_id, channel_id } = props.message;
+  const [webhook, setWebhook] = createSignal<Webhook>();
+  const [fault, setFault] = createSignal("");
+  onMount(() => {
+    if (!may(channels[channel_id], "MANAGE_WEBHOOKS")) return;
+    getWebhook(author.id).then(setWebhook, (failure) => {
+      setFault(failure instanceof Refusal && failure.code === UNKNOWN_WEBHOOK ? text.about.gone : reasonOf(failure));
+    });
+  });
+  // An application has the ID of its bot.
+  const app = () => users[application_id ?? ""];
+  return (
+    <Dialog title={author.username} intro={text.about.intro} onClose={props.onClose}>
+      <Show when={app()}>{(bot) => <p>{text.about.app({ name: userName(bot()) })}</p>}</Show>
+      <Show when={fault()}>
+        <p role="status">{fault()}</p>
+      </Show>
+      <Show when={webhook()}>{(one) => <Remedies webhook={one()} onReplaced={setWebhook} />}</Show>
+    </Dialog>
+  );
+}
+
+function Remedies(props: { webhook: Webhook; onReplaced: (webhook: Webhook) => void }): JSX.Element {
+  const [replaced, setReplaced] = createSignal(false);
+  const [busy, setBusy] = createSignal(false);
+  const [seconds, setSeconds] = createSignal(3600);
+  let part!: HTMLDivElement;
+  // The text above the button says what happens, so no question follows.
+  const replace = async () => {
+    setBusy(true);
+    setReplaced(await attempt(async () => props.onReplaced(await replaceAddress(props.webhook.id))));
+    setBusy(false);
+    part.querySelector<HTMLElement>("button")?.focus();
+  };
+  const clean = () => {
+    const { id, name, channel_id } = props.webhook;
+    confirm({
+      title: text.clean.title({ name }),
+      text: text.clean.text({ channel: placeOf(channel_id), time: span(seconds()) }),
+      action: text.clean.action,
+      run: async () => say(text.clean.done({ count: await deleteMessagesOf(id, seconds()) })),
+    });
+  };
+  return (
+    <>
+      <div class={styles.origin}>
+        <Summary webhook={props.webhook} withChannel />
+      </div>
+      <div ref={part} class={styles.part}>
+        <Show
+          when={replaced()}
+          fallback={
+            <>
+              <h3>{text.about.leaked}</h3>
+              <p class="soft">{text.about.remedy}</p>
+              <div>
+                <Button kind="bad" icon="key" busy={busy()} onClick={() => void replace()}>
+                  {text.replace.action}
+                </Button>
+              </div>
+            </>
+          }
+        >
+          <p role="status">
+            <b>{text.replace.done}</b>
+          </p>
+          <Address webhook={props.webhook} />
+        </Show>
+      </div>
+      <Show when={may(channels[props.webhook.channel_id], "MANAGE_MESSAGES")}>
+        <div class={styles.part}>
+          <h3>{text.clean.heading}</h3>
+          <div class={styles.line}>
+            <SelectField
+              label={text.clean.label}
+              options={SPANS_S.map((each) => [String(each), span(each)])}
+              value={String(seconds())}
+              onChange={(event) => setSeconds(Number(event.currentTarget.value))}
+            />
+            <Button icon="trash" onClick={clean}>
+              {text.clean.action}
+            </Button>
+          </div>
+        </div>
+      </Show>
+    </>
+  );
+}
