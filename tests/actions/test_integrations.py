@@ -1,5 +1,6 @@
 """Bots that people add: their role, their removal, and the cap at the person who added them."""
 
+import json
 from typing import Any
 
 import pytest
@@ -17,7 +18,7 @@ from hearth.core.models.roles import Role
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.permissions import ALL, P, explain, has_message_access, resolve
 from hearth.core.visibility import message_access, sight
-from hearth.core.wire import timestamp
+from hearth.core.wire import encode, timestamp
 from hearth.world.gate import call
 from tests.actions.house import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, House
 from tests.actions.oauth import (
@@ -48,6 +49,10 @@ async def test_adding_a_bot_creates_its_role_and_integration(house: House) -> No
     query = link("bot+applications.commands", permissions=P.KICK_MEMBERS | P.BAN_MEMBERS)
     await answer(house, ANN, query, guild_id=GUILD, permissions=P.KICK_MEMBERS)
     added = ["GUILD_ROLE_CREATE", "GUILD_MEMBER_ADD", "INTEGRATION_CREATE"]
+    (event,) = [e for commit in house.commits for e in commit.tell if e.name == added[-1]]
+    told = json.loads(encode(event.data(await house.entry.home(GUILD))))
+    assert told.pop("guild_id") == str(GUILD)
+    assert reply_faults("list_guild_integrations", [told]) == []
     assert house.told() == [*added, "GUILD_INTEGRATIONS_UPDATE", AUDIT, AUDIT, AUDIT]
     role = await role_of_bot(house)
     assert role is not None

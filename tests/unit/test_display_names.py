@@ -18,7 +18,7 @@ assert MODULES
 
 NOT_SHOWN = {
     "add_group_dm_user", "create_guild_emoji", "update_guild_emoji", "create_guild_sticker",
-    "update_guild_sticker",
+    "update_guild_sticker", "create_application_emoji", "update_application_emoji",
 }  # fmt: skip
 """Operations whose names follow different rules."""
 

@@ -64,6 +64,7 @@ These differences are intended:
 - Presences in IDENTIFY and opcode 3 are never refused. The page on events says how they are read.
 - Webhooks have the further field `last_used_at` for those who manage them.
 - Applications are installed in guilds only, so commands work there and in DMs with their bot.
+- Bots turn on their privileged intents without a review, whatever their size.
 - A modal can be submitted for an hour. The components of an ephemeral message work for a day.
 - Code 20024 means that registration is closed. Only people's clients can get it.
 - Parameters that Hearth does not support yet are refused with code 40006. They are listed below.
@@ -166,6 +167,10 @@ def test_each_working_operation_is_tested(name: str) -> None:
 def test_no_core_operation_is_missing() -> None:
     missing = {name for name, facts in DISCORD.items() if facts["class"] == "CORE"} - {*OPERATIONS}
     assert missing <= COMING
+
+
+def test_no_operation_for_bots_is_missing() -> None:
+    assert {name for name, facts in DISCORD.items() if facts["class"] == "BOT"} <= {*OPERATIONS}
 
 
 def test_operations_that_libraries_call_exist() -> None:
