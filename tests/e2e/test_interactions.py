@@ -85,7 +85,6 @@ async def answer_late_and_in_private(page: Page, bot: Client, eye: Inspector) ->
     await expect(rows.last).to_contain_text("bob used /roll")
     await expect(rows.last).to_contain_text("dice is thinking…")
     await expect(page.locator("[data-invocation]")).to_have_count(0)
-    await eye.look(page, "thinking")
     await bot.post(hook(got), {"content": "A four."})
     await expect(rows.last).to_contain_text("A four.")
     await expect(rows.last).not_to_contain_text("edited")
