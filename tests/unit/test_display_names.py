@@ -19,6 +19,8 @@ assert MODULES
 NOT_SHOWN = {
     "add_group_dm_user", "create_guild_emoji", "update_guild_emoji", "create_guild_sticker",
     "update_guild_sticker", "create_application_emoji", "update_application_emoji",
+    "create_application_command", "update_application_command",
+    "create_guild_application_command", "update_guild_application_command",
 }  # fmt: skip
 """Operations whose names follow different rules."""
 
