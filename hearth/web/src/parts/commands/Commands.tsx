@@ -86,6 +86,8 @@ export default function Commands(props: Props): JSX.Element {
     key(event) {
       if (!found().length && !waiting()) return false;
       const entry = list.current();
+      // The list closes first, or it could take the focus with it.
+      if (event.key === "Tab" && event.shiftKey) setFocused(false);
       if (event.key === "Escape") setDismissed(true);
       else if ((event.key === "Enter" || (event.key === "Tab" && entry)) && !event.shiftKey) entry && choose(entry);
       else if (!list.move(event)) return false;
@@ -136,6 +138,7 @@ export default function Commands(props: Props): JSX.Element {
         <List
           label={words.list}
           of={list}
+          tabindex={0}
           status={waiting() ? words.loading : undefined}
           heading={(entry, before) => !typed() && entry.botId !== before?.botId && botName(entry.botId)}
           onChoose={choose}

@@ -56,6 +56,8 @@ export function List<T>(props: {
   of: Navigation<T>;
   /** Says why the list is empty or incomplete. */
   status?: string;
+  /** A list that scrolls must be reachable by Tab, unless its field is a combobox. */
+  tabindex?: number;
   heading?: (row: T, before: T | undefined) => string | false;
   onChoose: (row: T) => void;
   children: (row: T) => JSX.Element;
@@ -74,7 +76,7 @@ export function List<T>(props: {
         id={LIST_ID}
         aria-label={props.label}
         hidden={!props.of.shown().length}
-        tabindex="-1"
+        tabindex={props.tabindex ?? -1}
         onScroll={() => list.scrollHeight - list.scrollTop < 2 * list.clientHeight && props.of.showMore()}
       >
         <For each={props.of.shown()}>
