@@ -7,6 +7,7 @@ import pytest
 from tests.conformance.discord_js.conftest import INSTALLED, JS
 from tests.conformance.examples.conftest import HERE, Stage, installed
 from tests.conformance.examples.members import is_private, text
+from tests.harness import PASSWORD
 
 BOTS = HERE / "bots"
 
@@ -26,8 +27,15 @@ async def order(stage: Stage) -> None:
     assert is_private(receipt)
 
 
-async def test_discord_py(stage: Stage) -> None:
-    stage.python("discord.py", BOTS / "with_discord_py.py")
+async def test_discord_py_with_a_bot_that_a_member_creates_and_adds(stage: Stage) -> None:
+    ann = stage.ann
+    stage.bot_id = (await ann.call("POST", "/applications", {"name": "Waiter"}))["id"]
+    reset = await ann.call(
+        "POST", f"/applications/{stage.bot_id}/bot/reset", {"password": PASSWORD}
+    )
+    link = f"/oauth2/authorize?client_id={stage.bot_id}&scope=bot&permissions=0"
+    await ann.call("POST", link, {"authorize": True, "guild_id": stage.guild_id})
+    stage.python("discord.py", BOTS / "with_discord_py.py", DISCORD_TOKEN=reset["token"])
     await order(stage)
 
 
