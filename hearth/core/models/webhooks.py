@@ -113,25 +113,25 @@ class WebhookCleanup(Struct, kw_only=True):
     seconds: Annotated[int, Meta(ge=1, le=604_800)]
 
 
-class ThreadQuery(Struct, kw_only=True):
+class ThreadQuery(Struct, frozen=True, kw_only=True):
     """Query of the operations with a token. discord.py sends an empty `thread_id`."""
 
     thread_id: Snowflake | Literal[""] | None = None
 
 
-class WaitQuery(ThreadQuery, kw_only=True):
+class WaitQuery(ThreadQuery, frozen=True, kw_only=True):
     """Query of the operations that post. Without `wait`, execute_webhook returns no message."""
 
     wait: bool | None = None
 
 
-class EditQuery(ThreadQuery, kw_only=True):
+class EditQuery(ThreadQuery, frozen=True, kw_only=True):
     """Query of update_webhook_message."""
 
     with_components: bool | None = None
 
 
-class ExecuteQuery(WaitQuery, kw_only=True):
+class ExecuteQuery(WaitQuery, frozen=True, kw_only=True):
     """Query of execute_webhook."""
 
     with_components: bool | None = None

@@ -1,6 +1,7 @@
 """Reads a request's body: JSON, a urlencoded form, or multipart with `payload_json` and files."""
 
 from collections.abc import AsyncIterator
+from functools import lru_cache
 from typing import Any, get_origin
 from urllib.parse import parse_qsl
 
@@ -25,6 +26,8 @@ CONTENT_TYPE_INVALID = "CONTENT_TYPE_INVALID"
 MOST_PARTS = 100
 """Maximum parts of a multipart body: ten files, and the fields of the largest form."""
 
+KEPT_QUERY_LENGTH = 64
+"""Maximum length of the queries that are decoded only once. Their forms must be frozen."""
 
 Files = tuple[Upload, ...]
 
@@ -62,6 +65,20 @@ async def read_body(
             raise _bad_type("form is not UTF-8") from None
         return _from_fields(operation, fields), ()
     raise _bad_type("Expected \"Content-Type\" header to be one of {'application/json'}.")
+
+
+def read_query(request: web.BaseRequest, operation: Operation) -> Any:
+    """Return the request's query as the operation's form. Raises 50035."""
+    assert operation.query is not None
+    text = request.rel_url.raw_query_string
+    if operation.query.__struct_config__.frozen and len(text) <= KEPT_QUERY_LENGTH:
+        return _kept_query(operation.query, text)
+    return decode_query(operation.query, request.query)
+
+
+@lru_cache(256)
+def _kept_query(form: type[Struct], text: str) -> Struct:
+    return decode_query(form, MultiDict(parse_qsl(text, keep_blank_values=True)))
 
 
 async def _whole(request: web.BaseRequest, most: int) -> bytes:

@@ -37,7 +37,10 @@ def is_ordinary(request: web.BaseRequest) -> bool:
 
 
 class JsonReply(web.StreamResponse):
-    """JSON as the response to an ordinary request. `lines` are further headers."""
+    """JSON as the response to an ordinary request. `lines` are further headers.
+
+    The status 204 has an empty body, and no headers that describe one.
+    """
 
     def __init__(self, status: int, body: bytes, lines: str) -> None:
         super().__init__(status=status)
@@ -52,8 +55,9 @@ class JsonReply(web.StreamResponse):
         if transport is None or transport.is_closing():
             raise ConnectionResetError("the client is gone")
         last = "" if self._keep_alive else "Connection: close\r\n"
+        length = f"Content-Length: {len(self._json)}\r\n" if self._json else ""
         head = (
-            f"{_start(self._status)}{self._lines}Content-Length: {len(self._json)}\r\n"
+            f"{_start(self._status)}{self._lines}{length}"
             f"Date: {rfc822_formatted_time()}\r\n{last}\r\n"
         )
         transport.write(head.encode() + self._json)
@@ -68,7 +72,5 @@ class JsonReply(web.StreamResponse):
 @lru_cache
 def _start(status: int) -> str:
     """Return the lines that all replies with this status begin with."""
-    return (
-        f"HTTP/1.1 {status} {HTTPStatus(status).phrase}\r\n"
-        f"Server: {SERVER_SOFTWARE}\r\nContent-Type: {JSON}\r\n"
-    )
+    kind = "" if status == 204 else f"Content-Type: {JSON}\r\n"
+    return f"HTTP/1.1 {status} {HTTPStatus(status).phrase}\r\nServer: {SERVER_SOFTWARE}\r\n{kind}"

@@ -33,14 +33,14 @@ from hearth.core.errors import (
 )
 from hearth.core.limits import Limit
 from hearth.core.operations import ANONYMOUS, OPERATIONS, File, Operation, Principal
-from hearth.core.wire import decode_query, encode
+from hearth.core.wire import encode
 from hearth.edge.addresses import own_ipv4
 from hearth.edge.metrics import CONTENT_TYPE, Metrics
 from hearth.net.gateway.connection import Connection, Gateway
 from hearth.net.gateway.upgrade import read_handshake, take_over
 from hearth.net.proxies import FORWARDED_FOR, Proxies, counted_as, is_here, plain
 from hearth.net.rest import oauth, qr, unsubscribe
-from hearth.net.rest.bodies import read_body
+from hearth.net.rest.bodies import read_body, read_query
 from hearth.net.rest.files import Files
 from hearth.net.rest.reference import DOCUMENTS, unchanging
 from hearth.net.rest.refusals import note_request
@@ -287,7 +287,7 @@ class Rest:
         async def read(check: Check) -> Sent:
             sent = Sent(reason=_reason(request))
             if operation.query is not None:
-                sent.query = decode_query(operation.query, request.query)
+                sent.query = read_query(request, operation)
             if operation.body is not None:
                 sent.body, sent.uploads = await read_body(
                     self.world, operation.scope.sender(who, params), request, operation, check
@@ -304,6 +304,8 @@ class Rest:
 
         reply = await call(self.world, operation, who, params, read=read)
         if operation.status == 204 or reply.value is None:
+            if is_ordinary(request):
+                return JsonReply(204, b"", limit_lines(reply.limit, self.world.clock.wall()))
             return self._respond(204, None, limit=reply.limit)
         if isinstance(reply.value, File):
             return await self._files.download(
