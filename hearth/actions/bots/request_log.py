@@ -61,8 +61,7 @@ def note_refusal(
     )
     waiting = world.applications.refusals
     if application_id not in waiting:
-        with suppress(RuntimeError):  # The process is stopping.
-            world.tasks.start(_store_soon(world, application_id), name="request-log")
+        asyncio.get_running_loop().call_later(GATHER_S, _start_storing, world, application_id)
     waiting[application_id] = merged([refusal, *waiting.get(application_id, ())])
 
 
@@ -71,9 +70,13 @@ def _short(text: str) -> str:
     return text[:MOST_CHARACTERS].encode(errors="replace").decode().replace("\0", "?")
 
 
-async def _store_soon(world: World, application_id: int) -> None:
-    """Store what this process notes for an application. If storage fails, it is dropped."""
-    await asyncio.sleep(GATHER_S)
+def _start_storing(world: World, application_id: int) -> None:
+    with suppress(RuntimeError):  # The process is stopping.
+        world.tasks.start(_store(world, application_id), name="request-log")
+
+
+async def _store(world: World, application_id: int) -> None:
+    """Store what this process has noted for an application. If storage fails, it is dropped."""
     refusals = world.applications.refusals.pop(application_id, ())
     if refusals:
         with suppress(Refused):
