@@ -5,6 +5,7 @@ from typing import Any
 
 import pytest
 
+from hearth.actions.people.accounts import make_link
 from hearth.core.errors import (
     BANNED,
     BOTS_ONLY,
@@ -23,6 +24,7 @@ from hearth.core.models.oauth import SCOPES
 from hearth.core.models.users import User
 from hearth.core.operations import OPERATIONS
 from hearth.world.gate import call
+from tests.actions.accounts import PASSWORD, do, join, operate
 from tests.actions.house import ANN, BOB, CAT, GUILD, MODS, House
 from tests.actions.oauth import (
     APP,
@@ -227,6 +229,28 @@ async def test_a_revocation_ends_all_codes_and_tokens(house: House, end: str) ->
     assert [await use(house, each) for each in (one, two, others)] == [False, False, True]
     assert await error_of(house, form("authorization_code", code=code)) == "invalid_grant"
     assert not (await house.call("get_oauth2_request", BOB, query=query))["authorized"]
+
+
+@pytest.mark.parametrize("way", ["change", "link", "recovery"])
+async def test_a_person_who_takes_back_their_account_ends_all_grants(
+    house: House, way: str
+) -> None:
+    await application(house)
+    session = await join(house, "dan")
+    who = await house.entry.tokens.authenticate(session)
+    assert who is not None
+    made, others = await tokens(house, who.user_id, "openid"), await tokens(house, BOB, "openid")
+    if way == "change":
+        wish = {"password": PASSWORD, "new_password": "another horse"}
+        await do(house, session, "update_my_user", wish)
+    elif way == "link":
+        link = await make_link(house.owner, "reset", who.user_id)
+        wish = {"token": link.partition("#reset=")[2], "password": "another horse"}
+        await do(house, None, "reset_password", wish)
+    else:
+        await operate(house, "recover_user", {"user": "dan", "remove": {"passkeys": True}})
+    assert [await use(house, each) for each in (made, others)] == [False, True]
+    assert await error_of(house, form("refresh_token", refresh_token=made["refresh_token"]))
 
 
 @pytest.mark.parametrize("suspended", [BOB, APP])

@@ -51,7 +51,7 @@ async def remove_ways_in(here: OfUser, body: Removal) -> None:
     world, user_id = here.world, int(here.params["user_id"])
     directory = world.directory
     tokens = await directory.tokens_of(user_id)
-    gone: list[Noun] = [*tokens]
+    gone: list[Noun] = [*tokens, *await directory.authorizations(user_id)]
     if body.passkeys:
         gone += await directory.passkeys(user_id)
     if body.identities:

@@ -359,4 +359,5 @@ async def set_password(here: OfUser, body: NewPassword) -> None:
     mailed = [each for each in await mailed_resets(world, user_id) if each.hash != link.hash]
     credential = Credential(user_id=user_id, password_hash=body.password_hash)
     beside = [credential, *ended(world, tokens)]
-    await world.commit(here.home, [], [link, *mailed, *tokens], [], beside)
+    granted = await world.directory.authorizations(user_id)
+    await world.commit(here.home, [], [link, *mailed, *tokens, *granted], [], beside)

@@ -183,6 +183,8 @@ async def update_my_user(here: SignedIn, body: MyUserPatch) -> PrivateUserObject
     try:
         if body.new_password:
             beside.append(await make_credential(me, body.new_password))
+            # Somebody who had the account can have authorized an application of their own.
+            delete += await world.directory.authorizations(me)
             token = await renew_token(here, save=save, beside=beside, tell=tell, delete=delete)
             # Encode the user again: events for other sessions must not have the token.
             shown = await my_user(world, me, user=user, account=account, email=email)
