@@ -1,5 +1,6 @@
 """Bots that people add: their role, their removal, and the cap at the person who added them."""
 
+import asyncio
 import json
 from typing import Any
 
@@ -11,6 +12,7 @@ from hearth.core.errors import (
     MISSING_ACCESS,
     MISSING_PERMISSIONS,
     OAUTH2_REFUSED,
+    UNKNOWN_APPLICATION,
     UNKNOWN_INTEGRATION,
     USERS_ONLY,
 )
@@ -260,6 +262,21 @@ async def test_the_cap_reaches_the_webhooks_that_a_bot_created(house: House) -> 
     await house.call("execute_webhook", NOBODY, {"content": "x"}, **at)
     await let_mods_manage(house)
     await house.refused(MISSING_PERMISSIONS, "execute_webhook", NOBODY, {"content": "x"}, **at)
+
+
+async def test_a_bot_rests_from_commands_until_somebody_takes_it_over(house: House) -> None:
+    await capped_administrator(house)
+    wish = {"name": "ping", "description": "Pong"}
+    made = await house.call("create_application_command", APP, wish, application_id=APP)
+    data = {"id": made["id"], "version": made["version"]}
+    run = {"type": 2, "application_id": APP, "channel_id": TEXT, "data": data}
+    await house.call("ban_user_from_guild", ANN, user_id=CAT, **HERE)
+    house.told()
+    await house.refused(UNKNOWN_APPLICATION, "create_interaction", BOB, run)
+    await house.call("take_over_guild_bot", ANN, user_id=APP, **HERE)
+    await house.call("create_interaction", BOB, run)
+    await asyncio.sleep(0)
+    assert "INTERACTION_CREATE" in house.told()
 
 
 async def test_the_cap_outlasts_the_account_and_only_administrators_lift_it(house: House) -> None:

@@ -38,7 +38,9 @@ class Resolved(Struct, kw_only=True):
 
 
 def is_installed(snapshot: Snapshot, application_id: int) -> bool:
-    """Return whether an application is in a guild or in a private channel."""
+    """Return whether an application is in a guild or in a private channel, and may answer."""
+    if snapshot.is_stranded(application_id):
+        return False
     return application_id in snapshot.members or application_id in snapshot.integrations
 
 

@@ -50,7 +50,7 @@ async def _bots(here: InGuild, applications: list[Application]) -> list[GuildBot
         {*(each.bot_id for each in applications), *(each.user_id for each in stored.values())}
     )
     roles = {role.bot_id: str(role.id) for role in snapshot.roles.values() if role.managed}
-    sponsors, now = snapshot.sponsors(), world.wall_ms()
+    now = world.wall_ms()
     found: list[GuildBotObject] = []
     for application in applications:
         bot_id = application.bot_id
@@ -69,7 +69,7 @@ async def _bots(here: InGuild, applications: list[Application]) -> list[GuildBot
                 role_id=roles.get(bot_id),
                 permissions=str(has),
                 withheld=str(own & ~has),
-                stranded=is_member and sponsors.get(bot_id, bot_id) not in snapshot.members,
+                stranded=snapshot.is_stranded(bot_id),
             )
         )
     return found

@@ -89,6 +89,13 @@ class Snapshot(Struct, kw_only=True):
             return {}
         return {bot_id: each.user_id for bot_id, each in self.integrations.items()}
 
+    def is_stranded(self, bot_id: int) -> bool:
+        """Return whether a member is a capped bot whose sponsor has left."""
+        added = self.integrations.get(bot_id)
+        if added is None or not self.the_guild.bots_capped:
+            return False
+        return bot_id in self.members and added.user_id not in self.members
+
 
 class GuildObject(Struct, gc=False, kw_only=True):
     """A guild in replies and events. Features that Hearth lacks have empty values."""

@@ -13,7 +13,7 @@ export const interactions = texts("interactions", {
   onlyYou: "Only you can see this.",
   dismissMessage: "Dismiss message",
   code: {
-    10002: "This bot is no longer here.",
+    10002: "This bot is no longer here, or the person who added it has left.",
     10008: "This message was deleted or has expired.",
     10062: "This form has expired. Copy your text and open the form again.",
   },
