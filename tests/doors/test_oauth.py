@@ -128,6 +128,27 @@ async def test_a_browser_at_the_route_of_the_api_reaches_the_page(server: Server
         assert [*page.url.query.values()] == ["1", "bot identify", "a&b\r\n"]
 
 
+async def test_other_sites_reach_the_routes_of_oauth2_only(server: Server) -> None:
+    async def ask(method: str, path: str, **headers: str) -> tuple[int, str | None]:
+        async with browser.request(method, server.url + path, headers=headers) as answer:
+            return answer.status, answer.headers.get("Access-Control-Allow-Origin")
+
+    async with aiohttp.ClientSession(headers={"Origin": "https://dashboard.example"}) as browser:
+        assert await ask("GET", "/.well-known/openid-configuration") == (200, "*")
+        assert await ask("GET", "/api/oauth2/keys") == (200, "*")
+        assert await ask("GET", "/api/users/@me") == (401, "*")
+        assert await ask("GET", "/api/gateway") == (200, None)
+        for method, path, expected in (
+            ("POST", "/oauth2/token", (204, "*")),
+            ("GET", "/users/@me", (204, "*")),
+            ("PATCH", "/users/@me", (405, None)),
+            ("POST", "/oauth2/authorize", (405, None)),
+            ("POST", "/auth/login", (405, None)),
+        ):
+            wish = {"Access-Control-Request-Method": method}
+            assert await ask("OPTIONS", f"/api{path}", **wish) == expected
+
+
 async def test_a_capped_bot_stops_hearing_what_its_sponsor_loses(den: Den) -> None:
     ann, bob, bot, guild = den.ann, den.bob, await new_bot(den), f"/guilds/{den.guild}"
     wish = {"name": "staff", "permissions": P.MANAGE_GUILD}

@@ -9,6 +9,7 @@ import pytest
 from playwright.async_api import Browser, expect
 
 from hearth.core.permissions import P
+from tests.actions.test_oauth import PKCE, VERIFIER
 from tests.e2e.people import CHROMIUM, WITHIN_MS, Reader
 from tests.e2e.test_screens import AXE, Inspector
 from tests.harness import Client, Server
@@ -106,3 +107,36 @@ async def test_a_person_authorizes_limits_and_removes_a_bot(
     await page.get_by_text("You haven't authorized any application").wait_for()
     assert inspector.faults == []
     assert ann.faults == []
+
+
+async def test_a_page_of_another_site_logs_a_person_in_by_a_popup(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    # Another name of this machine makes another site.
+    site = f"{server.url.replace('127.0.0.1', 'localhost')}/healthz"
+    id = server.operate("create_bot", {"username": "Panel", "owner": "ann"})["application_id"]
+    await clients("ann").patch(f"/applications/{id}", {"redirect_uris": [site]})
+    query = {"client_id": id, "scope": "identify", "response_type": "code"}
+    async with await browser.new_context(service_workers="block") as context:
+        dashboard = await context.new_page()
+        await dashboard.goto(site)
+        link = f"{server.url}/oauth2/authorize?{urlencode(query | PKCE)}"
+        async with dashboard.expect_popup() as opened:
+            await dashboard.evaluate("link => { window.popup = open(link) }", link)
+        popup = await opened.value
+        await popup.get_by_label("Username", exact=True).wait_for()
+        await Reader(popup).log_in("ann")
+        await popup.get_by_role("button", name="Authorize").click()
+        await popup.wait_for_url(re.compile("/healthz"))
+        form = {"client_id": id, "grant_type": "authorization_code", "code_verifier": VERIFIER}
+        name = await dashboard.evaluate(
+            """async ([api, form]) => {
+              const code = new URLSearchParams(popup.location.search).get("code");
+              const post = { method: "POST", body: new URLSearchParams({ ...form, code }) };
+              const made = await (await fetch(`${api}/oauth2/token`, post)).json();
+              const headers = { Authorization: `Bearer ${made.access_token}` };
+              return (await (await fetch(`${api}/users/@me`, { headers })).json()).username;
+            }""",
+            [f"{server.url}/api", form],
+        )
+    assert name == "ann"

@@ -1,11 +1,11 @@
-"""The parts of OAuth2 that belong to HTTP: the Bearer scheme, a redirect and discovery."""
+"""The parts of OAuth2 that belong to HTTP: the Bearer scheme, CORS, a redirect and discovery."""
 
 from aiohttp import web
 
 from hearth.actions.oauth.openid import discovery
-from hearth.core.operations import Principal
+from hearth.core.operations import Operation, Principal
 from hearth.core.wire import encode
-from hearth.net.rest.replies import JSON
+from hearth.net.rest.replies import JSON, JsonReply
 from hearth.world import bearers
 from hearth.world.world import World
 
@@ -17,6 +17,33 @@ TOKEN_ROUTES = frozenset({"create_oauth2_token", "revoke_oauth2_token"})
 
 NO_STORE = {"Cache-Control": "no-store", "Pragma": "no-cache"}
 """Headers of the replies of these operations (RFC 6749, 5.1)."""
+
+ANY_SITE = {"Access-Control-Allow-Origin": "*"}
+"""Lets pages of other sites read a reply. Hearth has no cookies that a browser would add."""
+
+
+def is_for_other_sites(operation: Operation) -> bool:
+    """Return whether a dashboard that runs in a browser needs the operation."""
+    name = operation.name
+    return bool(operation.oauth) or name in TOKEN_ROUTES or name == "get_public_keys"
+
+
+def share(response: web.StreamResponse) -> None:
+    """Let pages of other sites read a reply."""
+    if isinstance(response, JsonReply):
+        response.add_headers(ANY_SITE)
+    else:
+        response.headers.update(ANY_SITE)
+
+
+def preflight(operation: Operation) -> web.Response:
+    """Tell a browser that pages of other sites may call the operation."""
+    allowed = {
+        "Access-Control-Allow-Methods": operation.method,
+        "Access-Control-Allow-Headers": "Authorization, *",
+        "Access-Control-Max-Age": "7200",
+    }
+    return web.Response(status=204, headers=ANY_SITE | allowed)
 
 
 async def bearer_of(world: World, header: str) -> Principal | None:
@@ -39,4 +66,4 @@ def to_page(request: web.BaseRequest) -> web.Response:
 def discovered(world: World) -> web.Response:
     """Return the discovery document of OpenID Connect."""
     body = encode(discovery(world.settings.origin))
-    return web.Response(body=body, headers={"Content-Type": JSON})
+    return web.Response(body=body, headers={"Content-Type": JSON, **ANY_SITE})

@@ -4,6 +4,7 @@ aiohttp's own response collects, checks and joins its headers one by one, which 
 the time of a message. No header here has text from a client, so none needs a check.
 """
 
+from collections.abc import Mapping
 from functools import lru_cache
 from http import HTTPStatus
 
@@ -47,6 +48,10 @@ class JsonReply(web.StreamResponse):
         self._keep_alive = True
         self._json = body
         self._lines = lines
+
+    def add_headers(self, headers: Mapping[str, str]) -> None:
+        """Add headers that have no text from a client."""
+        self._lines += "".join(f"{name}: {value}\r\n" for name, value in headers.items())
 
     async def prepare(self, request: web.BaseRequest) -> AbstractStreamWriter | None:
         """Write the whole response, and wait while the client reads nothing."""

@@ -147,7 +147,9 @@ class Rest:
         self._public = public_url
         self._count = count
         self._files = Files(world)
-        self._routes = Routes([*OPERATIONS.values(), *UNSUPPORTED.values()])
+        every = [*OPERATIONS.values(), *UNSUPPORTED.values()]
+        self._routes = Routes(every)
+        self._for_other_sites = {each.name for each in every if oauth.is_for_other_sites(each)}
         self._urls: dict[str, str] = {}
 
     def request(
@@ -176,6 +178,8 @@ class Rest:
         now = self.world.clock.now
         start = now()
         response, name = await self._answer(request)
+        if name in self._for_other_sites:
+            oauth.share(response)
         if self.leaving and not response.prepared:
             response.force_close()
         self.metrics.request(name, response.status, now() - start)
@@ -192,6 +196,11 @@ class Rest:
                     return unchanging(matched[2]).answer(request), name
                 if oauth.is_browser(matched[2], request):
                     return oauth.to_page(request), name
+                if request.method == "OPTIONS":
+                    asked = request.headers.get("Access-Control-Request-Method", "OPTIONS")
+                    operation, _ = self._find(asked, matched[1], matched[2])
+                    if oauth.is_for_other_sites(operation):
+                        return oauth.preflight(operation), name
                 operation, values = self._find(request.method, matched[1], matched[2])
                 name = operation.name
                 return await self._api(request, operation, values), name

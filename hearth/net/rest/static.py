@@ -164,7 +164,11 @@ class Static:
         name = "/index.html" if VIEWS.match(path) else path
         found = self._files.get(name)
         if found is not None:
-            return found.answer(headers)
+            response = found.answer(headers)
+            if path.startswith("/oauth2/"):
+                # A dashboard that opens this page in a popup must still reach that window later.
+                response.headers["Cross-Origin-Opener-Policy"] = "unsafe-none"
+            return response
         if name == "/index.html":
             kind = {"Content-Type": _KINDS[".html"], "Cache-Control": "no-cache"}
             return web.Response(body=_MISSING, headers={**_PAGE, **kind})
