@@ -161,7 +161,7 @@ class Endpoint:
             self.key.verify(signature, headers["X-Signature-Timestamp"].encode() + body)
         except InvalidSignature:
             if request.path != "/careless":
-                return web.Response(status=401)
+                return web.Response(status=400 if request.path == "/hikari" else 401)
         got = json.loads(body)
         if got["type"] == 1:
             return web.json_response({"type": 2 if request.path == "/confused" else 1})
@@ -194,6 +194,7 @@ async def test_an_endpoint_must_prove_itself(den: Den, endpoint: Endpoint) -> No
     ):
         assert why in reason(await endpoint.choose(url)), url
     assert {*endpoint.paths} == {"/careless", "/confused", "/moved"}
+    assert (await endpoint.choose(f"{here}/hikari")).status == 200
     assert (await endpoint.choose(here)).body["interactions_endpoint_url"] == here
 
 

@@ -31,6 +31,9 @@ from hearth.world.world import World
 _LATER = (202, 204)
 """Statuses by which an endpoint says that it uses the callback route."""
 
+_REFUSING = (400, 401, 403)
+"""Statuses by which an endpoint refuses a wrong signature. hikari uses 400."""
+
 
 async def verify_endpoint(world: World, application: Application, url: str) -> None:
     """Refuse an address unless it answers a PING, and refuses one with a wrong signature."""
@@ -54,7 +57,7 @@ async def verify_endpoint(world: World, application: Application, url: str) -> N
         raise _invalid(f"The endpoint answered a PING with status {genuine.status} instead of 200.")
     if not _is_pong(genuine.json):
         raise _invalid('The endpoint must answer a PING with {"type": 1}.')
-    if forged.status != 401:
+    if forged.status not in _REFUSING:
         raise _invalid("The endpoint must answer a wrong signature with status 401.")
 
 

@@ -29,8 +29,11 @@ CRASH = re.compile(r"Traceback|panic|Exception|DiscordAPIError|Error:|^E \d|\[ER
 """Output with which the libraries report a fault and go on."""
 ENTRY = re.compile(r"^(?=(?:\[|[A-Z] )\d{4}-\d\d-\d\d )", re.MULTILINE)
 """The start of a log entry of discord.py or hikari."""
-UPDATES = "Cannot connect to host pypi.org"
-"""hikari and Red look for a newer version of themselves, and report that they have no network."""
+EXPECTED = re.compile(r"Cannot connect to host pypi\.org|Signature was forged")
+"""hikari and Red look for a newer version of themselves, and report that they have no network.
+
+hikari also reports the wrong signature with which the server tests an endpoint.
+"""
 
 _names = count()
 
@@ -173,7 +176,7 @@ class Stage:
             program.kill()
             sys.stdout.write(program.output)
             entries = ENTRY.split(program.output)
-            faults += [each for each in entries if CRASH.search(each) and UPDATES not in each]
+            faults += [each for each in entries if CRASH.search(each) and not EXPECTED.search(each)]
         for client in (self.ann, self.bob, self.bot):
             await client.close()
         self._cables.close()

@@ -1,20 +1,22 @@
 """With the lines of docs/bots.md, one small bot for each library takes an order."""
 
+import asyncio
 import re
 
 import pytest
 
 from tests.conformance.discord_js.conftest import INSTALLED, JS
 from tests.conformance.examples.conftest import HERE, Stage, installed
-from tests.conformance.examples.members import is_private, text
-from tests.harness import PASSWORD
+from tests.conformance.examples.members import PATIENCE_S, is_private, text
+from tests.harness import PASSWORD, until_yes
 
 BOTS = HERE / "bots"
 
 
-async def order(stage: Stage) -> None:
+async def order(stage: Stage, *, gateway: bool = True) -> None:
     """Use the command with its suggestions, then the button, then the modal."""
-    await stage.online()
+    if gateway:
+        await stage.online()
     ann, bob = stage.ann, stage.bob
     assert await bob.suggestions("order", {"dish": "Pea"}) == ["Pea soup"]
     offer = await bob.run("order", {"dish": "Soup", "guest": ann.id})
@@ -47,6 +49,18 @@ async def test_discord_js(stage: Stage) -> None:
 async def test_hikari(stage: Stage) -> None:
     stage.python("hikari", BOTS / "with_hikari.py")
     await order(stage)
+
+
+@pytest.mark.soak
+async def test_hikari_by_http(stage: Stage) -> None:
+    stage.python("hikari", BOTS / "with_hikari_by_http.py")
+    endpoint = {"interactions_endpoint_url": stage.publish(8080)}
+
+    async def is_saved() -> bool:
+        return (await stage.bot.patch("/applications/@me", endpoint)).status == 200
+
+    await asyncio.wait_for(until_yes(is_saved), PATIENCE_S)
+    await order(stage, gateway=False)
 
 
 @pytest.mark.soak
