@@ -13,9 +13,10 @@ from typing import Protocol
 import msgspec
 from msgspec import Struct
 
+from hearth.core.components.stored import files_in
 from hearth.core.ids import MAX_ID
 from hearth.core.models.attachments import Attachment
-from hearth.core.models.messages import Message
+from hearth.core.models.messages import Message, MessageFlag
 from hearth.core.models.search import ChannelSearchQuery, Hits
 from hearth.core.previews import own_files
 from hearth.core.words import stands_alone, words
@@ -147,7 +148,7 @@ def document(
     embeds = [] if message.embeds is None else _decode(message.embeds)
     texts = [message.text]
     if message.attachments:
-        texts += [file.title or file.filename for file in own_files(message)]
+        texts += [file.title or file.filename for file in _shown_files(message)]
     for embed in embeds:
         texts += _embed_texts(embed)
     found = dict.fromkeys(_tags(message, home, author_type, embeds))
@@ -159,6 +160,13 @@ def document(
     kept = words(text)
     kept += _joined(text)
     return Document(message.id, message.channel_id, " ".join(found), " ".join(kept))
+
+
+def _shown_files(message: Message) -> Sequence[Attachment]:
+    """Return the author's files that readers see. In version 2, a component must name them."""
+    if message.flags & MessageFlag.IS_COMPONENTS_V2:
+        return files_in(message.components, message.attachments)
+    return own_files(message)
 
 
 def _joined(text: str) -> Iterator[str]:
@@ -210,7 +218,7 @@ def _tags(message: Message, home: int, author_type: str, embeds: list[_Embed]) -
     yield from _link_tags(message.text)
     for embed in embeds:
         yield from _embed_tags(embed)
-    for file in own_files(message) if message.attachments else ():
+    for file in _shown_files(message) if message.attachments else ():
         yield from _file_tags(file)
     if message.stickers:
         yield "hsticker"

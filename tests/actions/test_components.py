@@ -151,6 +151,17 @@ async def test_texts_mention_notify_and_are_found(house: House) -> None:
     assert (await edit(house, quiet, components=[*words, row(button())]))["mentions"] == []
 
 
+async def test_search_finds_only_the_files_that_a_layout_shows(house: House) -> None:
+    files = [
+        await sent(house, part=f"files[{at}]", filename=name)
+        for at, name in enumerate(("menu.txt", "spare.txt"))
+    ]
+    body = {"components": [file("attachment://menu.txt")], "flags": V2}
+    shown = await house.call("create_message", BOB, body, channel_id=TEXT, uploads=files)
+    assert await found(house, content="menu") == [int(shown["id"])]
+    assert await found(house, content="spare") == []
+
+
 async def test_components_need_the_message_content_intent(house: House) -> None:
     house.principals[CAT] = Principal(kind="bot", user_id=CAT, content=False)
     shown = await post(house, components=[text()], flags=V2)

@@ -2,7 +2,7 @@
 import { createEffect, createMemo, createSignal, For, type JSX, Match, on, onCleanup, Show, Switch } from "solid-js";
 import { find } from "../../actions/search.ts";
 import { asksAnything, marker, MOST, PAGE, type Sort } from "../../core/search.ts";
-import type { Channel, Message } from "../../core/types.ts";
+import { type Channel, type Message, MessageFlag } from "../../core/types.ts";
 import { common } from "../../i18n/common.ts";
 import { search as words } from "../../i18n/search.ts";
 import { channelName, channels, isPrivate } from "../../store/channels.ts";
@@ -119,7 +119,7 @@ export default function Search(props: { channel: Channel }): JSX.Element {
                             if (!(event.target as Element).closest("a, button, video, audio") && !getSelection()?.toString()) jumpTo(message);
                           }}
                         >
-                          <Attachments list={message.attachments} />
+                          <Attachments list={message.flags & MessageFlag.COMPONENTS_V2 ? [] : message.attachments} />
                           <Embeds list={message.embeds} guildId={props.channel.guild_id} text={message.content} />
                           <Button tabindex="-1" class={styles.jump} onClick={() => jumpTo(message)}>
                             {words.jump}
