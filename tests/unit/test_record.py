@@ -130,6 +130,8 @@ WRITTEN = {
     "message-v1-short.bin": PLAIN,
 }
 
+FIELDS = len(Message.__struct_fields__)
+
 # The current form begins with the fields of these. Add a file for each field that is appended.
 TODAY = {
     "message-v1-plain-call.bin",
@@ -154,11 +156,15 @@ def test_every_golden_file_is_tested():
 @pytest.mark.parametrize("name", sorted(TODAY))
 def test_the_current_form_is_unchanged(name: str):
     record, golden = encode(WRITTEN[name]), (GOLDEN / name).read_bytes()
-    fields = msgspec.msgpack.decode(golden[1:])
-    assert (
-        record[:1] + msgspec.msgpack.encode(msgspec.msgpack.decode(record[1:])[: len(fields)])
-        == golden
-    )
+    # The bytes differ only in the length of the array, and in a null for each newer field.
+    header = 3 if golden[1] == 0xDC else 1
+    newer = FIELDS - len(msgspec.msgpack.decode(golden[1:]))
+    assert record == golden[:1] + b"\xdc\x00%c" % FIELDS + golden[1 + header :] + b"\xc0" * newer
+
+
+def test_a_golden_file_has_the_last_field():
+    files = [msgspec.msgpack.decode((GOLDEN / name).read_bytes()[1:]) for name in TODAY]
+    assert any(len(fields) == FIELDS and fields[-1] is not None for fields in files)
 
 
 def test_a_longer_array_of_a_later_version_can_be_read():
