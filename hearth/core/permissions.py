@@ -305,13 +305,15 @@ def resolve(
     wall_ms: int,
     trace: list[Step] | None = None,
     capped: bool = True,
+    muted: bool = True,
 ) -> int:
     """Return the permissions of `member` in `channel`, or in the guild if `channel` is None.
 
     In a thread, SEND_MESSAGES has the value of SEND_MESSAGES_IN_THREADS, so one bit always says who
     may post. A category has only its own overwrites: its channels have copies of them (reference,
     "Permission syncing"). If `trace` is given, it receives every step; overwrites appear in the
-    order of the channel. Without `capped`, the sponsor of a bot does not count.
+    order of the channel. Without `capped`, the sponsor of a bot does not count. Without `muted`,
+    a member who cannot send messages keeps the permissions that depend on that.
     """
     guild = snapshot.guild
     user_id = member.user_id
@@ -403,7 +405,7 @@ def resolve(
             if trace is not None:
                 given, taken = (_SEND, 0) if may else (0, _SEND)
                 trace.append(Step(Rule.THREAD, channel.id, given, taken, _SEND_IN_THREADS))
-        if not bits & _SEND:
+        if not bits & _SEND and muted:
             bits &= ~_NEEDS_SEND
             if trace is not None:
                 trace.append(Step(Rule.MUTE, channel.id, 0, _NEEDS_SEND, _SEND))

@@ -16,6 +16,7 @@ from hearth.core.errors import (
     MISSING_ACCESS,
     MISSING_PERMISSIONS,
     NO_VOICE_MESSAGES,
+    SLOWMODE,
     UNKNOWN_APPLICATION,
     UNKNOWN_INTERACTION,
     UNKNOWN_MESSAGE,
@@ -489,6 +490,35 @@ async def test_a_modal_of_a_command_takes_files(play: Play) -> None:
     await refused(INVALID_FORM, play.answer(got, 6))
     metadata = (await play.say(got))["interaction_metadata"]
     assert metadata["triggering_interaction_metadata"]["name"] == "ping"
+
+
+async def test_a_modal_takes_files_in_a_read_only_channel(play: Play) -> None:
+    house, opener = play.house, await play.click(await play.buttons())
+    await play.answer(opener, 9, modal(label({"type": 19, "custom_id": "f"})))
+    parts = [{"type": 18, "component": {"custom_id": "f", "values": ["0"]}}]
+    data = {"id": opener["id"], "custom_id": "form", "components": parts}
+    await allow(house, P.VIEW_CHANNEL)
+    await refused(MISSING_PERMISSIONS, play.start(5, data, uploads=[await sent(house)]))
+    await allow(house, P.VIEW_CHANNEL | P.ATTACH_FILES)
+    got = await play.start(5, data, uploads=[await sent(house)])
+    assert len(got["data"]["resolved"]["attachments"]) == 1
+
+
+async def test_a_public_answer_to_a_command_counts_in_slow_mode(play: Play) -> None:
+    house, message, ping = play.house, await play.buttons(), await play.command()
+    await house.call("update_channel", ANN, {"rate_limit_per_user": 60}, channel_id=TEXT)
+    await play.start(2, ping)
+    await play.say(await play.start(2, ping), flags=EPHEMERAL)
+    got = await play.start(2, ping)
+    await play.say(got)
+    await refused(SLOWMODE, play.start(2, ping))
+    await refused(SLOWMODE, house.call("create_message", BOB, {"content": "Hi"}, channel_id=TEXT))
+    await play.say(await play.click(message))
+    await play.say(await play.start(2, ping, ANN))
+    await play.start(2, ping, ANN)
+    house.clock.seconds += 60
+    await play.follow(got)
+    await play.start(2, ping)
 
 
 async def test_autocomplete_gets_choices_and_nothing_else(play: Play) -> None:

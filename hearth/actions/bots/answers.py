@@ -19,6 +19,7 @@ from hearth.actions.messages.messages import (
     remove_message,
     send_edit,
     send_message,
+    use_turn,
 )
 from hearth.actions.messages.reading import message_of, page, readable
 from hearth.actions.webhooks.posting import Poster
@@ -172,6 +173,8 @@ async def send_answer(
     message = replace(message, id=here.world.make_id(), interaction=about)
     if is_ephemeral(message):
         return await send_ephemeral(here, interaction, message)
+    if original_id is None and message.type == MessageType.CHAT_INPUT_COMMAND:
+        use_turn(here, interaction.user_id)
     return await send_message(here, message, source)
 
 

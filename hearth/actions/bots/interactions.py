@@ -21,6 +21,7 @@ from hearth.actions.bots.interaction_objects import (
 from hearth.actions.bots.invocations import check_invocation
 from hearth.actions.messages.attachments import prepare
 from hearth.actions.messages.components import offered_in
+from hearth.actions.messages.messages import require_turn
 from hearth.actions.messages.reach import require_reachable
 from hearth.actions.messages.reading import message_of
 from hearth.core.components.uses import Use, check_submission, check_use
@@ -57,7 +58,7 @@ from hearth.core.models.interactions import MODAL_MS, Interaction
 from hearth.core.models.messages import Message, MessageFields
 from hearth.core.models.users import Application
 from hearth.core.operations import OPERATIONS, operation
-from hearth.core.permissions import P
+from hearth.core.permissions import P, resolve
 from hearth.core.seal import NONCE_BYTES
 from hearth.core.wire import encode
 from hearth.world.gate import call
@@ -211,9 +212,11 @@ async def _command(
             here.require(P.READ_MESSAGE_HISTORY)
             named.message = await message_for_bot(here, message_of(here, target_id), application.id)
     if isinstance(body, CommandRequest):
+        if command.type == SLASH_COMMAND:
+            require_turn(here)  # Only an answer that everybody sees uses the turn.
         here.limit("commands", COMMAND_RATE)
         if invocation.files:
-            ready, files = await _files(here, body.data.attachments)
+            ready, files = await _files(here, body.data.attachments, P.ATTACH_FILES)
             for each in invocation.files:
                 file = files.get(str(each.id))
                 if file is None:
@@ -253,7 +256,7 @@ async def _submission(here: InMessages, body: ModalRequest) -> _Checked:
         or created_ms(opened.id) + MODAL_MS < world.wall_ms()
     ):
         raise Refused(UNKNOWN_INTERACTION)
-    ready, files = await _files(here, body.data.attachments)
+    ready, files = await _files(here, body.data.attachments, _needed_for_modal_files(here))
     offered = offered_in(here, {number: file.id for number, file in files.items()})
     use = check_submission(msgspec.json.decode(opened.modal), body.data.components, offered)
     if use.files:
@@ -265,19 +268,30 @@ async def _submission(here: InMessages, body: ModalRequest) -> _Checked:
     return _Checked(data=use.data, named=named, message=message, trigger=trigger)
 
 
+def _needed_for_modal_files(here: InMessages) -> int:
+    """Return ATTACH_FILES, or 0 if the caller has it apart from a read-only channel.
+
+    Buttons that open a ticket or a report are usually in one. Only the bot gets the files.
+    """
+    if here.member is None:
+        return P.ATTACH_FILES
+    bits = resolve(here.snapshot, here.member, here.channel, here.world.wall_ms(), muted=False)
+    return P.ATTACH_FILES & ~bits
+
+
 def _named(use: Use, files: Sequence[Attachment] = ()) -> Resolved:
     used = [each for each in files if each.id in use.files]
     return Resolved(users=use.users, roles=use.roles, channels=use.channels, files=used)
 
 
 async def _files(
-    here: InMessages, wishes: list[AttachmentRequest] | None
+    here: InMessages, wishes: list[AttachmentRequest] | None, needs: int
 ) -> tuple[PreparedFiles, dict[str, Attachment]]:
     """Return the files of a request, also by their numbers. They belong to no message."""
     if wishes is None:
         numbers = (each.number for each in here.uploads)
         wishes = [AttachmentRequest(id=number) for number in numbers if number is not None]
-    ready = await prepare(here, MessageFields(attachments=wishes))
+    ready = await prepare(here, MessageFields(attachments=wishes), needs=needs)
     ready = replace(ready, rows=[replace(row, reader_id=here.who.user_id) for row in ready.rows])
     numbered = zip(enumerate(wishes), ready.files, strict=False)
     return ready, {str(at if wish.id is UNSET else wish.id): file for (at, wish), file in numbered}

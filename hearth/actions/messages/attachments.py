@@ -196,12 +196,15 @@ async def attach(
 
 
 async def prepare(
-    here: InChannel, body: MessageFields, before: Sequence[Attachment] = ()
+    here: InChannel,
+    body: MessageFields,
+    before: Sequence[Attachment] = (),
+    needs: int = P.ATTACH_FILES,
 ) -> PreparedFiles:
     """Return the attachments for a message that had those `before`, and what to store for them.
 
     If the body has no `attachments`, all earlier ones stay. Otherwise, only those that it names
-    stay. Uploaded files that it does not name come last. Refuses without ATTACH_FILES, with more
+    stay. Uploaded files that it does not name come last. Refuses new files without `needs`, more
     than ten files, and if the body names a file that does not exist.
     """
     if body.attachments is UNSET and not here.uploads:
@@ -227,7 +230,7 @@ async def prepare(
         raise invalid_form((("attachments",), "BASE_TYPE_MAX_LENGTH", text))
     new = [each[0] for each in files if isinstance(each, tuple)]
     if new:
-        here.require(P.ATTACH_FILES)
+        here.require(needs)
         await _has_room(here, sum(upload.size for upload in new))
     attachments = [_attachment(here, *each) if isinstance(each, tuple) else each for each in files]
     rows = [_row(here.channel.id, each, here.who.user_id) for each in attachments]

@@ -456,14 +456,27 @@ def _slow_down(here: InChannel) -> None:
 
     The message is sent in the same step of the event loop, so two at once cannot both pass.
     """
+    if here.channel.rate_limit_per_user and require_turn(here):
+        use_turn(here, here.who.user_id)
+
+
+def require_turn(here: InChannel) -> bool:
+    """Refuse a caller who has to wait in slow mode; return whether slow mode applies to them."""
     if not here.channel.rate_limit_per_user or here.who.kind == "bot":
-        return
+        return False
     if here.may(P.BYPASS_SLOWMODE):
-        return
+        return False
     now = here.world.clock.now()
-    key, per_s = (here.channel.id, here.who.user_id), here.channel.rate_limit_per_user
-    if wait_s := here.world.counters.slow_mode.use(key, 1, 1, now, per_s):
-        raise rate_limited(round(wait_s, 3), error=SLOWMODE)
+    if used := here.world.counters.slow_mode.get((here.channel.id, here.who.user_id), now):
+        raise rate_limited(round(used.ends - now, 3), error=SLOWMODE)
+    return True
+
+
+def use_turn(here: InChannel, user_id: int) -> None:
+    """Start a person's wait in slow mode, unless they wait already."""
+    if per_s := here.channel.rate_limit_per_user:
+        key, now = (here.channel.id, user_id), here.world.clock.now()
+        here.world.counters.slow_mode.use(key, 1, 1, now, per_s)
 
 
 def _reply(

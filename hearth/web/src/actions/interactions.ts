@@ -9,10 +9,12 @@ import { interactions as words } from "../i18n/interactions.ts";
 import { channels } from "../store/channels.ts";
 import { accepted, type Attempt, awaitOutcome, begin, closeModal, conclude, dismiss, fail, isBusy, modal, type Outcome } from "../store/interactions.ts";
 import { session } from "../store/session.ts";
-import { upload } from "./uploads.ts";
 
 /** The person's language, with the region that the browser names. */
 const LOCALE = navigator.languages.find((one) => one.split("-")[0] === language) ?? language;
+
+const SLOW_MODE = 20016;
+const UPLOAD_MS = 30 * 60_000;
 
 const newNonce = () => makeNonce(Date.now(), Math.random);
 
@@ -25,20 +27,29 @@ interface Sent {
   data: object;
 }
 
+/** Return a body with its files. They cannot go ahead as those of messages do: a read-only channel would refuse them. */
+function withFiles(body: Sent, files: File[]): FormData {
+  const form = new FormData();
+  const attachments = files.map((file, index) => ({ id: String(index), filename: file.name || "file" }));
+  form.set("payload_json", JSON.stringify({ ...body, data: { ...body.data, attachments } }));
+  files.forEach((file, index) => form.set(`files[${index}]`, file, file.name || "file"));
+  return form;
+}
+
+/** Slow mode can last for hours, so the person gets the command back instead of waiting. */
+function limited(_seconds: number, why: Refusal): void {
+  if (why.code === SLOW_MODE) throw why;
+}
+
 /** Send an interaction. Throws `Refusal`; otherwise the result has the promise of the bot's answer. */
 async function send(sent: Sent, files: File[] = [], signal?: AbortSignal): Promise<{ outcome: Promise<Outcome> }> {
-  const uploaded = async (file: File, index: number) => ({
-    id: String(index),
-    filename: file.name || "file",
-    uploaded_filename: await upload(sent.channel_id, file, () => {}, signal ?? new AbortController().signal),
-  });
-  const data = files.length ? { ...sent.data, attachments: await Promise.all(files.map(uploaded)) } : sent.data;
   const nonce = newNonce();
   // The answer can arrive before the reply to the request.
   const outcome = new Promise<Outcome>((done) => awaitOutcome(nonce, done));
   const place = { guild_id: channels[sent.channel_id]?.guild_id, session_id: session.sessionId, locale: LOCALE };
+  const body = { ...sent, ...place, nonce };
   try {
-    await request("POST", "/interactions", { body: { ...sent, ...place, data, nonce }, signal });
+    await request("POST", "/interactions", { signal, limited, ...(files.length ? { body: withFiles(body, files), timeoutMs: UPLOAD_MS } : { body }) });
   } catch (error) {
     conclude(nonce, { answered: false });
     throw error;

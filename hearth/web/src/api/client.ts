@@ -44,6 +44,8 @@ export interface Options {
   query?: Record<string, string | number | boolean | null | undefined | string[]>;
   signal?: AbortSignal;
   reason?: string;
+  /** Time for the whole request, if it has large files. */
+  timeoutMs?: number;
   /** Called when the server asks to wait for so many seconds, with its reason. */
   limited?: (seconds: number, why: Refusal) => void;
 }
@@ -76,7 +78,7 @@ export async function request<T = unknown>(method: string, path: string, options
     let reply: Response;
     let data: unknown = null;
     try {
-      const timeout = AbortSignal.timeout(TIMEOUT_MS);
+      const timeout = AbortSignal.timeout(options.timeoutMs ?? TIMEOUT_MS);
       const signal = options.signal ? AbortSignal.any([options.signal, timeout]) : timeout;
       reply = await fetch(url, { method, headers, body, signal, keepalive });
       if (reply.status !== 204) data = await reply.json();

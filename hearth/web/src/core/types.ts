@@ -271,7 +271,7 @@ export interface Message {
   /** The application whose bot or webhook sent the message. */
   application_id?: Id;
   /** The interaction that the message answers. Commands have a `name`. */
-  interaction_metadata?: { id: Id; type: number; user: User; name?: string; command_type?: number; triggering_interaction_metadata?: { name?: string; command_type?: number } };
+  interaction_metadata?: { id: Id; type: number; user: User; name?: string; command_type?: number; original_response_message_id?: Id; triggering_interaction_metadata?: { name?: string; command_type?: number } };
   /** People in the call that the message is about, and the time of its end. */
   call?: { participants: Id[]; ended_timestamp: string | null };
 }

@@ -5,6 +5,8 @@ import { channels, may } from "./channels.ts";
 import type { Reducers } from "./events.ts";
 import { myId } from "./session.ts";
 
+const COMMAND_ANSWER = 20;
+
 const [until, setUntil] = createStore<Record<Id, number>>({});
 
 /** Return the seconds between two messages of the person in a channel; 0 without slow mode. */
@@ -25,7 +27,9 @@ export function noteSlow(channelId: Id, ms: number): void {
 
 export const reducers: Reducers = {
   MESSAGE_CREATE(d: Message) {
-    const seconds = d.author.id === myId() ? (channels[d.channel_id]?.rate_limit_per_user ?? 0) : 0;
+    // The first answer to a slash command counts as a message of the person who ran it.
+    const asked = d.type === COMMAND_ANSWER && !d.interaction_metadata?.original_response_message_id ? d.interaction_metadata : undefined;
+    const seconds = (asked?.user ?? d.author).id === myId() ? (channels[d.channel_id]?.rate_limit_per_user ?? 0) : 0;
     if (seconds) noteSlow(d.channel_id, Date.now() + seconds * 1000);
   },
 };
