@@ -76,6 +76,8 @@ class Member:
         self.retries = 0
         """Number of interactions that the bot did not answer in time."""
         self._since = 0
+        self._used: str | None = None
+        """The message with the component that was used last. The bot can answer by an edit."""
         self._heart: asyncio.Task[None] | None = None
 
     async def connect(self) -> None:
@@ -253,6 +255,8 @@ class Member:
         assert self.client.gateway is not None
         request |= {"type": kind, "guild_id": self.guild_id, "channel_id": self.channel_id}
         request["session_id"] = self.client.gateway.session_id
+        if kind != MODAL:
+            self._used = request.get("message_id")
         deadline = time.monotonic() + PATIENCE_S
         while True:
             self.look_away()
@@ -279,7 +283,7 @@ class Member:
             if event["flags"] & LOADING:
                 return False
             cause = event.get("interaction_metadata", {}).get("id")
-            updated = kind != COMMAND and event in self.events("MESSAGE_UPDATE")
+            updated = event["id"] == self._used and event in self.events("MESSAGE_UPDATE")
             return cause == outcome["id"] or updated
 
         return await self.notices(answers, "INTERACTION_MODAL_CREATE", *MESSAGE_EVENTS)
