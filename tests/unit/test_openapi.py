@@ -14,6 +14,7 @@ from hearth.core.errors import ROWS, UNKNOWN_CHANNEL, Refused, invalid_form, rat
 from hearth.core.events.base import EVENTS
 from hearth.core.operations import OPERATIONS
 from hearth.core.wire import Bits, Snowflake, encode
+from hearth.net.rest.oauth import TOKEN_ROUTES
 from hearth.net.rest.openapi import document
 from hearth.net.rest.reference import page
 from hearth.net.rest.schemas import Schemas
@@ -47,7 +48,8 @@ def test_each_operation_is_described_completely(name: str) -> None:
     assert in_path == re.findall(r"{(\w+)}", operation.path)
     assert str(operation.status) in shown["responses"]
     assert {"400", "404", "429"} <= shown["responses"].keys()
-    needs_token = shown["security"] != [{}] or operation.scope.token_in_path
+    own_secret = operation.scope.token_in_path or name in TOKEN_ROUTES
+    needs_token = shown["security"] != [{}] or own_secret
     assert ("401" in shown["responses"]) == needs_token
     assert ("requestBody" in shown) == (operation.body is not None)
     good = shown["responses"][str(operation.status)]
