@@ -31,6 +31,13 @@ server {
         proxy_buffering off;
         proxy_request_buffering off;
         proxy_read_timeout 120s;
+
+        # These paths contain secret tokens.
+        location ~ ^/api/(v[0-9]+/)?(webhooks|interactions)/ {
+            proxy_pass http://127.0.0.1:$port;
+            access_log off;
+            error_log /dev/null;
+        }
     }
 }
 """
@@ -76,6 +83,8 @@ _APACHE = """\
     SSLCertificateKeyFile /etc/letsencrypt/live/$host/privkey.pem
     LimitRequestBody 0
     AllowEncodedSlashes NoDecode
+    # The paths of webhooks and interactions contain secret tokens.
+    TransferLog /dev/null
     ProxyPreserveHost On
     RequestHeader set X-Forwarded-Proto https
     ProxyPass / http://127.0.0.1:$port/ upgrade=websocket timeout=120 nocanon

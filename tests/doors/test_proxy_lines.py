@@ -27,13 +27,18 @@ def files(certificate: str, key: str) -> list[tuple[str, str]]:
     return [(r"/etc/\S+/fullchain\.pem", certificate), (r"/etc/\S+/privkey\.pem", key)]
 
 
+def logged(folder: Path) -> str:
+    return "".join(each.read_text() for each in folder.glob("*.log"))
+
+
 def nginx(folder: Path, servers: Sequence[Server], port: int, *pair: str) -> list[str]:
     ports = (r"listen 443", f"listen 127.0.0.1:{port}"), (r"listen \[::\].*", "")
     kinds = "client_body", "proxy", "fastcgi", "uwsgi", "scgi"
     paths = "".join(f"{name}_temp_path {folder / name};\n" for name in kinds)
     (folder / "conf").write_text(
         f"daemon off;\nerror_log stderr;\npid {folder / 'pid'};\nevents {{}}\n"
-        f"http {{\naccess_log off;\n{paths}{lines('nginx', servers[0], *ports, *files(*pair))}}}\n"
+        f"http {{\naccess_log {folder / 'access.log'};\n"
+        f"{paths}{lines('nginx', servers[0], *ports, *files(*pair))}}}\n"
     )
     return ["nginx", "-c", str(folder / "conf")]
 
@@ -50,7 +55,7 @@ def apache2(folder: Path, servers: Sequence[Server], port: int, *pair: str) -> l
     names = "mpm_event", "authz_core", "ssl", "proxy", "proxy_http", "headers"
     head = "".join(f"LoadModule {name}_module {modules}/mod_{name}.so\n" for name in names)
     head += f"ServerName localhost\nListen 127.0.0.1:{port}\nErrorLog error.log\nPidFile pid\n"
-    head += "DefaultRuntimeDir .\nUser nobody\nGroup nogroup\n"
+    head += "DefaultRuntimeDir .\nUser nobody\nGroup nogroup\nTransferLog access.log\n"
     site = lines("apache", servers[0], (r"\*:443", f"*:{port}"), *files(*pair))
     (folder / "conf").write_text(head + site)
     return ["apache2", "-DFOREGROUND", "-d", str(folder), "-f", str(folder / "conf")]
@@ -111,13 +116,19 @@ async def test_requests_and_the_gateway_pass(
             ann = server.person(recipe.__name__)
             messages = f"/channels/{server.guild('Den', ann.name)[1]}/messages"
             path = f"{messages}/{(await ann.post(messages, {'content': 'a'})).body['id']}"
+            hook = await ann.post(messages.replace("messages", "webhooks"), {"name": "Builds"})
             await ann.close()
+            for api in ("api", "api/v10"):
+                url = f"{proxy.url}/{api}/webhooks/{hook.body['id']}/{hook.body['token']}"
+                async with http.post(url, json={"content": "b"}) as reply:
+                    assert reply.status == 204
             url = f"{proxy.url}/api/v10{path}/reactions/%23%EF%B8%8F%E2%83%A3/@me"
             async with http.put(url, headers={"Authorization": ann.token}) as reply:
                 assert reply.status == 204
     finally:
         proxy.process.kill() if recipe is traefik else proxy.process.terminate()
         proxy.process.wait()  # A Traefik that has just started can hang at an orderly stop.
+    assert hook.body["token"] not in logged(tmp_path)
 
 
 def test_only_a_domain_gets_into_the_lines() -> None:
