@@ -1,13 +1,17 @@
 """Webhooks: their management, their tokens, and their messages among all others."""
 
+import io
+import random
 from typing import Any
 
 import msgspec
 import pytest
+from PIL import Image
 
 from hearth.actions.messages.consumers import unread
 from hearth.actions.messages.previews import LinkPreviews
 from hearth.actions.notifications.telling import told_of
+from hearth.actions.webhooks.pictures import OWN_BYTES
 from hearth.core import errors
 from hearth.core.languages.english import ENGLISH
 from hearth.core.models.webhooks import MOST_IN_CHANNEL, Webhook
@@ -316,6 +320,16 @@ async def test_notifications_show_its_name_and_its_embed(house: House, hook: Hoo
     message = decode(house.owner.log.get(TEXT, int(made["id"])) or b"")
     told = told_of(house.owner.homes[GUILD], message, lambda _: True, ENGLISH)
     assert (told.author, told.text) == ("Oven", "Too hot")
+
+
+@pytest.mark.parametrize("house", [1], indirect=True)
+async def test_a_large_picture_is_kept_small(house: House) -> None:
+    noise = io.BytesIO()
+    Image.frombytes("RGB", (300, 300), random.Random(1).randbytes(270_000)).save(noise, "PNG")
+    hook = await Hook.make(house, avatar=data_uri(noise.getvalue()))
+    asset = await house.owner.directory.asset(f"avatars/{hook.id}/{hook.shown['avatar']}")
+    assert asset is not None
+    assert 0 < (await house.owner.blobs.size(asset.blob) or 0) < OWN_BYTES
 
 
 @pytest.mark.parametrize("house", [1], indirect=True)

@@ -9,6 +9,7 @@ import re
 
 from hearth.actions.messages.assets import picture, picture_type
 from hearth.actions.webhooks.scopes import ByWebhook
+from hearth.core.errors import invalid_form
 from hearth.core.models.assets import Asset
 from hearth.core.models.webhooks import Webhook
 from hearth.core.ports.blobs import NoBlob, TooLarge
@@ -21,6 +22,9 @@ SIDE = 128
 
 SMALL_BYTES = 1 << 20
 """Maximum size of such a picture after it was made small."""
+
+OWN_BYTES = 64 << 10
+"""Size above which a webhook's own picture is made small too. Nobody can delete a used one."""
 
 WAIT_S = 2.0
 """Maximum time that a message waits for its picture. The download goes on for later messages."""
@@ -47,6 +51,13 @@ def asset_of(webhook: Webhook, hash: str, blob: bytes = b"", type: str = "") -> 
 async def own_picture(world: World, webhook: Webhook, data_uri: str) -> Asset:
     """Store the picture of a data URI; return the row that the commit has to save."""
     blob, content = await picture(world, "avatar", data_uri)
+    if blob.size > OWN_BYTES:
+        try:
+            return await _small(world, webhook, blob.hash)
+        except BadPicture as bad:
+            raise invalid_form((("avatar",), "IMAGE_INVALID", str(bad))) from None
+        except StorageFull as error:
+            raise error.refused() from error
     hash = ("a_" if content.animated else "") + blob.hash.hex()[:32]
     return asset_of(webhook, hash, blob.hash, picture_type(content))
 
@@ -94,8 +105,11 @@ async def _downloaded(here: ByWebhook, url: str) -> Asset | None:
         return None
     async with asyncio.timeout(WAIT_S):
         original = await download(url, here.webhook.id)
-    if original is None:
-        return None
+    return None if original is None else await _small(world, here.webhook, original)
+
+
+async def _small(world: World, webhook: Webhook, original: bytes) -> Asset:
+    """Store a small copy of a picture, and return its row."""
     small = await world.pictures.variant(original, "webp", SIDE, moving=False)
     blob = await world.blobs.put(world.pictures.cache.read(small), SMALL_BYTES)
-    return asset_of(here.webhook, blob.hash.hex()[:32], blob.hash, "webp")
+    return asset_of(webhook, blob.hash.hex()[:32], blob.hash, "webp")
