@@ -27,6 +27,8 @@ _GUARDS = (
     "bans",
     "roles",
     "members",
+    "webhooks",
+    "limits of commands",
 )
 """Changes that may have locked somebody out."""
 

@@ -42,6 +42,9 @@ _SUBJECTS = {
     "stickers": "stickers",
     "attachments": "files",
     "scheduled_messages": "scheduled messages",
+    "webhooks": "webhooks",
+    "commands": "commands of bots",
+    "command_permissions": "limits of commands",
     "interactions": "interactions",
     "ephemeral_messages": "ephemeral messages",
 }
