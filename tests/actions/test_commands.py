@@ -183,6 +183,9 @@ async def test_the_index_follows_commands_and_bots(den: House) -> None:
     before = await index(den)
     assert [each["bot"]["username"] for each in before["applications"]] == ["robot"]
     assert await index(den) == before
+    empty: dict[str, Any] = {"applications": [], "application_commands": []}
+    assert await index(den, version=before["version"]) == before | empty
+    assert await index(den, version="1") == before
     await put(den, [slash("a"), slash("c"), slash("private", contexts=[1])])
     assert await names() == ["a", "c", "local"]
     assert (await index(den))["version"] != before["version"]

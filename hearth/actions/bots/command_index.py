@@ -95,8 +95,11 @@ async def _index(
                 bot=user_object(world.user(application.bot_id)),
             )
     summary = encode((locale, sets, permissions, applications))
+    version = str(int.from_bytes(hashlib.sha256(summary).digest()[:7]))
+    if version == query.version:
+        applications, lists, permissions = {}, [], []
     return CommandIndexObject(
-        version=str(int.from_bytes(hashlib.sha256(summary).digest()[:7])),
+        version=version,
         applications=[*applications.values()],
         application_commands=cast("list[CommandObject]", Raw(b"[%b]" % b",".join(lists))),
         permissions=[permissions_object(each) for each in permissions],

@@ -137,9 +137,13 @@ class CommandsQuery(Struct, kw_only=True):
 
 
 class IndexQuery(Struct, kw_only=True):
-    """Query of a command index. The default of `locale` is the caller's setting."""
+    """Query of a command index. The default of `locale` is the caller's setting.
+
+    `version` is that of an index which the caller has. If it is still current, the lists are empty.
+    """
 
     locale: Locale | None = None
+    version: Annotated[str, Meta(max_length=32)] | None = None
 
 
 class CommandOverwriteForm(Struct, kw_only=True):

@@ -4,7 +4,7 @@ import { commandLocale, type Index, type Limit, type Limits, TargetType } from "
 import type { Id, User } from "../core/types.ts";
 import { chosenLanguage } from "../i18n/index.ts";
 import { channels } from "../store/channels.ts";
-import { changesOf, isCurrent, keepIndex } from "../store/commands.ts";
+import { changesOf, commandsOf, isCurrent, keepIndex } from "../store/commands.ts";
 import { myId } from "../store/session.ts";
 import { learn, users } from "../store/users.ts";
 
@@ -19,8 +19,9 @@ export function loadCommands(place: Id): Promise<void> {
     const path = `/${channels[place] ? "channels" : "guilds"}/${place}/application-command-index`;
     for (const reader = myId(); reader === myId() && !isCurrent(place); ) {
       const at = changesOf(place);
-      const index = await request<Index>("GET", path, { query: { locale }, limited: () => {} });
-      if (reader === myId()) keepIndex(place, index, at);
+      const held = commandsOf(place)?.index;
+      const index = await request<Index>("GET", path, { query: { locale, version: held?.version }, limited: () => {} });
+      if (reader === myId()) keepIndex(place, held?.version === index.version ? held : index, at);
     }
   };
   if (!loading.has(place)) loading.set(place, load().finally(() => loading.delete(place)));
