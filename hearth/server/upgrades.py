@@ -121,6 +121,7 @@ async def expire_daily(config: Config) -> None:
 def _expire(config: Config, wall: float) -> None:
     """Delete an old snapshot: it has messages and accounts that people have deleted since."""
     data = config.server.data
+    snapshot.tidy(data)  # A node that was killed during its snapshot may never be the owner again.
     upgrade = snapshot.last_upgrade(data)
     made = 0.0 if upgrade is None else upgrade.wall
     if (data / snapshot.SNAPSHOT).exists() and wall > made + config.updates.snapshot_days * DAY_S:

@@ -1,5 +1,6 @@
 """The snapshot before a migration and `hearth rollback`, on data of all earlier versions."""
 
+import asyncio
 import json
 import os
 import random
@@ -21,12 +22,13 @@ from hearth.commands.checkup_versions import check_versions
 from hearth.commands.settings import settings
 from hearth.server.files import open_files
 from hearth.server.stores import opened
+from hearth.server.upgrades import expire_daily
 from hearth.store.directory import SqlDirectory
 from hearth.store.metadata import postgres
 from hearth.store.sql.migrate import migrate, migrations
 from hearth.store.sql.postgres_copy import fill
 from hearth.store.sql.postgres_line import connect, parsed
-from hearth.store.upgrades.snapshot import last_upgrade
+from hearth.store.upgrades.snapshot import UNFINISHED, last_upgrade
 from tests import earlier, forks, killing
 from tests import postgres as databases
 from tests.command import hearth
@@ -396,6 +398,14 @@ async def test_an_old_snapshot_is_deleted(data: Path, server: Server) -> None:
     server.start()
     await until(lambda: not (data / "upgrades").exists())
     assert blob(data, FILES[0]).read_bytes() == FILES[0]
+
+
+async def test_a_node_that_waits_deletes_its_unfinished_snapshot(data: Path) -> None:
+    (data / UNFINISHED / "new").mkdir(parents=True)
+    waiting = asyncio.create_task(expire_daily(settings(None, str(data))))
+    await until(lambda: not (data / "upgrades").exists())
+    waiting.cancel()
+    await asyncio.wait([waiting])
 
 
 def test_doctor_tells_the_state_of_the_data(data: Path) -> None:

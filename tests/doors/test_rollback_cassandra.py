@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import shutil
 import signal
 import sys
 import tempfile
@@ -9,11 +10,12 @@ from collections.abc import Iterator
 from contextlib import ExitStack
 from itertools import count
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 from hearth.store.message_place import known_id, move_in
-from tests import cassandra, earlier, forks, killing
+from tests import cassandra, earlier, forks, killing, postgres
 from tests.doors.test_rollback import Done, good, kept_in, kill_at, refused, rollback, upgrade
 from tests.earlier import FILES, TEXTS, history
 from tests.harness import Server, until_yes
@@ -178,3 +180,23 @@ async def test_a_cluster_goes_there_and_back(
         assert await found("later") == 0
         await stop(*rest)
     await bot.close()
+
+
+async def test_a_refused_start_of_a_newer_version_leaves_the_running_one_alone(
+    tmp_path: Path, stack: ExitStack
+) -> None:
+    env: dict[str, Any] = {
+        "HEARTH_STORAGE_METADATA": postgres.server().create(),
+        "HEARTH_STORAGE_MESSAGES": cassandra.emptied(),
+    }
+    server, other = Server(tmp_path / "data", **env), Server(tmp_path / "other", **env)
+    for each in (server, other):
+        stack.callback(end, each)
+    await earlier.live(server.start())
+    shutil.copytree(server.data, other.data, ignore=shutil.ignore_patterns("*.sock", "messages"))
+    other.prefix = "env", "-C", str(earlier.next_version(tmp_path / "next", "9.0.0", NEXT))
+    starts = "SELECT epoch FROM {}.epochs WHERE log = 0"
+    before = cassandra.line().all(starts)
+    with pytest.raises(RuntimeError, match="Another Hearth"):
+        other.start()
+    assert cassandra.line().all(starts) == before  # After a later one, the server stores nothing.

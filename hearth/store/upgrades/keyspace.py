@@ -27,16 +27,18 @@ class Keyspace:
     def catch_up(self, metadata: StoredMetadata, lease: int | None) -> None:
         """Give the copy all messages. An earlier owner can add none afterwards.
 
-        `lease` is the newest epoch of a cluster.
+        `lease` is the newest epoch of a cluster. The claim comes first: if another server still
+        runs, it must keep its messages.
         """
-        connect(
-            self._data,
-            self._address,
-            self._map_size_bytes,
-            new=not metadata.has_users(),
-            alone=metadata.address is None,
-            lease=lease,
-        ).close()
+        with metadata.connected(claim=True):
+            connect(
+                self._data,
+                self._address,
+                self._map_size_bytes,
+                new=not metadata.has_users(),
+                alone=metadata.address is None,
+                lease=lease,
+            ).close()
 
     def id(self) -> str:
         """Return the ID that ties the keyspace to data directories, or an empty text."""
