@@ -87,16 +87,22 @@ async def fill_in(page: Page, bot: Client, inspector: Inspector) -> None:
 
 
 async def limit(ann: Reader, server: Server, guild: str, inspector: Inspector) -> None:
-    """Give `/purge` to Bob, and take `/note` out of his channel."""
+    """Give `/purge` to Bob, and keep `/note` for another channel."""
     page = ann.page
     await page.goto(f"{server.url}/settings/guild/{guild}/bots")
     await page.get_by_role("button", name="Limit commands").click()
     await page.get_by_label("Limits for").select_option(label="/note")
     await page.get_by_role("button", name="Add channel").click()
-    await page.get_by_role("menuitem", name="#general", exact=True).click()
+    await page.get_by_role("menuitem", name="#General", exact=True).click()
+    await expect(page.get_by_text("can use /note. This applies only in #General.")).to_be_visible()
     await page.get_by_label("Limits for").select_option(label="/purge")
     await page.get_by_role("combobox", name="Add member").fill("bo")
     await page.get_by_role("option", name="bob").click()
+    # The changes outlive the page.
+    await page.get_by_role("link", name="Bans").click()
+    await page.get_by_role("link", name="Bots").click()
+    await expect(page.get_by_text("Only bob and administrators can use /purge.")).to_be_visible()
+    await expect(page.get_by_role("button", name="Save limits")).to_be_in_viewport()
     await inspector.look(page, "limits")
     await page.get_by_role("button", name="Save limits").click()
     await expect(page.get_by_text("Limits saved.")).to_be_visible()
@@ -142,8 +148,9 @@ async def test_a_member_uses_commands(
         assert (await answer(bot, content="Noted."))["options"][0]["value"] == "cone 6"
 
         await page.get_by_text("Noted.", exact=True).click(button="right")
-        await page.get_by_role("menuitem", name="Apps").click()
-        await page.get_by_role("menuitem", name="Quote").click()
+        await page.get_by_role("menuitem", name="Apps").press("ArrowRight")
+        await expect(page.get_by_role("menuitem", name="Quote")).to_be_focused()
+        await press(page, "ArrowLeft", "ArrowRight", "Enter")
         (message,) = (await answer(bot, content=f"<@{ann_id}>"))["resolved"]["messages"].values()
         assert message["content"] == "Noted."
         await page.get_by_role("button", name="@ann").click()
@@ -157,6 +164,16 @@ async def test_a_member_uses_commands(
         await page.keyboard.press("Escape")
         await expect(composer).to_be_focused()
         await expect(composer).to_have_value("")
+
+        await page.keyboard.type("/kiln fire heat:900 speed:Slow")
+        await expect(page.get_by_label("heat required")).to_have_value("900")
+        await expect(page.get_by_role("combobox", name="speed")).to_have_value("Slow")
+        await press(page, "Escape", "Escape")
+
+        await composer.fill("/purge all:yes")
+        await page.keyboard.press("Enter")
+        await expect(page.get_by_text("You can't use /purge here.")).to_be_visible()
+        await expect(composer).to_have_value("/purge all:yes")
 
         await composer.fill("/")
         await limit(await Reader.open(browser, server, "ann"), server, guild, inspector)

@@ -79,12 +79,32 @@ export function collect(entry: Entry, fields: Fields, focused?: string): Collect
 
 /** Return the fields for the text after a command's name. "sides:6" names its option, and other text goes to the first one. */
 export function fieldsIn(entry: Entry, text: string): Fields {
+  return split(entry.options.filter(isWritten), entry.options.find(isWritten), text);
+}
+
+/**
+ * Return the fields for text that was typed into the field of `option`, if it names options as in "sides:6".
+ * Fields that are filled already keep their content, and a text of several lines is left alone.
+ */
+export function spread(entry: Entry, fields: Fields, option: Option, text: string): Fields | undefined {
+  if (text.includes("\n")) return undefined;
+  const opensWithName = entry.options.some((one) => [one.name, labelOf(one)].some((name) => text.startsWith(`${name}:`)));
+  const free = entry.options.filter((one) => isWritten(one) && (one === option ? opensWithName : !fields.get(one.name)?.text));
+  const found = split(free, option, text);
+  if (!text || found.get(option.name)?.text === text) return undefined;
+  return new Map([[option.name, { text: "" }], ...found]);
+}
+
+const isWritten = (option: Option) => option.type !== OptionType.ATTACHMENT;
+
+function split(written: Option[], first: Option | undefined, text: string): Fields {
   const fields = new Map<string, Filled>();
-  const written = entry.options.filter((one) => one.type !== OptionType.ATTACHMENT);
-  let current = written[0];
+  let current = first;
   for (const word of text.split(/(?<=\s)/)) {
     const key = word.slice(0, Math.max(0, word.indexOf(":")));
     const named = written.find((one) => one.name === key || labelOf(one) === key);
+    const before = current && fields.get(current.name);
+    if (before && named && named !== current) before.text = before.text.trimEnd();
     current = named ?? current;
     if (current) fields.set(current.name, { text: (fields.get(current.name)?.text ?? "") + (named ? word.slice(key.length + 1) : word) });
   }

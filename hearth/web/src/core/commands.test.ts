@@ -1,8 +1,8 @@
 // Commands: the rules of use that the server has too, the search, and the values of fields.
 import { expect, test } from "vitest";
 import vectors from "../../tests/vectors/commands.json";
-import { type Command, commandLocale, entriesOf, type Entry, type Index, type Option, search, usableBy } from "./commands.ts";
-import { collect, fieldsIn, read } from "./commandValues.ts";
+import { type Command, commandLocale, entriesOf, type Entry, type Index, isNamedIn, type Option, search, usableBy } from "./commands.ts";
+import { collect, fieldsIn, read, spread } from "./commandValues.ts";
 import { parse } from "./markdown.ts";
 import { P, type Permission } from "./permissions.ts";
 
@@ -52,6 +52,23 @@ test.each([
   [option("a", 6), "ann", { kind: "choose" }],
   [option("a", 6), "<@123456789012345678>", "123456789012345678"],
 ])("the value of %j for %j", (given, text, value) => expect(read(given, { text })).toEqual(value));
+
+test("names of options in a field move text to their fields", () => {
+  const [kind, count] = [option("kind", 3), option("count", 4)];
+  const [entry] = entries(command("order", { options: [kind, count] })) as [Entry];
+  const typed = (text: string, fields = new Map()) => [...(spread(entry, fields, kind, text) ?? [])].map(([name, one]) => `${name}=${one.text}`);
+  expect(typed("kind:")).toEqual(["kind="]);
+  expect(typed("kind:Four cheeses count:3")).toEqual(["kind=Four cheeses", "count=3"]);
+  expect(typed("count:")).toEqual(["kind=", "count="]);
+  for (const text of ["", "a kind: b", "discount:3 ", "a\ncount:3"]) expect(typed(text)).toEqual([]);
+  expect(typed("a count:3", new Map([["count", { text: "1" }]]))).toEqual([]);
+});
+
+test("only its whole name names a command, and a filler is no description", () => {
+  const [entry] = entries(command("order", { description: "…" })) as [Entry];
+  expect(["order", "Order kind:a", "orders", "order/1", ""].map((typed) => isNamedIn(entry, typed))).toEqual([true, true, false, false, false]);
+  expect(entry.description).toBe("");
+});
 
 test("typed text fills the fields, and errors of the server find their field", () => {
   const options = [option("text", 3), option("loud", 5), option("count", 4)];

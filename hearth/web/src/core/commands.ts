@@ -76,7 +76,8 @@ export interface Entry {
 }
 
 export const labelOf = (named: Named): string => named.name_localized ?? named.name;
-export const descriptionOf = (described: Described): string => described.description_localized ?? described.description;
+/** A description is required, so libraries such as discord.py send "…" for a missing one. */
+export const descriptionOf = (described: Described): string => (described.description_localized ?? described.description).replace(/^(?:…|\.{3})$/, "");
 export const allChannels = (guildId: Id): Id => String(BigInt(guildId) - 1n);
 
 /** Return the entries of an index, by the name of their application and then by their own. */
@@ -139,6 +140,10 @@ export function restAfter(entry: Entry, typed: string): string | null {
   const name = [entry.label, entry.name].find((one) => typed[one.length] === " " && typed.slice(0, one.length).toLowerCase() === one);
   return name === undefined ? null : typed.slice(name.length + 1);
 }
+
+/** Return whether the first word of `typed` is the name of an entry's command. */
+export const isNamedIn = ({ command }: Entry, typed: string): boolean =>
+  command.type === CommandType.SLASH && [command.name, labelOf(command)].includes(typed.split(/\s/, 1)[0]?.toLowerCase() ?? "");
 
 /** Return the entries that fit what was typed after "/", best first. The name of a bot finds its commands. */
 export function search(entries: Entry[], typed: string, botName: (id: Id) => string): Entry[] {

@@ -90,12 +90,8 @@ export default function Profile(props: { shown: Shown }): JSX.Element {
   };
   const items = (): MenuItem[] => {
     const list: MenuItem[] = [];
-    // The menu of apps takes the place of the profile.
-    const leave = () => {
-      hideProfile();
-      return beside;
-    };
-    list.push(...(commandHooks()?.menu(2, id, leave) ?? []));
+    // The profile would cover the answer.
+    list.push(...(commandHooks()?.menu(2, id, hideProfile) ?? []));
     const type = relation();
     if (!own && !user()?.bot) {
       if (type === RelationshipType.FRIEND) {

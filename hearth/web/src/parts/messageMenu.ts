@@ -9,7 +9,7 @@ import { dismissMessage } from "../store/ephemeral.ts";
 import { setEditing, setReplyingTo } from "../store/place.ts";
 import { myId } from "../store/session.ts";
 import { copy } from "../ui/clipboard.ts";
-import { below, type MenuItem } from "../ui/Menu.tsx";
+import type { MenuItem } from "../ui/Menu.tsx";
 import { attempt, say } from "../ui/toast.tsx";
 import { commandHooks } from "./commands/hooks.ts";
 import { openDialog } from "./dialogs.ts";
@@ -99,7 +99,7 @@ export function menuOf(message: Message, of: Channel, row: Element): MenuItem[] 
   if (can.pin) list.push({ text: message.pinned ? words.unpin : words.pin, icon: "pin", run: can.pin });
   if (can.embeds) list.push({ text: hidesEmbeds(message) ? words.showEmbeds : words.removeEmbeds, icon: hidesEmbeds(message) ? "eye" : "close", run: can.embeds });
   if (can.unread) list.push({ text: words.markUnread, icon: "eye", run: can.unread });
-  if (!(message.flags & MessageFlag.EPHEMERAL)) list.push(...(commandHooks()?.menu(3, message.id, () => below(row)) ?? []));
+  if (!(message.flags & MessageFlag.EPHEMERAL)) list.push(...(commandHooks()?.menu(3, message.id) ?? []));
   if (can.later) {
     list.push({ text: words.save, icon: "bookmark", run: can.later });
     list.push({ text: words.remind, icon: "clock", run: () => openDialog({ kind: "remind", message }) });

@@ -1,5 +1,6 @@
 // The commands of each community and DM, and the command that is being filled in. Loaded after the first page.
 import { createEffect, createRoot, createSignal } from "solid-js";
+import type { Change } from "../core/commandLimits.ts";
 import { allowsMember, type Asker, type Entry, entriesOf, type Index, type Limit, usableBy } from "../core/commands.ts";
 import type { Fields } from "../core/commandValues.ts";
 import { type Channel, ChannelType, type Id } from "../core/types.ts";
@@ -75,6 +76,13 @@ export interface CommandDraft {
 const drafts = table<CommandDraft>();
 export const commandDraft = (channelId: Id): CommandDraft | undefined => drafts.all()[channelId];
 export const setCommandDraft = drafts.set;
+
+/** Unsaved changes of a bot's limits, by the ID of their command. They outlive the settings page. */
+export type LimitDraft = Record<Id, Change[]>;
+
+const limitDrafts = table<LimitDraft>();
+export const limitDraft = (guildId: Id, applicationId: Id): LimitDraft => limitDrafts.all()[`${guildId} ${applicationId}`] ?? {};
+export const setLimitDraft = (guildId: Id, applicationId: Id, draft: LimitDraft): void => limitDrafts.set(`${guildId} ${applicationId}`, draft);
 
 addStore({
   reducers: {

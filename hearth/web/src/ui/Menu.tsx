@@ -1,5 +1,5 @@
 // A menu at a button or at the pointer. Arrow keys move in it; Escape and a click elsewhere close it.
-import { createUniqueId, Index, type JSX, onCleanup, onMount, Show } from "solid-js";
+import { createSignal, createUniqueId, Index, type JSX, onCleanup, onMount, Show } from "solid-js";
 import { backCloses } from "./back.ts";
 import { type Box, boxOf, pointBox, putBeside } from "./beside.ts";
 import { Icon, type IconName } from "./Icon.tsx";
@@ -17,7 +17,9 @@ export interface MenuItem {
   checked?: boolean;
   /** Draw a line above this item. */
   apart?: boolean;
-  run: (event: MouseEvent) => void;
+  /** A submenu, which takes the place of the menu. */
+  items?: MenuItem[];
+  run?: (event: MouseEvent) => void;
 }
 
 /** The place that a menu opens beside. */
@@ -39,10 +41,18 @@ export function Menu(props: { label: string; at: Spot; items: MenuItem[]; onClos
   let list!: HTMLDivElement;
   const before = document.activeElement as HTMLElement | null;
   const buttons = () => [...list.querySelectorAll<HTMLButtonElement>("button")];
+  /** The item whose submenu is shown. */
+  const [inner, setInner] = createSignal<MenuItem>();
+  const items = () => inner()?.items ?? props.items;
+  const show = (next: MenuItem | undefined) => {
+    const left = inner();
+    setInner(next);
+    putBeside(list, props.at, "below", props.at.end);
+    buttons()[Math.max(0, items().findIndex((one) => one.text === left?.text))]?.focus();
+  };
   onMount(() => {
     list.showPopover();
-    putBeside(list, props.at, "below", props.at.end);
-    buttons()[0]?.focus();
+    show(undefined);
   });
   backCloses(touch, () => props.onClose());
   const outside = (event: PointerEvent) => {
@@ -69,33 +79,38 @@ export function Menu(props: { label: string; at: Spot; items: MenuItem[]; onClos
       End: all.length - 1,
     };
     if (event.key === "Escape" || event.key === "Tab") props.onClose();
+    else if (event.key === "ArrowRight") items()[at]?.items && show(items()[at]);
+    else if (event.key === "ArrowLeft") inner() && show(undefined);
     else if (to[event.key] === undefined) return;
     else all[to[event.key] as number]?.focus();
     event.preventDefault();
     event.stopPropagation();
   };
   return (
-    <div ref={list} id={id} popover="manual" role="menu" aria-label={props.label} class={styles.menu} onKeyDown={move}>
+    <div ref={list} id={id} popover="manual" role="menu" aria-label={inner()?.text ?? props.label} class={styles.menu} onKeyDown={move}>
       {/* The items change with their subject. The buttons stay, with the focus and a click that has begun. */}
-      <Index each={props.items}>
+      <Index each={items()}>
         {(item) => (
           <button
             type="button"
             role={item().checked === undefined ? "menuitem" : "menuitemradio"}
             aria-checked={item().checked}
+            aria-haspopup={item().items && "menu"}
             tabindex="-1"
             class={styles.item}
             classList={{ [styles.bad as string]: item().bad ?? false, [styles.apart as string]: item().apart ?? false }}
             onClick={(event) => {
+              if (item().items) return show(item());
               const { run } = item();
               props.onClose();
-              run(event);
+              run?.(event);
             }}
           >
             {item().sign}
             <span class="grow">{item().text}</span>
             {item().note && <bdi class="soft small cut">{item().note}</bdi>}
             <Show when={item().checked ? "check" : item().icon}>{(name) => <Icon name={name()} size={18} />}</Show>
+            {item().items && <Icon name="chevron" size={18} class={styles.onward} />}
           </button>
         )}
       </Index>

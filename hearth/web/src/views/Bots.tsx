@@ -13,6 +13,7 @@ import { addedBy, askToRemove, Rights } from "../parts/bots/Rights.tsx";
 import { confirm } from "../parts/dialogs.ts";
 import { botChanges } from "../store/bots.ts";
 import { mayIn } from "../store/channels.ts";
+import { limitDraft } from "../store/commands.ts";
 import { myId } from "../store/session.ts";
 import { Button } from "../ui/Button.tsx";
 import { Switch } from "../ui/Field.tsx";
@@ -66,7 +67,7 @@ export default function Bots(props: { guildId: Id }): JSX.Element {
 function Card(props: { guildId: Id; bot: GuildBot; capped: boolean }): JSX.Element {
   const id = props.bot.integration.id;
   const application = () => props.bot.integration.application;
-  const [limiting, setLimiting] = createSignal(false);
+  const [limiting, setLimiting] = createSignal(Object.keys(limitDraft(props.guildId, id)).length > 0);
   const mayLimit = () => mayIn(props.guildId, "MANAGE_ROLES");
   const takeOver = () =>
     confirm({ title: text.takeOverTitle({ name: application().name }), text: text.takeOverText, action: text.takeOver, run: () => takeOverBot(props.guildId, id) });

@@ -139,7 +139,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
     setReplyingTo(null);
   };
   const submit = () => {
-    if (!ready()) return;
+    if (!ready() || commandHooks()?.refuses()) return;
     if (left() < 0) return say(composer.tooLong({ count: LONGEST - left(), limit: LONGEST }), true);
     dispatch({ content: text().trim() }, true);
     write("");

@@ -2,7 +2,7 @@
 import { createEffect, createMemo, createSignal, For, type JSX, on, onCleanup, onMount, Show, untrack } from "solid-js";
 import { findMembers } from "../../actions/guilds.ts";
 import { type Entry, labelOf, type Option } from "../../core/commands.ts";
-import { collect, type Fields, type Filled, isClosed, isProblem, type Problem, read } from "../../core/commandValues.ts";
+import { collect, type Fields, type Filled, isClosed, isProblem, type Problem, read, spread } from "../../core/commandValues.ts";
 import type { Channel } from "../../core/types.ts";
 import { commands as words } from "../../i18n/commands.ts";
 import { type CommandDraft, commandDraft, setCommandDraft } from "../../store/commands.ts";
@@ -38,8 +38,8 @@ export function CommandForm(props: { channel: Channel; entry: Entry; usable: Ent
     change({ fields: new Map(draft().fields).set(option.name, filled), errors });
   };
   let form!: HTMLFormElement;
-  const focus = (option?: Option) =>
-    (form.querySelectorAll<HTMLElement>("[data-option]")[entry.options.indexOf(option as Option)] ?? form.querySelector<HTMLElement>("[type=submit]"))?.focus();
+  const controlOf = (option?: Option) => form.querySelectorAll<HTMLElement>("[data-option]")[entry.options.indexOf(option as Option)];
+  const focus = (option?: Option) => (controlOf(option) ?? form.querySelector<HTMLElement>("[type=submit]"))?.focus();
   onMount(() => focus(entry.options.find((one) => draft().errors.has(one.name)) ?? entry.options[0]));
 
   const now = createMemo(() => props.usable.find((one) => one.command.id === entry.command.id && one.name === entry.name));
@@ -110,6 +110,17 @@ export function CommandForm(props: { channel: Channel; entry: Entry; usable: Ent
     const timer = setTimeout(() => findMembers(guildId, text), FIND_MS);
     onCleanup(() => clearTimeout(timer));
   });
+  /** Tell the list where its field is. It can't be inside the field, because the fields scroll. */
+  const placeList = () => {
+    const [field, frame] = [controlOf(open())?.parentElement?.getBoundingClientRect(), form.offsetParent?.getBoundingClientRect()];
+    if (!field || !frame) return;
+    const place = { left: field.left - frame.left, bottom: frame.bottom - field.top, width: field.width };
+    for (const [name, pixels] of Object.entries(place)) form.style.setProperty(`--field-${name}`, `${pixels}px`);
+  };
+  createEffect(on(open, placeList));
+  const resizes = new ResizeObserver(placeList);
+  onMount(() => resizes.observe(form));
+  onCleanup(() => resizes.disconnect());
   const offer = (option: Option) => setOpen(isClosed(option) || option.autocomplete ? option : undefined);
   const take = (taken: Offer) => {
     const option = open() as Option;
@@ -127,6 +138,16 @@ export function CommandForm(props: { channel: Channel; entry: Entry; usable: Ent
     written.area.setRangeText(what, from, to, "end");
     fill(written.option, { text: written.area.value });
   });
+  /** Move the values of text such as "count:3" to their fields; return whether there are any. */
+  const distribute = (option: Option, text: string, control: Element) => {
+    const found = spread(entry, draft().fields, option, text);
+    if (!found) return false;
+    change({ fields: new Map([...draft().fields, ...found]), errors: new Map([...draft().errors].filter(([name]) => !found.has(name))) });
+    // Solid sees no change if the field was empty before a paste.
+    (control as HTMLInputElement).value = textOf(option);
+    focus(entry.options.find((one) => one.name === [...found.keys()].at(-1)));
+    return true;
+  };
   let moved = false;
   const keys = (event: KeyboardEvent) => {
     if (event.isComposing || names.key(event)) return;
@@ -158,7 +179,7 @@ export function CommandForm(props: { channel: Channel; entry: Entry; usable: Ent
       <Suggestions from={names} guildId={guildId} />
       <Show when={open()}>
         {(option) => (
-          <List label={labelOf(option())} of={list} status={status()} onChoose={takeAndGoOn}>
+          <List label={labelOf(option())} of={list} status={status()} atField heading={(_, before) => !before && `/${entry.label} ${labelOf(option())}`} onChoose={takeAndGoOn}>
             {(row) => (
               <>
                 <Show when={row.userId}>{(user) => <Face id={user()} guildId={guildId} size={24} />}</Show>
@@ -183,7 +204,7 @@ export function CommandForm(props: { channel: Channel; entry: Entry; usable: Ent
         </span>
         <IconButton icon="close" label={words.cancel} tip="above" onClick={cancel} />
       </div>
-      <div class={styles.fields} hidden={!entry.options.length}>
+      <div class={styles.fields} hidden={!entry.options.length} onScroll={placeList}>
         <For each={entry.options}>
           {(option) => (
             <OptionField
@@ -192,6 +213,7 @@ export function CommandForm(props: { channel: Channel; entry: Entry; usable: Ent
               error={draft().errors.get(option.name)}
               list={open() === option && offers().length ? { id: LIST_ID, highlighted: list.highlighted() } : undefined}
               onFill={(filled, control) => {
+                if (distribute(option, filled.text, control)) return names.close();
                 fill(option, filled);
                 offer(option);
                 if (!(control instanceof HTMLTextAreaElement)) return;

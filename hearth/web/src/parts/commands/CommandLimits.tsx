@@ -1,14 +1,15 @@
 // The editor that limits the commands of a bot in a community by role, member and channel.
 import { createMemo, createResource, createSignal, For, type JSX, Show } from "solid-js";
 import { limitsOf, loadCommands, setLimits } from "../../actions/commands.ts";
-import { allChannels, CommandType, labelOf, type Limit, TargetType } from "../../core/commands.ts";
+import { adding, type Change, type Side, withChanges } from "../../core/commandLimits.ts";
+import { allChannels, type Command, CommandType, labelOf, type Limit, TargetType } from "../../core/commands.ts";
 import { names } from "../../core/permissions.ts";
 import { reasonOf } from "../../core/refusal.ts";
 import { ChannelType, type Id } from "../../core/types.ts";
 import { commands } from "../../i18n/commands.ts";
 import { common } from "../../i18n/common.ts";
 import { channelName, channels, isVoice, isWritten, mayIn } from "../../store/channels.ts";
-import { changesOf, commandsOf, mayLimit } from "../../store/commands.ts";
+import { changesOf, commandsOf, type LimitDraft, limitDraft, mayLimit, setLimitDraft } from "../../store/commands.ts";
 import { nameIn, roles, rolesOf } from "../../store/guilds.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { SelectField } from "../../ui/Field.tsx";
@@ -21,9 +22,11 @@ import { MemberField } from "../MemberField.tsx";
 import rules from "../Overwrites.module.css";
 import { wordsOf } from "../permissionWords.ts";
 import styles from "./CommandLimits.module.css";
+import { summary } from "./limitWords.ts";
 
 const text = commands.limits;
 const STATES = [["deny", false, "close"], ["inherit", undefined, "slash"], ["allow", true, "check"]] as const;
+const titleOf = (command: Command) => (command.type === CommandType.SLASH ? "/" : "") + labelOf(command);
 
 export default function CommandLimits(props: { guildId: Id; applicationId: Id }): JSX.Element {
   return (
@@ -39,21 +42,24 @@ function Editor({ guildId, applicationId }: { guildId: Id; applicationId: Id }):
     async () => (await Promise.all([limitsOf(guildId, applicationId), loadCommands(guildId)]))[0],
   );
   const all = createMemo(() => commandsOf(guildId)?.index.application_commands.filter((one) => one.application_id === applicationId) ?? []);
-  const [chosen, setChosen] = createSignal(applicationId);
+  const edited = () => limitDraft(guildId, applicationId);
+  const setEdited = (draft: LimitDraft) => setLimitDraft(guildId, applicationId, draft);
+  const [chosen, setChosen] = createSignal(Object.keys(edited()).at(-1) ?? applicationId);
   const command = () => all().find((one) => one.id === chosen());
   const target = () => command()?.id ?? applicationId;
 
-  /** The changed limits, by the ID of their command. */
-  const [edited, setEdited] = createSignal<Record<Id, Limit[]>>({});
   const saved = (id: Id) => loaded(stored)?.find((one) => one.id === id)?.permissions ?? [];
-  const limits = (id: Id) => edited()[id] ?? saved(id);
+  const limits = (id: Id) => withChanges(saved(id), edited()[id] ?? []);
   const stateOf = (id: Id, of = target()) => limits(of).find((one) => one.id === id)?.permission;
-  const set = (id: Id, type: number, permission: boolean | undefined) => {
-    const before = limits(target());
-    const after = before.some((one) => one.id === id) ? before : [...before, { id, type, permission: true }];
-    setEdited({ ...edited(), [target()]: after.flatMap((one) => (one.id !== id ? [one] : permission === undefined ? [] : [{ ...one, permission }])) });
+  /** Add changes to the draft. Those that equal the saved limits are dropped. */
+  const change = (...next: Change[]) => {
+    const { [target()]: before = [], ...others } = edited();
+    const differs = (one: Change) => one.permission !== saved(target()).find(({ id }) => id === one.id)?.permission;
+    const changes = [...new Map([...before, ...next].map((one) => [one.id, one])).values()].filter(differs);
+    setEdited(changes.length ? { ...others, [target()]: changes } : others);
   };
-  const allowed = (of: (id: Id) => Limit[]) => mayLimit(guildId, command()?.default_member_permissions ?? null, of(applicationId), command() ? of(target()) : []);
+  const needs = () => command()?.default_member_permissions ?? null;
+  const allowed = (of: (id: Id) => Limit[]) => mayLimit(guildId, needs(), of(applicationId), command() ? of(target()) : []);
   const locked = () => !mayIn(guildId, "MANAGE_ROLES") || !allowed(saved);
 
   const [busy, setBusy] = createSignal(false);
@@ -111,7 +117,7 @@ function Editor({ guildId, applicationId }: { guildId: Id; applicationId: Id }):
                 pressed={(stateOf(id) ?? (base() || undefined)) === permission}
                 disabled={locked() || busy()}
                 data-state={state}
-                onClick={() => set(id, typeOf(id), base() && permission ? undefined : permission)}
+                onClick={() => change({ id, type: typeOf(id), permission: base() && permission ? undefined : permission })}
               />
             )}
           </For>
@@ -121,11 +127,14 @@ function Editor({ guildId, applicationId }: { guildId: Id; applicationId: Id }):
   };
 
   const [menu, setMenu] = createSignal<{ label: string; at: Spot; items: MenuItem[] }>();
-  /** Add a row. It starts as the exception to everyone, or to all channels. */
+  const side = (inChannels: boolean): Side => ({
+    base: inChannels ? { id: everywhere, type: TargetType.CHANNEL } : { id: guildId, type: TargetType.ROLE },
+    own: limits(target()),
+    shared: command() ? limits(applicationId) : [],
+  });
   const add = (id: Id, type: number) => {
-    const base = type === TargetType.CHANNEL ? everywhere : guildId;
-    const restricted = type !== TargetType.CHANNEL && (command()?.default_member_permissions ?? null) !== null;
-    if (stateOf(id) === undefined) set(id, type, restricted || !(stateOf(base) ?? stateOf(base, applicationId) ?? true));
+    const isChannel = type === TargetType.CHANNEL;
+    if (stateOf(id) === undefined) change(...adding(side(isChannel), id, type, !isChannel && needs() !== null));
   };
   const Adder = (props: { label: string; type: number; things: [id: Id, name: string][] }) => {
     const items = () => props.things.filter(([id]) => !rows(props.type === TargetType.CHANNEL).includes(id)).map(([id, name]) => ({ text: name, run: () => add(id, props.type) }));
@@ -140,12 +149,17 @@ function Editor({ guildId, applicationId }: { guildId: Id; applicationId: Id }):
       .filter((one) => one.guild_id === guildId && (isWritten(one) || isVoice(one) || one.type === ChannelType.FORUM))
       .map((one): [Id, string] => [one.id, `#${channelName(one)}`]);
   const targets = () =>
-    [[applicationId, text.all], ...all().map((one) => [one.id, (one.type === CommandType.SLASH ? "/" : "") + labelOf(one)])].map(
+    [[applicationId, text.all], ...all().map((one) => [one.id, titleOf(one)])].map(
       ([id = "", name = ""]): [string, string] => [id, saved(id).length ? text.limited({ name }) : name],
     );
   const hint = () => {
-    const needs = command()?.default_member_permissions ?? null;
-    return needs === null ? text.intro : needs === "0" ? text.admins : text.needs({ list: names(BigInt(needs)).map(wordsOf).join(", ") });
+    const bits = needs();
+    return bits === null ? text.intro : bits === "0" ? text.admins : text.needs({ list: names(BigInt(bits)).map(wordsOf).join(", ") });
+  };
+  const result = () => {
+    const one = command();
+    const sentences = summary(one ? titleOf(one) : text.result.commands, needs(), side(false), side(true), nameOf);
+    return !one && all().some((each) => limits(each.id).length || each.default_member_permissions !== null) ? `${sentences} ${text.result.single}` : sentences;
   };
 
   return (
@@ -185,19 +199,25 @@ function Editor({ guildId, applicationId }: { guildId: Id; applicationId: Id }):
             </div>
           </Show>
         </fieldset>
-        <Show when={locked() || !allowed(limits)}>
-          <p class={rules.shared} role="status">
-            {!mayIn(guildId, "MANAGE_ROLES") ? text.mayNot : locked() ? text.locked : text.lockout}
-          </p>
-        </Show>
-        <Show when={Object.keys(edited()).length}>
-          <div class={styles.buttons}>
-            <Button kind="primary" busy={busy()} onClick={() => void save()}>
-              {text.save}
-            </Button>
-            <Button onClick={() => setEdited({})}>{text.discard}</Button>
+        <div class={styles.foot}>
+          <div role="status">
+            <p>{result()}</p>
+            <Show when={locked() || !allowed(limits)}>
+              <p class={rules.shared}>{!mayIn(guildId, "MANAGE_ROLES") ? text.mayNot : locked() ? text.locked : text.lockout}</p>
+            </Show>
           </div>
-        </Show>
+          <Show when={Object.keys(edited()).length}>
+            <div class={styles.saving}>
+              <p class="soft small">{text.unsaved}</p>
+              <Button kind="quiet" onClick={() => setEdited({})}>
+                {text.discard}
+              </Button>
+              <Button kind="primary" busy={busy()} onClick={() => void save()}>
+                {text.save}
+              </Button>
+            </div>
+          </Show>
+        </div>
         <Show when={menu()}>{(open) => <Menu {...open()} onClose={() => setMenu(undefined)} />}</Show>
       </div>
     </Show>

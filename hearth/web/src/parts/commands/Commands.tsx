@@ -1,14 +1,14 @@
 // The commands of bots at the composer of a channel: the picker, the fields of the chosen command, and the "Apps" menu.
 import { createEffect, createMemo, createSignal, type JSX, on, onCleanup, Show } from "solid-js";
 import { loadCommands } from "../../actions/commands.ts";
-import { CommandType, type Entry, OptionType, restAfter, search } from "../../core/commands.ts";
+import { CommandType, type Entry, isNamedIn, labelOf, OptionType, restAfter, search } from "../../core/commands.ts";
 import { fieldsIn } from "../../core/commandValues.ts";
 import type { Channel, Id } from "../../core/types.ts";
 import { commands as words } from "../../i18n/commands.ts";
 import { commandDraft, commandsOf, isCurrent, outdate, placeOf, setCommandDraft, usableIn } from "../../store/commands.ts";
 import { nameIn } from "../../store/guilds.ts";
 import { session } from "../../store/session.ts";
-import { atPointer, Menu, type MenuItem, type Spot } from "../../ui/Menu.tsx";
+import type { MenuItem } from "../../ui/Menu.tsx";
 import { say } from "../../ui/toast.tsx";
 import { Face } from "../Face.tsx";
 import { CommandForm } from "./CommandForm.tsx";
@@ -79,7 +79,6 @@ export default function Commands(props: Props): JSX.Element {
     }, { defer: true }),
   );
 
-  const [apps, setApps] = createSignal<{ at: Spot; items: MenuItem[] }>();
   const hooks: Hooks = {
     highlighted: () => list.highlighted(),
     filling: () => draft() !== undefined,
@@ -94,6 +93,12 @@ export default function Commands(props: Props): JSX.Element {
       event.preventDefault();
       event.stopPropagation();
       return true;
+    },
+    refuses() {
+      const isTyped = (entry: Entry) => isNamedIn(entry, typed());
+      const denied = props.text.startsWith("/") && !slash().some(isTyped) && known()?.entries.find(isTyped);
+      if (denied) say(words.denied({ name: `/${labelOf(denied.command)}` }), true);
+      return Boolean(denied);
     },
     takeFile(file) {
       const now = draft();
@@ -113,20 +118,19 @@ export default function Commands(props: Props): JSX.Element {
       if (!props.text) props.write(`/${name} `);
       props.area()?.focus();
     },
-    menu(type, targetId, at) {
+    menu(type, targetId, onRun) {
       const entries = usable().filter((one) => one.command.type === type);
       const item = (entry: Entry, index: number): MenuItem => ({
         text: entry.label,
         sign: <Face id={entry.botId} guildId={guildId} size={20} />,
         note: botName(entry.botId),
         apart: index > 0 && entries[index - 1]?.botId !== entry.botId,
-        run: () => void runFromMenu(id, entry, targetId),
+        run() {
+          onRun?.();
+          void runFromMenu(id, entry, targetId);
+        },
       });
-      const run = (event: MouseEvent) => {
-        const spot = at();
-        setApps({ at: event.detail ? atPointer(event.clientX, event.clientY) : spot, items: entries.map(item) });
-      };
-      return entries.length ? [{ text: words.apps, icon: "slash", run }] : [];
+      return entries.length ? [{ text: words.apps, items: entries.map(item) }] : [];
     },
   };
   setCommandHooks(hooks);
@@ -162,7 +166,6 @@ export default function Commands(props: Props): JSX.Element {
       <Show when={draft()?.entry} keyed>
         {(entry) => <CommandForm channel={props.channel} entry={entry} usable={slash()} onClose={() => props.area()?.focus()} />}
       </Show>
-      <Show when={apps()}>{(menu) => <Menu label={words.apps} at={menu().at} items={menu().items} onClose={() => setApps(undefined)} />}</Show>
     </>
   );
 }

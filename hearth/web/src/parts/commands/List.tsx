@@ -58,6 +58,8 @@ export function List<T>(props: {
   status?: string;
   /** A list that scrolls must be reachable by Tab, unless its field is a combobox. */
   tabindex?: number;
+  /** Whether the list stands at a field of a command, and not above the composer. */
+  atField?: boolean;
   heading?: (row: T, before: T | undefined) => string | false;
   onChoose: (row: T) => void;
   children: (row: T) => JSX.Element;
@@ -66,7 +68,7 @@ export function List<T>(props: {
   createEffect(on(props.of.highlighted, (id) => id && document.getElementById(id)?.scrollIntoView({ block: "nearest" }), { defer: true }));
   return (
     // The field keeps the focus, so that the list stays until the click.
-    <div class={`${offered.choices} ${styles.list}`} onMouseDown={(event) => event.preventDefault()}>
+    <div class={`${offered.choices} ${styles.list}`} data-at-field={props.atField || undefined} onMouseDown={(event) => event.preventDefault()}>
       <p role="status" class={props.status ? styles.status : "unseen"}>
         {props.status}
       </p>
