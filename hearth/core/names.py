@@ -45,6 +45,12 @@ def normal(text: str) -> str:
     return unicodedata.normalize("NFKC", unicodedata.normalize("NFKC", text).casefold()).strip()
 
 
+def spelling(text: str) -> str | None:
+    """Return a bot's name with its capitals, as its display name. Without any, return None."""
+    written = unicodedata.normalize("NFKC", text).strip()
+    return None if written == normal(text) else written
+
+
 def skeleton(name: str) -> str:
     """Return what a name looks like. Names that can be confused have the same skeleton."""
     parts = unicodedata.normalize("NFD", normal(name))

@@ -47,6 +47,17 @@ def wrong(refused: Refused) -> dict[str, Any]:
     return codes(refused.more["errors"])
 
 
+async def test_a_bot_keeps_the_capitals_of_its_name(house: House) -> None:
+    await log_in(house, ANN)
+    made = await house.call("create_application", ANN, {"name": "Pizza Bot"})
+    assert (made["bot"]["username"], made["bot"]["global_name"]) == ("pizza bot", "Pizza Bot")
+    for wish, shown in (("pizza bot", "Pizza Bot"), ("PIZZA bot", "PIZZA bot"), ("pasta", None)):
+        bot = await house.call(
+            "update_application_bot", ANN, {"username": wish}, application_id=int(made["id"])
+        )
+        assert (bot["username"], bot["global_name"]) == (wish.lower(), shown)
+
+
 async def test_a_new_application_is_private_and_has_no_secrets(house: House) -> None:
     made = await create(house)
     (shown,) = await house.call("list_applications", BOB)

@@ -51,7 +51,13 @@ async def make_application(
         raise invalid_form(wrong)
     await check_free(world, username)
     # As in Discord's newer applications, the bot has the application's ID.
-    bot = User(id=world.make_id(), username=username, bot=True, skeleton=names.skeleton(username))
+    bot = User(
+        id=world.make_id(),
+        username=username,
+        global_name=names.spelling(name),
+        bot=True,
+        skeleton=names.skeleton(username),
+    )
     made = Application(id=bot.id, bot_id=bot.id, owner_id=owner_id, name=name, flags=flags)
     application = with_keys(world, made)
     await save_account(world, [bot, application])

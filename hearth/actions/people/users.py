@@ -207,14 +207,16 @@ async def update_my_user(here: SignedIn, body: MyUserPatch) -> PrivateUserObject
 async def _renamed(here: SignedIn, user: User, wish: str, *, bot: bool) -> User:
     """Return the user with another name; raise an error if the name is not available."""
     name = names.normal(wish)
-    if name == user.username:
+    shown = names.spelling(wish) if bot else user.global_name
+    # Some libraries send the present username with each change. That keeps the capitals.
+    if name == user.username and shown in (None, user.global_name):
         return user
     wrong = names.bot_problem(name) if bot else names.problem(name)
     if wrong is not None:
         raise invalid_form(wrong)
     await check_free(here.world, name, but=user.id)
     here.limit("update_my_user name", NAME_CHANGES)
-    return replace(user, username=name, skeleton=names.skeleton(name))
+    return replace(user, username=name, global_name=shown, skeleton=names.skeleton(name))
 
 
 def _described(account: Account, body: MyUserPatch | MyProfilePatch) -> Account:

@@ -8,6 +8,7 @@ import { dialogs } from "../../i18n/dialogs.ts";
 import { settings } from "../../i18n/settings.ts";
 import { draftOf } from "../../parts/drafts.ts";
 import { ProofDialog } from "../../parts/Proof.tsx";
+import { userName } from "../../store/users.ts";
 import { Avatar } from "../../ui/Avatar.tsx";
 import { Button } from "../../ui/Button.tsx";
 import { Switch, TextArea, TextField } from "../../ui/Field.tsx";
@@ -77,13 +78,13 @@ function Deletion({ application }: Page): JSX.Element {
 export function Bot({ application }: Page): JSX.Element {
   const text = applications.bot;
   const { id } = application;
-  const username = draftOf(`application.${id}.username`, () => application.bot.username);
+  const username = draftOf(`application.${id}.username`, () => userName(application.bot));
   const turn = (change: Partial<Application>) => saveNow(() => switchApplication(id, change));
   return (
     <>
       <h1>{settings.applicationTabs.bot}</h1>
       <Picture label={settings.account.picture} present={application.bot.avatar !== null} onChoose={(avatar) => saveNow(() => changeBot(id, { avatar }))}>
-        <Avatar id={id} name={application.bot.username} src={avatarUrl(application.bot)} size={80} />
+        <Avatar id={id} name={userName(application.bot)} src={avatarUrl(application.bot)} size={80} />
       </Picture>
       <SavedForm drafts={[username]} save={() => changeBot(id, { username: username().trim() })}>
         {(errors) => <TextField label={settings.account.username} hint={text.usernameHint} required maxlength="32" autocapitalize="none" autocomplete="off" error={errors().username} value={username()} onInput={(event) => username.set(event.currentTarget.value)} />}
