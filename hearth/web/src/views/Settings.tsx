@@ -1,5 +1,5 @@
 // The settings window: personal settings, and those of a community or an application.
-import { createEffect, For, type JSX, lazy, Match, on, onCleanup, Show, Suspense, Switch } from "solid-js";
+import { createEffect, For, type JSX, lazy, Match, on, onCleanup, onMount, Show, Suspense, Switch } from "solid-js";
 import { logOut } from "../actions/session.ts";
 import type { Permission } from "../core/permissions.ts";
 import { settings as text } from "../i18n/settings.ts";
@@ -84,7 +84,11 @@ export default function Settings(): JSX.Element {
   });
   // On phones the tabs stand in one line, which scrolls to the open one.
   let nav!: HTMLElement;
-  createEffect(on(tab, () => queueMicrotask(() => nav.querySelector("[aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" }))));
+  const showTab = () => nav.querySelector("[aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" });
+  createEffect(on(tab, () => queueMicrotask(showTab)));
+  const resized = new ResizeObserver(showTab);
+  onMount(() => resized.observe(nav));
+  onCleanup(() => resized.disconnect());
   return (
     <div class={styles.page}>
       <nav ref={nav} class={styles.nav} aria-label={text.title}>
@@ -115,6 +119,9 @@ export default function Settings(): JSX.Element {
       </nav>
       <main class={styles.main}>
         <IconButton class={styles.close} icon="close" label={text.close} onClick={close} />
+        <Show when={application()}>
+          <p class={`${styles.subject} cut soft`}>{title()}</p>
+        </Show>
         <Switch>
           <Match when={guildId()} keyed>
             {(id) => (
