@@ -41,7 +41,13 @@ class Waiting(Struct, kw_only=True):
     interaction: Interaction
     nonce: str | int | None
     deadline: float
+    custom_id: str = ""
+    """That of the component or the modal."""
     by_http: bool = False
+    offline: bool = False
+    """Whether the bot uses the gateway, and appeared offline when the interaction began."""
+    refused: bool = False
+    """Whether a callback was refused."""
     answering: bool = False
     """Whether a callback is running."""
     over: asyncio.Event = field(default_factory=asyncio.Event)

@@ -25,9 +25,11 @@ from hearth.core.errors import (
     Refused,
 )
 from hearth.core.interaction_tokens import claims_of, make_token
-from hearth.core.operations import ANONYMOUS
+from hearth.core.models.presence import PresencePut
+from hearth.core.operations import ANONYMOUS, OPERATIONS, SYSTEM
 from hearth.core.permissions import EVERYONE, P
 from hearth.core.wire import timestamp
+from hearth.world.gate import call
 from hearth.world.interactions import MOST_KEPT, Interactions
 from tests.actions.house import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, House
 from tests.actions.test_attachments import sent
@@ -244,11 +246,39 @@ async def test_a_silent_bot_fails_after_three_seconds(play: Play) -> None:
     play.house.clock.seconds += 0.2
     await refused(UNKNOWN_INTERACTION, play.say(got))
     fail_overdue(play.house.owner)
-    failure = {"id": got["id"], "nonce": "n", "reason_code": 2}
+    failure = {"id": got["id"], "nonce": "n", "reason_code": 2, "offline": True}
     assert await play.events() == [("INTERACTION_FAILURE", BOB, failure)]
     await refused(UNKNOWN_INTERACTION, play.say(got))
     await refused(UNKNOWN_WEBHOOK, play.follow(got))
     assert (play.house.owner.interactions.waiting, await play.history()) == ({}, [])
+
+
+async def test_the_request_log_says_why_an_interaction_failed(play: Play) -> None:
+    house, message = play.house, await play.buttons()
+
+    async def failure() -> tuple[bool, str, str]:
+        house.clock.seconds += 4
+        fail_overdue(house.owner)
+        entry = house.owner.applications.refusals[BOT][0]
+        offline = (await play.events())[-1][2]["offline"]
+        return offline, entry.subject, f"{entry.reason} {entry.remedy}"
+
+    await play.click(message)
+    offline, subject, text = await failure()
+    assert (offline, subject, "appeared offline" in text) == (True, "Component b", True)
+
+    got = await play.run()
+    at = {"interaction_id": int(got["id"]), "interaction_token": got["token"]}
+    await call(house.entry, OPERATIONS["note_refused_answer"], ANONYMOUS, at)
+    offline, subject, text = await failure()
+    assert (offline, subject, "answer was refused" in text) == (False, "Command ping", True)
+
+    at = {"user_id": BOT, "session_id": "s", "client": "web"}
+    online = msgspec.convert({"status": "online"}, PresencePut)
+    await call(house.entry, OPERATIONS["set_session_presence"], SYSTEM, at, online)
+    await play.run()
+    offline, _, text = await failure()
+    assert (offline, "its code handles" in text) == (False, True)
 
 
 async def test_a_task_watches_the_deadlines(play: Play) -> None:

@@ -16,6 +16,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 from tests.components import Json, button, row
 from tests.doors.conftest import Den
 from tests.doors.test_attachments import form
+from tests.doors.test_request_log import logged
 from tests.harness import Answer, Client, Gateway, Server, own_port
 
 PORT = own_port()
@@ -237,3 +238,30 @@ async def test_an_endpoint_answers_in_its_response_or_by_the_callback(
             return response
 
         assert (await press(failing, "INTERACTION_FAILURE"))["nonce"] == "n"
+
+
+@pytest.fixture
+async def hasty(tmp_path: Path) -> AsyncIterator[Den]:
+    """A guild on a server that gives bots only 3 seconds."""
+    running = Server(
+        tmp_path / "data", HEARTH_SERVER_WORKERS="2", HEARTH_INTERACTIONS_ANSWER_SECONDS="3"
+    ).start()
+    made = Den(running)
+    yield made
+    for client in made.clients:
+        await client.close()
+    assert running.stop() == 0
+
+
+@pytest.mark.soak
+async def test_a_refused_answer_is_not_logged_as_silence(hasty: Den) -> None:
+    bot = hasty.bot()
+    await bot.connect(intents=0)
+    await hasty.bob.connect()
+    await hasty.bob.post("/interactions", await clicker(hasty, bot))
+    got = await bot.event("INTERACTION_CREATE")
+    wrong = {"type": 4, "data": {"embeds": [{"title": "x" * 257}]}}
+    assert (await bot.post(callback(got), wrong)).status == 400
+    assert not (await hasty.bob.event("INTERACTION_FAILURE"))["offline"]
+    reasons = {each["subject"]: each["reason"] for each in await logged(hasty, bot, 2)}
+    assert reasons["Component b"] == "The bot answered, but its answer was refused."

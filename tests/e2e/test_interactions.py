@@ -58,20 +58,29 @@ async def test_a_member_sees_what_became_of_a_command(
         await bot.close()
 
 
+async def roll(page: Page) -> None:
+    await page.locator("[data-composer]").fill("/roll")
+    await page.get_by_role("option").click()
+    await page.get_by_label("sides").fill("6")
+    await page.keyboard.press("Enter")
+
+
 async def fail_and_retry(page: Page, bot: Client, eye: Inspector) -> None:
     failed = page.locator("[data-invocation=failed]")
     async with Endpoint.running(bot) as endpoint:
         endpoint.answer = broken
         await endpoint.choose(f"http://127.0.0.1:{PORT}/")
-        await page.locator("[data-composer]").fill("/roll")
-        await page.get_by_role("option").click()
-        await page.get_by_label("sides").fill("6")
-        await page.keyboard.press("Enter")
+        await roll(page)
         await expect(failed.get_by_role("alert")).to_have_text("/roll The bot didn't respond.")
         await eye.look(page, "no answer")
         await failed.get_by_role("button", name="Edit command").click()
         await expect(page.get_by_label("sides")).to_have_value("6")
         await page.get_by_label("sides").press("Enter")
+        await expect(failed).to_be_visible()
+        await page.locator("[data-composer]").fill("Never mind.")
+        await page.keyboard.press("Enter")
+        await expect(failed).to_have_count(0)
+        await roll(page)
         await expect(failed).to_be_visible()
         await endpoint.choose(None)
     await failed.get_by_role("button", name="Try again").click()

@@ -52,7 +52,7 @@ async def test_a_person_authorizes_limits_and_removes_a_bot(
     query = {
         "client_id": id,
         "scope": "bot identify",
-        "permissions": P.KICK_MEMBERS | P.BAN_MEMBERS | P.MANAGE_MESSAGES,
+        "permissions": P.KICK_MEMBERS | P.BAN_MEMBERS | P.MANAGE_MESSAGES | P.ATTACH_FILES,
         "response_type": "code",
         "state": "a&b",
         "code_challenge": "c" * 43,
@@ -65,7 +65,13 @@ async def test_a_person_authorizes_limits_and_removes_a_bot(
     await page.reload()  # As after single sign-on, the request must outlast the page.
     await page.get_by_label("Username", exact=True).wait_for()
     await ann.log_in("ann")
+    await page.get_by_role("button", name="Add bot").wait_for()
+    await expect(page.get_by_role("button", name="Add bot")).to_be_in_viewport(ratio=1)
     await page.get_by_role("switch", name="Ban members").uncheck()
+    files = page.get_by_role("switch", name="Attach files")
+    await expect(files).to_have_accessible_description(re.compile("^All members can"))
+    await files.uncheck()
+    await expect(files).to_have_accessible_description(re.compile("can still.*@everyone"))
     await expect(page.get_by_text("Keeps <b>order</b>")).to_be_visible()
     await look("authorize")
     await page.get_by_role("button", name="Add bot").click()
@@ -79,7 +85,7 @@ async def test_a_person_authorizes_limits_and_removes_a_bot(
     await expect(page.get_by_role("link", name="Add me")).to_have_attribute(
         "href", here, timeout=WITHIN_MS
     )
-    await page.get_by_role("complementary").get_by_text("warden").click()
+    await page.get_by_role("complementary").get_by_text("Warden", exact=True).click()
     profile = page.get_by_role("dialog")
     await profile.get_by_text("Kick members").wait_for()
     await expect(profile).not_to_contain_text("Ban members")

@@ -105,6 +105,12 @@ async def create_interaction_response(
     return _reply(here, about, type_of(body), message)
 
 
+@operation()
+async def note_refused_answer(here: Answering) -> None:
+    """Remember that a callback was refused, which can happen in another process."""
+    (await _waiting(here)).refused = True
+
+
 async def _waiting(here: Answering) -> Waiting:
     """Return the interaction if it can still get its first answer."""
     interactions, id = here.world.interactions, here.claims.interaction_id

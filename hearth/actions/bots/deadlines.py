@@ -5,7 +5,6 @@ import asyncio
 from hearth.actions.bots.request_log import note_refusal
 from hearth.core.events.interactions import InteractionFailure
 from hearth.core.models.interaction_metadata import InteractionType
-from hearth.core.models.interactions import Interaction
 from hearth.world.interactions import Waiting
 from hearth.world.world import World
 
@@ -44,18 +43,19 @@ def fail(world: World, waiting: Waiting, reason: str, remedy: str) -> None:
     interaction = waiting.interaction
     end_waiting(world, waiting)
     # The channel's home may be gone, so the event goes to that of the user.
-    failure = InteractionFailure(interaction.user_id, interaction.id, waiting.nonce)
+    offline = waiting.offline and not waiting.refused
+    failure = InteractionFailure(interaction.user_id, interaction.id, waiting.nonce, offline)
     world.publish(world.user_home(interaction.user_id), tell=[failure])
-    subject = subject_of(interaction)
+    subject = subject_of(waiting)
     note_refusal(
         world, interaction.application_id, "interaction", subject, reason=reason, remedy=remedy
     )
 
 
-def subject_of(interaction: Interaction) -> str:
+def subject_of(waiting: Waiting) -> str:
     """Return the name of an interaction in the request log."""
-    about = interaction.about
-    return f"{_SUBJECTS[about.type]} {about.name}".strip()
+    about = waiting.interaction.about
+    return f"{_SUBJECTS[about.type]} {about.name or waiting.custom_id}".strip()
 
 
 def fail_overdue(world: World) -> None:
@@ -65,12 +65,23 @@ def fail_overdue(world: World) -> None:
         if waiting.deadline > now:
             break
         if not waiting.answering:
-            fail(
-                world,
-                waiting,
-                f"The bot did not answer within {world.settings.answer_s} seconds.",
-                "Check that the bot runs. If its work takes longer, defer the answer first.",
-            )
+            fail(world, waiting, *_why_overdue(world, waiting))
+
+
+def _why_overdue(world: World, waiting: Waiting) -> tuple[str, str]:
+    """Return the reason and the remedy for the request log."""
+    if waiting.refused:
+        return (
+            "The bot answered, but its answer was refused.",
+            "Correct the error that this log shows for the request to `/callback`.",
+        )
+    late = f"The bot did not answer within {world.settings.answer_s} seconds."
+    if waiting.offline:
+        return late, "The bot appeared offline. Check that it runs and connects to this server."
+    return late, (
+        "Check that the bot runs, and that its code handles this interaction."
+        " If its work takes longer, defer the answer first."
+    )
 
 
 async def _watch(world: World) -> None:

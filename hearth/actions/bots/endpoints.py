@@ -82,7 +82,7 @@ async def deliver(
     except Unreachable as error:
         failure = str(error), "Check that the endpoint runs, and that this server can reach it."
     except Refused as refused:
-        note_refused(world, application.id, "interaction", subject_of(waiting.interaction), refused)
+        note_refused(world, application.id, "interaction", subject_of(waiting), refused)
         failure = "The response of the endpoint was refused.", "See the entry with the error."
     waiting.by_http = False
     if failure is not None and is_open(world, waiting):

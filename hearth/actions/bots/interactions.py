@@ -24,6 +24,7 @@ from hearth.actions.messages.components import offered_in
 from hearth.actions.messages.messages import require_turn
 from hearth.actions.messages.reach import require_reachable
 from hearth.actions.messages.reading import message_of
+from hearth.actions.people.gateway import presence_of
 from hearth.core.components.uses import Use, check_submission, check_use
 from hearth.core.errors import (
     MISSING_PERMISSIONS,
@@ -123,6 +124,7 @@ async def start_interaction(here: InMessages, body: InteractionCreate) -> None:
     if checked.message is not None:
         more["message"] = await message_for_bot(here, checked.message, application.id)
     await world.load_users(checked.named.users)
+    offline = await _appears_offline(here, application.bot_id)
     here.admit()  # The caller can have lost the channel during the reads.
     if resolved := resolved_object(here, checked.named):
         checked.data["resolved"] = resolved
@@ -139,7 +141,19 @@ async def start_interaction(here: InMessages, body: InteractionCreate) -> None:
     claims = Claims(record.id, application.id, here.channel.id)
     token = make_token(world.settings.key, claims, secrets.token_bytes(NONCE_BYTES))
     shown = interaction_object(here, record, application.id, token, locale) | more
-    _send(here, application, record, token, encode(shown), body.nonce)
+    waiting = _send(here, application, record, token, encode(shown), body.nonce)
+    waiting.custom_id = checked.data.get("custom_id", "")
+    waiting.offline = offline and not waiting.by_http
+
+
+async def _appears_offline(here: InMessages, bot_id: int) -> bool:
+    """Return whether people see a bot as offline. It may be invisible or about to resume."""
+    if bot_id in here.snapshot.presences:
+        return False
+    try:
+        return await presence_of(here.world, bot_id) is None
+    except Refused:  # The process with the bot's home is away.
+        return False
 
 
 def _send(
@@ -149,7 +163,7 @@ def _send(
     token: str,
     json: bytes,
     nonce: str | int | None,
-) -> None:
+) -> Waiting:
     """Give an interaction to its bot, by the gateway or by HTTP, and wait for the answer."""
     world, answer_s = here.world, here.world.settings.answer_s
     interaction = Interaction(
@@ -170,6 +184,7 @@ def _send(
     else:
         events.insert(0, InteractionCreated(application.bot_id, json, record.guild_id or 0))
     here.tell(events)
+    return waiting
 
 
 async def _reachable(here: InMessages, application_id: int) -> Application:

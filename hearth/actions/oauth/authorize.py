@@ -81,6 +81,7 @@ async def _choices(world: World, me: int, asked: Asked) -> list[GuildChoice]:
                 name=guild.name,
                 icon=guild.icon,
                 permissions=str(permissions),
+                everyone_permissions=str(snapshot.roles[guild.id].permissions),
                 has_bot=asked.application.bot_id in snapshot.members,
                 capped=guild.bots_capped,
                 channels=channels,

@@ -48,10 +48,12 @@ class InteractionSuccess(ToUser):
 
 @event("INTERACTION_FAILURE", intent=PEOPLE, to="user")
 class InteractionFailure(InteractionSuccess):
-    """The bot did not answer the user's interaction in time."""
+    """The bot did not answer the user's interaction in time. `offline` can tell why."""
+
+    offline: bool = False
 
     def data(self, at: Context) -> Any:
-        return super().data(at) | {"reason_code": TIMEOUT}
+        return super().data(at) | {"reason_code": TIMEOUT, "offline": self.offline}
 
 
 @event("INTERACTION_MODAL_CREATE", intent=PEOPLE, to="user")

@@ -164,12 +164,13 @@ class ChannelChoice(Struct, gc=False):
 
 
 class GuildChoice(Struct, gc=False, kw_only=True):
-    """A guild that the person can choose, with their `permissions` there."""
+    """A guild that the person can choose, with their `permissions` and those of @everyone."""
 
     id: str
     name: str
     icon: str | None
     permissions: str
+    everyone_permissions: str
     has_bot: bool
     capped: bool
     channels: list[ChannelChoice]

@@ -8,7 +8,10 @@ from aiohttp import web
 from hearth.actions.bots.answers import application_of_token
 from hearth.actions.bots.refusals import application_behind, former_holder, note_refused
 from hearth.core.errors import UNAUTHORIZED, Refused
+from hearth.core.interaction_tokens import claims_of
+from hearth.core.operations import ANONYMOUS, OPERATIONS
 from hearth.net.rest.oauth import bearer_of
+from hearth.world.gate import call
 from hearth.world.world import World
 
 _NO_BEARER = "Use the bot's token: this route does not take the access tokens of OAuth2."
@@ -24,6 +27,8 @@ async def note_request(world: World, request: web.BaseRequest, refused: Refused)
     for part in request.path.split("/", 6):
         if (application_id := application_of_token(world, part)) is not None:
             note_refused(world, application_id, "interaction", _subject(request), refused)
+            if request.path.endswith("/callback"):
+                await _note_callback(world, part)
             return
     token = request.headers.get("Authorization")
     if token is None:
@@ -36,6 +41,13 @@ async def note_request(world: World, request: web.BaseRequest, refused: Refused)
             note_refused(world, id, "rest", subject, refused, if_unauthorized=_NO_BEARER)
         elif (id := await find(world, token)) is not None:
             note_refused(world, id, "rest", _subject(request), refused)
+
+
+async def _note_callback(world: World, token: str) -> None:
+    """Tell the owner of an interaction that its bot has tried to answer."""
+    at = {"interaction_id": claims_of(token).interaction_id, "interaction_token": token}
+    with suppress(Refused):  # The interaction is over.
+        await call(world, OPERATIONS["note_refused_answer"], ANONYMOUS, at)
 
 
 def _subject(request: web.BaseRequest) -> str:

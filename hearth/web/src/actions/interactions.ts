@@ -14,6 +14,8 @@ import { session } from "../store/session.ts";
 const LOCALE = navigator.languages.find((one) => one.split("-")[0] === language) ?? language;
 
 const SLOW_MODE = 20016;
+/** The codes for a bot or a message that is gone. */
+const GONE = [10002, 10008];
 const UPLOAD_MS = 30 * 60_000;
 
 const newNonce = () => makeNonce(Date.now(), Math.random);
@@ -63,12 +65,14 @@ async function follow(attempt: Attempt, sent: Sent, files?: File[]): Promise<voi
   begin(attempt);
   try {
     const { outcome } = await send(sent, files);
-    void outcome.then(({ answered }) => (answered ? dismiss(attempt.key) : fail(attempt.key, words.noAnswer)));
+    void outcome.then((end) => (end.answered ? dismiss(attempt.key) : fail(attempt.key, silenceWords(end))));
   } catch (error) {
-    fail(attempt.key, refusalWords(error));
+    fail(attempt.key, refusalWords(error), error instanceof Refusal && GONE.includes(error.code));
     throw error;
   }
 }
+
+const silenceWords = ({ offline }: Outcome) => (offline ? words.offline : words.noAnswer);
 
 const refusalWords = (error: unknown) => (error instanceof Refusal && (words.code as Record<number, string>)[error.code]) || reasonOf(error);
 
@@ -125,15 +129,16 @@ export async function submitModal(open: Modal, components: unknown[], files?: Fi
   const { outcome } = await send(sent, files).catch((error) => {
     throw error instanceof Refusal ? new Refusal(error.status, error.code, refusalWords(error), error.fields) : error;
   });
-  if (!(await outcome).answered) throw new Error(words.noAnswer);
+  const end = await outcome;
+  if (!end.answered) throw new Error(silenceWords(end));
   if (modal()?.id === open.id) closeModal();
 }
 
 /** Return the bot's suggestions for the option that is `focused`. Throws if the bot does not answer. */
 export async function autocomplete(invocation: Invocation, signal?: AbortSignal): Promise<Suggestion[]> {
   const { outcome } = await send(commandRequest(InteractionType.AUTOCOMPLETE, invocation), [], signal);
-  const { choices } = await outcome;
+  const end = await outcome;
   signal?.throwIfAborted();
-  if (!choices) throw new Error(words.noAnswer);
-  return choices;
+  if (!end.choices) throw new Error(silenceWords(end));
+  return end.choices;
 }

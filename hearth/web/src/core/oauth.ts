@@ -14,6 +14,7 @@ export interface GuildChoice {
   id: Id;
   name: string;
   permissions: string;
+  everyone_permissions: string;
   has_bot: boolean;
   capped: boolean;
   channels: { id: Id; name: string }[];

@@ -7,6 +7,7 @@ export const interactions = texts("interactions", {
   thinking: "{name} is thinking…",
   gaveUp: "The bot didn't finish its answer.",
   noAnswer: "The bot didn't respond.",
+  offline: "The bot is offline.",
   said: "{name}: {text}",
   edit: "Edit command",
   dismiss: "Dismiss",

@@ -32,6 +32,8 @@ export const oauth = texts("oauth", {
     noChannel: "You need the permission “Manage webhooks” in a channel. Send the link to a person who has it.",
     permissions: "Permissions of the bot",
     permissionsHint: "Turn off any that you don't want to give. The bot can also do what all members can.",
+    common: "All members can do this, so the bot can even if you turn it off.",
+    stillAllowed: "The bot can still do this, because all members can. To take it away, deny it for the bot in a channel's permissions, or turn it off for the role @everyone.",
     lacking: "You can't give this, because you don't have it in this community.",
     stranger: "This application is not part of Hearth. Continue only if you trust its owner.",
     next: "Afterwards you go to {place}.",

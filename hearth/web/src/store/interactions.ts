@@ -1,6 +1,6 @@
 // Interactions that wait for a bot or have failed, and the open modal. Loaded with the first interaction.
 import { createSignal } from "solid-js";
-import { createStore, produce } from "solid-js/store";
+import { createStore } from "solid-js/store";
 import type { Modal, Suggestion } from "../core/interactions.ts";
 import { type Id, type Message, MessageFlag } from "../core/types.ts";
 import { setInteracting } from "./ephemeral.ts";
@@ -18,6 +18,9 @@ export interface Attempt {
   customId?: string;
   /** Why there is no answer. The person then tries again or dismisses it. */
   failed?: string;
+  failedAt?: number;
+  /** Whether another try would fail too. */
+  final?: boolean;
   retry: () => void;
   /** Puts a command back into the composer. */
   edit?: () => void;
@@ -39,13 +42,22 @@ export const isBusy = (messageId: Id, customId: string): boolean =>
 /** Return the last use of a message's components, if it failed. */
 export const failureAt = (messageId: Id): Attempt | undefined => attempts.findLast((one) => one.messageId === messageId && one.failed);
 
-/** Note an attempt. It replaces the failed ones of its message. */
+/** Note an attempt. It replaces the failed ones of its message, or the failed commands of its channel. */
 export function begin(attempt: Attempt): void {
-  setAttempts((all) => [...all.filter((one) => !(one.failed && one.messageId && one.messageId === attempt.messageId)), attempt]);
+  setAttempts((all) => [...all.filter((one) => !(one.failed && one.channelId === attempt.channelId && one.messageId === attempt.messageId)), attempt]);
 }
 
-export function fail(key: string, why: string): void {
-  setAttempts(produce((all) => all.forEach((one) => one.key === key && (one.failed = why))));
+export function fail(key: string, why: string, final = false): void {
+  setAttempts((one) => one.key === key, { failed: why, failedAt: Date.now(), final });
+}
+
+/** Time to read a failure, before the messages of other people replace it. */
+const READ_MS = 30_000;
+
+/** Forget the failed commands that would stand below a new message. */
+function moveOn(message: Message): void {
+  const before = message.author.id === myId() ? Infinity : Date.now() - READ_MS;
+  for (const one of commandsIn(message.channel_id)) if (one.failedAt && one.failedAt < before) dismiss(one.key);
 }
 
 /** Forget an attempt: the bot answered, or the person dismissed the failure. */
@@ -56,6 +68,7 @@ export function dismiss(key: string): void {
 /** The end of an interaction. A bot that answered autocomplete has `choices`. */
 export interface Outcome {
   answered: boolean;
+  offline?: boolean;
   choices?: Suggestion[];
 }
 
@@ -106,12 +119,15 @@ addStore({
       setAttempts([]);
       closeModal();
     },
-    MESSAGE_CREATE: (d: Message) => hear(d, false),
+    MESSAGE_CREATE(d: Message) {
+      moveOn(d);
+      hear(d, false);
+    },
     MESSAGE_UPDATE: (d: Message) => hear(d, false),
     EPHEMERAL_MESSAGE_CREATE: (d: Message) => hear(d, true),
     INTERACTION_CREATE: (d: { nonce: string; answer_seconds: number }) => accepted(d.nonce, d.answer_seconds),
     INTERACTION_SUCCESS: (d: { nonce: string }) => conclude(d.nonce, { answered: true }),
-    INTERACTION_FAILURE: (d: { nonce: string }) => conclude(d.nonce, { answered: false }),
+    INTERACTION_FAILURE: (d: { nonce: string; offline: boolean }) => conclude(d.nonce, { answered: false, offline: d.offline }),
     APPLICATION_COMMAND_AUTOCOMPLETE_RESPONSE: (d: { nonce: string; choices: Suggestion[] }) => conclude(d.nonce, { answered: true, choices: d.choices }),
     INTERACTION_MODAL_CREATE: (d: Modal) => waiting.has(d.nonce) && setModal(d),
   },

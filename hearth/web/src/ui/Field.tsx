@@ -90,7 +90,7 @@ export function Slider(props: { label: JSX.Element; hint?: string } & JSX.InputH
 /** A switch. Screen readers read the label as its name and the hint as its description. */
 export function Switch(props: {
   label: string;
-  hint?: string;
+  hint?: JSX.Element;
   checked: boolean;
   disabled?: boolean;
   onChange: (on: boolean) => void;

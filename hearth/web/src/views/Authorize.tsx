@@ -21,9 +21,9 @@ import styles from "./Entry.module.css";
 const text = oauth.request;
 addFieldWords({ APPLICATION_PRIVATE: text.private, INVALID_REDIRECT_URI: text.wrongRedirect });
 
-const ORDER = GROUPS.flatMap(([, some]) => some);
+const ORDER: Permission[] = ["ADMINISTRATOR", ...GROUPS.flatMap(([, some]) => some)];
 
-/** Return permissions in the order of the editors. Those without an effect come last. */
+/** Return permissions in the order of the editors, but Administrator first. Those without an effect come last. */
 const inOrder = (bits: bigint) => [...new Set([...ORDER.filter((one) => bits & P[one]), ...names(bits)])];
 
 const needsGuild = ({ scopes }: Asked) => ["bot", "applications.commands", "webhook.incoming"].some((one) => scopes.includes(one));
@@ -99,6 +99,14 @@ function Request(props: { asked: Asked; link: URLSearchParams; answer: (body: An
   const guild = () => choices.find((one) => one.id === guildId());
   const channel = () => guild()?.channels.find((one) => one.id === channelId());
   const lacks = (one: Permission) => guild() !== undefined && !(BigInt(guild()?.permissions ?? 0) & P[one]);
+  const everyone = () => BigInt(guild()?.everyone_permissions ?? 0);
+  const isOn = (one: Permission) => !lacks(one) && (kept() & P[one]) !== 0n;
+  // Permissions beyond those of all members come first, because the end of the list can be out of sight.
+  const listed = () => [~everyone(), everyone()].flatMap((some) => inOrder(BigInt(asked.permissions) & some));
+  const hint = (one: Permission) => {
+    if (!(everyone() & P[one])) return lacks(one) ? text.lacking : hintOf(one);
+    return isOn(one) ? text.common : <span class={own.warn}>{text.stillAllowed}</span>;
+  };
   const complete = () => !needsGuild(asked) || (guild() !== undefined && (!withWebhook || channel() !== undefined));
 
   const send = async (authorize: boolean) => {
@@ -156,35 +164,37 @@ function Request(props: { asked: Asked; link: URLSearchParams; answer: (body: An
         <div class={own.group}>
           <h2>{text.permissions}</h2>
           <p class="soft small">{text.permissionsHint}</p>
-          <For each={inOrder(BigInt(asked.permissions))}>
+          <For each={listed()}>
             {(one) => (
               <Switch
                 label={wordsOf(one)}
-                hint={lacks(one) ? text.lacking : hintOf(one)}
+                hint={hint(one)}
                 disabled={lacks(one)}
-                checked={!lacks(one) && (kept() & P[one]) !== 0n}
+                checked={isOn(one)}
                 onChange={(on) => setKept(on ? kept() | P[one] : kept() & ~P[one])}
               />
             )}
           </For>
         </div>
       </Show>
-      <div class={`${own.group} ${own.notes}`}>
-        <p>{text.stranger}</p>
-        <Show when={asked.redirect_uri}>{(uri) => <p>{text.next({ place: <b>{destinationOf(uri())}</b> })}</p>}</Show>
-      </div>
-      <Show when={error()}>
-        <p class="bad" role="alert">
-          {error()}
-        </p>
-      </Show>
-      <div class={styles.choice}>
-        <Button disabled={busy()} onClick={() => void send(false)}>
-          {common.cancel}
-        </Button>
-        <Button kind="primary" busy={busy()} disabled={!complete()} onClick={() => void send(true)}>
-          {withBot ? text.add : text.authorize}
-        </Button>
+      <div class={`${own.group} ${own.decision}`}>
+        <div class={own.notes}>
+          <p>{text.stranger}</p>
+          <Show when={asked.redirect_uri}>{(uri) => <p>{text.next({ place: <b>{destinationOf(uri())}</b> })}</p>}</Show>
+        </div>
+        <Show when={error()}>
+          <p class="bad" role="alert">
+            {error()}
+          </p>
+        </Show>
+        <div class={styles.choice}>
+          <Button disabled={busy()} onClick={() => void send(false)}>
+            {common.cancel}
+          </Button>
+          <Button kind="primary" busy={busy()} disabled={!complete()} onClick={() => void send(true)}>
+            {withBot ? text.add : text.authorize}
+          </Button>
+        </div>
       </div>
       <Button kind="quiet" onClick={() => void logOut()}>
         {text.notYou({ name: asked.user.username })}

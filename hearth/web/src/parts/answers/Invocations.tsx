@@ -70,9 +70,11 @@ function Invocation(props: { attempt: Attempt }): JSX.Element {
                 {name()} <span class={styles.why}>{why()}</span>
               </p>
               <p class={styles.note}>
-                <button type="button" onClick={leave(retry)}>
-                  {common.tryAgain}
-                </button>
+                <Show when={!props.attempt.final}>
+                  <button type="button" onClick={leave(retry)}>
+                    {common.tryAgain}
+                  </button>
+                </Show>
                 <Show when={edit}>
                   <button type="button" onClick={leave(edit)}>
                     {words.edit}

@@ -23,9 +23,11 @@ export default function Components(props: { message: Message }): JSX.Element {
               <Icon name="warning" size={16} />
               {failure().failed}
             </span>
-            <button type="button" onClick={() => failure().retry()}>
-              {common.tryAgain}
-            </button>
+            <Show when={!failure().final}>
+              <button type="button" onClick={() => failure().retry()}>
+                {common.tryAgain}
+              </button>
+            </Show>
             <button type="button" onClick={() => dismiss(failure().key)}>
               {words.dismiss}
             </button>
