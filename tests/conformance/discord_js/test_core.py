@@ -433,7 +433,7 @@ async def test_creating_unsupported_objects_is_refused(den: Den) -> None:
     node = await den.node()
     for code in (
         "channel.threads.create({name: 'thread'})",
-        "client.application.commands.set([])",
+        "guild.createTemplate('template')",
     ):
         refused = await node.ask("run", **den.at, code=f"return {code}", values={})
         assert (refused["error"]["code"], refused["error"]["status"]) == (40006, 403), code
