@@ -29,7 +29,8 @@ def _webhook_path(server: Server, made: seed.World) -> str:
 
 @row("webhook", "webhook.wait")
 def webhook(scale: Scale) -> list[Figure]:
-    seconds, made = scale.of(8, 1), world(1)
+    # Many short turns, because the speed of a machine changes within seconds.
+    seconds, made = 1, world(1)
     with loaded(peers.hearth, made.data) as (server, load):
         path = _webhook_path(server, made)
         lines = {
@@ -39,10 +40,10 @@ def webhook(scale: Scale) -> list[Figure]:
         }
         rates: dict[str, Values] = {kind: [] for kind in lines}
         requests = harness.BUILD / "requests"
-        for i, order in enumerate(harness.rounds(scale.rounds, list(lines))):
+        for i, order in enumerate(harness.rounds(scale.of(scale.rounds * 5, 1), list(lines))):
             for kind in order:
                 requests.write_text(f"{lines[kind]}\n")
-                load.run(requests=requests, conns=32, seconds=0.5, size=400)
+                load.run(requests=requests, conns=32, seconds=0.2, size=400)
                 answer = load.run(requests=requests, conns=32, seconds=seconds, size=400)
                 rates[kind].append(answer["acked"] / answer["seconds"])
             say(f"  round {i + 1}: " + ", ".join(f"{k} {v[-1]:.0f}/s" for k, v in rates.items()))

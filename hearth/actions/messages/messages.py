@@ -198,6 +198,22 @@ def _is_answered(message: Message) -> bool:
     return message.via is None or message.via.application_id is not None
 
 
+async def store_message(
+    here: InChannel,
+    message: Message,
+    referenced: Message | None = None,
+    nonce: str | int | None = None,
+    key: bytes | None = None,
+) -> None:
+    """Store and publish a new message."""
+    _slow_down(here)
+    if here.snapshot.guild is None:
+        await open_for_all(here)
+    entry = Entry(Kind.CREATE, message.channel_id, message.id, encode(message), nonce=key)
+    await here.world.post(here.home, entry, MessageCreate(message, referenced, nonce))
+    here.world.preview_links(here.home, message)
+
+
 async def send_message(
     here: InChannel,
     message: Message,
@@ -206,12 +222,7 @@ async def send_message(
     key: bytes | None = None,
 ) -> MessageObject:
     """Store and publish a new message; return it as its author sees it."""
-    _slow_down(here)
-    if here.snapshot.guild is None:
-        await open_for_all(here)
-    entry = Entry(Kind.CREATE, message.channel_id, message.id, encode(message), nonce=key)
-    await here.world.post(here.home, entry, MessageCreate(message, referenced, nonce))
-    here.world.preview_links(here.home, message)
+    await store_message(here, message, referenced, nonce, key)
     user = WEBHOOK if message.by_webhook else here.world.known_user(message.author_id)
     more = message.reference or message.mentions or message.attachments or message.interaction
     if user is not None and not more:

@@ -13,6 +13,7 @@ from hearth.actions.messages.messages import (
     remove_message,
     send_edit,
     send_message,
+    store_message,
 )
 from hearth.actions.messages.reading import message_of, page
 from hearth.actions.webhooks.pictures import picture_at
@@ -106,8 +107,7 @@ class WebhookPoster(ByWebhook, Poster):
         if body.thread_name:
             raise Refused(NOT_A_FORUM)
         self._drop_components(body, asked=query.with_components)
-        shown = await post_message(self, body)
-        return shown if query.wait else None
+        return await post_message(self, body, wait=bool(query.wait))
 
     async def get(self, message_id: int | None, query: ThreadQuery) -> MessageObject:
         return (await page(self, [self._own(message_id, query)]))[0]
@@ -145,8 +145,10 @@ def refuse_thread(query: ThreadQuery) -> None:
         raise Refused(UNKNOWN_CHANNEL)
 
 
-async def post_message(here: ByWebhook, body: WebhookExecute) -> MessageObject:
-    """Post a message of a webhook, with the name and the picture that it asks for."""
+async def post_message(
+    here: ByWebhook, body: WebhookExecute, *, wait: bool = False
+) -> MessageObject | None:
+    """Post a message with the name and picture that it asks for. Return it only with `wait`."""
     here.limit("webhook messages", LASTING_RATE)
     avatar = None
     if body.avatar_url:
@@ -157,7 +159,7 @@ async def post_message(here: ByWebhook, body: WebhookExecute) -> MessageObject:
     via = Via(webhook.id, webhook.application_id, name, avatar or webhook.avatar)
     message, _ = await compose_message(here, body.as_message(), via)
     world.webhooks.note_use(webhook.id, world.wall_ms())
-    return await send_message(here, message)
+    return await (send_message if wait else store_message)(here, message)
 
 
 @operation("POST", PATH, rate=RATE, files=P.ATTACH_FILES)

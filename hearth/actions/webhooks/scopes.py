@@ -2,6 +2,7 @@
 
 import hashlib
 import hmac
+from functools import lru_cache
 
 from hearth.core.errors import INVALID_WEBHOOK_TOKEN, MISSING_PERMISSIONS, UNKNOWN_WEBHOOK, Refused
 from hearth.core.models.channels import Channel, OverwriteType
@@ -37,8 +38,9 @@ def permissions_of_webhooks(snapshot: Snapshot, channel: Channel) -> int:
     return GRANTED | bits & P.MENTION_EVERYONE
 
 
+@lru_cache(1)
 def token_hash(token: str) -> bytes:
-    """Return the hash by which a token is checked."""
+    """Return the hash by which a token is checked. Each call checks its token twice."""
     return hashlib.sha256(token.encode(errors="replace")).digest()
 
 
@@ -87,7 +89,7 @@ class ByWebhook(OfWebhook, TokenInPath):
         self.snapshot, self.member = self.home.snapshot, None
         self.channel = self.snapshot.channels[webhook.channel_id]
         self._permissions = permissions_of_webhooks(self.snapshot, self.channel)
-        if self.snapshot.the_guild.bots_capped and webhook.user_id in self.snapshot.integrations:
+        if webhook.user_id in self.snapshot.integrations and self.snapshot.the_guild.bots_capped:
             # A capped bot must not keep posting through a webhook that it created earlier.
             bot, now = self.snapshot.members.get(webhook.user_id), self.world.wall_ms()
             if not (bot and resolve(self.snapshot, bot, self.channel, now) & P.MANAGE_WEBHOOKS):
