@@ -874,6 +874,7 @@ INTERNAL = {
     "save_identity",
     "remove_ways_in",
     "learn_locale",
+    "note_refused_answer",
     "tell_reminders",
     "settle_reminders",
     "repeat_reminders",

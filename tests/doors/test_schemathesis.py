@@ -42,6 +42,15 @@ NAMES = [name for name, each in OPERATIONS.items() if each.path]
 RIGHT = WRONG = 300 if os.environ.get("HEARTH_SOAK") == "1" else 4
 """Number of requests of each kind per operation."""
 
+TWINS = {
+    "bulk_set_guild_application_commands",
+    "update_guild_application_command",
+    "update_application_command",
+    "update_webhook_message",
+    "update_original_webhook_message",
+}
+"""Operations that run in `make soak` only. Their large forms take long, and others share them."""
+
 MOST_URL = 16 << 10
 """The HTTP parser refuses longer request lines."""
 
@@ -127,7 +136,10 @@ def test_every_operation_is_called(field: Field) -> None:
     assert field.operations.keys() == {*NAMES}
 
 
-@pytest.mark.parametrize("name", NAMES)
+@pytest.mark.parametrize(
+    "name",
+    [pytest.param(name, marks=pytest.mark.soak) if name in TWINS else name for name in NAMES],
+)
 def test_an_operation_answers_as_described(field: Field, name: str) -> None:
     ids, tokens = field.standing if OPERATIONS[name].method == "GET" else field.fresh()
     modes = [(GenerationMode.POSITIVE, RIGHT)]

@@ -421,7 +421,8 @@ async def test_joining_and_leaving_send_guild_events(watched: Watched) -> None:
         why = {"removal": "kicked"} if kind == "person" else {}
         gone = [("GUILD_DELETE", {"id": str(scene.guild), **why})]
         # Until their own removal, the watchers get the removals of the others.
-        first = [each for each in here if each[0] not in ("GUILD_MEMBER_REMOVE",)]
+        of_others = "GUILD_MEMBER_REMOVE", "GUILD_INTEGRATIONS_UPDATE"
+        first = [each for each in here if each[0] not in of_others]
         assert first == ([] if kind == "without GUILDS" else gone), kind
         assert kind == "without GUILDS" or here[-1] == gone[0]
 

@@ -88,7 +88,9 @@ async def use(server: Rooted) -> None:
     assert "Traceback" not in server.log.read_text()
 
 
-@pytest.mark.parametrize("install", FORMS)
+@pytest.mark.parametrize(
+    "install", [executable, *(pytest.param(each, marks=pytest.mark.soak) for each in (deb, image))]
+)
 async def test_a_package_works_in_an_empty_root(
     release: Release, tree: Path, place: Path, install: Callable[[Release, Root], Rooted]
 ) -> None:
