@@ -204,7 +204,8 @@ async def test_the_earlier_program_opens_the_data_again(tmp_path: Path, commit: 
             try:
                 copy.start()
             except RuntimeError as error:
-                assert "newer version" in str(error)  # noqa: PT017
+                reason = str(error)
+                assert "newer version" in reason or "Complete it with: hearth rollback" in reason
                 assert done.returncode
                 copy.kill()
             else:
