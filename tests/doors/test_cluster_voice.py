@@ -92,6 +92,7 @@ async def in_call(nodes: list[Node], test: Callable[[Call], Awaitable[None]]) ->
     await undisturbed(nodes, attempt)
 
 
+@pytest.mark.soak
 async def test_a_browser_reaches_the_node_of_its_room_by_tcp(nodes: list[Node]) -> None:
     async def hears(call: Call) -> bool:
         async def reach(browser: TestPeer) -> None:

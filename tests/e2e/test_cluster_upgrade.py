@@ -137,6 +137,7 @@ class Round:
 
 
 @pytest.mark.timeout(900)
+@pytest.mark.soak
 async def test_clients_notice_only_resumes(
     browser: Browser, cluster: tuple[list[Node], Proxy]
 ) -> None:

@@ -322,6 +322,7 @@ async def test_lost_video_packets_are_sent_again(firefox: Firefox, blank: str) -
     await tab.close()
 
 
+@pytest.mark.soak
 async def test_a_direct_call_works_between_firefox_and_chromium(
     server: Server, browser: Browser, firefox: Firefox, clients: Callable[[str], Client]
 ) -> None:

@@ -168,6 +168,7 @@ async def visit(
     assert "Traceback" not in log, log
 
 
+@pytest.mark.soak
 async def test_screens_without_an_account_are_accessible(visit: Visit) -> None:
     """Check the forms to log in and to create accounts, and the voice check."""
     page, eye = visit.stranger, visit.eye
@@ -262,6 +263,7 @@ async def test_dialogs_of_a_community_are_accessible(visit: Visit) -> None:
     visit.agree()
 
 
+@pytest.mark.soak
 async def test_conversations_and_own_settings_are_accessible(visit: Visit) -> None:
     """Check friends, a group, the list of keys, and the settings of the account."""
     page, eye = await visit.open("/channels/@me"), visit.eye

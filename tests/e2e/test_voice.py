@@ -412,6 +412,7 @@ async def test_a_shared_screen_is_sent_only_to_people_who_watch(
 
 
 @pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup")
+@pytest.mark.soak
 async def test_listeners_ask_to_speak_on_a_stage(
     server: Server, browser: Browser, clients: Callable[[str], Client], rooms: tuple[str, str]
 ) -> None:
