@@ -34,7 +34,7 @@ FLOORS = {
 }
 
 # Subjects of actions/. Each may import only from those before it.
-SUBJECTS = ("messages", "voice", "guilds", "people", "webhooks", "bots", "oauth",
+SUBJECTS = ("messages", "voice", "guilds", "people", "webhooks", "community", "bots", "oauth",
             "notifications", "operator")  # fmt: skip
 
 # Pure files outside core, which follow the rules of core. A file can be listed before it exists.
