@@ -62,6 +62,13 @@ from hearth.core.models.stickers import Sticker
 from hearth.core.models.users import Application, Credential, ReadState, Token, User
 from hearth.core.models.voice import Call, StageInstance, VoiceChannel, VoiceState
 from hearth.core.models.webhooks import Webhook, WebhookUse
+from hearth.core.models.welcome import (
+    InviteTargets,
+    JoinRequest,
+    OnboardingAnswers,
+    VanityAddress,
+    Welcome,
+)
 
 Noun = (
     Guild
@@ -99,6 +106,11 @@ Noun = (
     | Ban
     | BanSweep
     | Invite
+    | InviteTargets
+    | VanityAddress
+    | Welcome
+    | OnboardingAnswers
+    | JoinRequest
     | Authorization
     | AuthorizationCode
     | AccessToken

@@ -10,10 +10,11 @@ from enum import IntEnum
 from typing import Final
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from hearth.core.models.channels import Channel, ChannelType, Overwrite, OverwriteType
 from hearth.core.models.guilds import Snapshot
-from hearth.core.models.members import Member
+from hearth.core.models.members import Hold, Member
 from hearth.core.models.roles import Role
 
 
@@ -267,6 +268,7 @@ class Rule(IntEnum):
     DISCONNECTED = 11
     TIMEOUT = 12
     SPONSOR = 13
+    HELD = 14
 
 
 # Globals are faster than members of an enum.
@@ -420,6 +422,12 @@ def resolve(
         bits &= _TIMED_OUT
         if trace is not None:
             trace.append(Step(Rule.TIMEOUT, user_id, 0, ALL & ~_TIMED_OUT))
+    if member.holds:
+        # A new nickname is the way out of a hold by automod.
+        kept = _TIMED_OUT | (P.CHANGE_NICKNAME if member.holds == Hold.AUTOMOD else 0)
+        bits &= kept
+        if trace is not None:
+            trace.append(Step(Rule.HELD, user_id, 0, ALL & ~kept))
     return bits
 
 
@@ -428,10 +436,12 @@ def has_message_access(snapshot: Snapshot, member: Member, channel: Channel, bit
 
     Access to messages needs VIEW_CHANNEL, and in voice and stage channels CONNECT as well. This is
     the rule for every route, event and search; `visibility.message_access` gives the same answer
-    for all channels at once. A timeout takes CONNECT away, but not the access to messages.
+    for all channels at once. A timeout or hold takes CONNECT away, but not the access.
     """
     if channel.type not in _VOICE_TYPES or bits & _CONNECT:
         return bool(bits & _VIEW)
+    if member.holds:
+        member = replace(member, holds=0)
     return bool(resolve(snapshot, member, channel, _AFTER_TIMEOUTS) & _CONNECT)
 
 
@@ -512,6 +522,8 @@ def _sentence(snapshot: Snapshot, name: str, step: Step, touched: int) -> str:
             return f"CONNECT is missing, and required here for {what}"
         case Rule.TIMEOUT:
             return f"{name} is timed out and keeps only {_listed(_TIMED_OUT)}"
+        case Rule.HELD:
+            return f"{name} is held back by the rules, the raid queue or automod, and can only read"
         case Rule.SPONSOR:
             return f"the person who added {name} lacks {what}, and this guild caps its bots"
         case Rule.MEMBER_OVERWRITE:

@@ -39,7 +39,7 @@ def is_full(snapshot: Snapshot, channel: Channel, user_id: int) -> bool:
 def may_stay(snapshot: Snapshot, state: VoiceState, wall_ms: int) -> bool:
     """Return whether somebody may stay in their channel.
 
-    People whom a moderator moved there do not need CONNECT. A timeout ends every stay.
+    People whom a moderator moved there do not need CONNECT. A timeout or hold ends every stay.
     """
     member = snapshot.members.get(state.user_id)
     channel = snapshot.channels.get(state.channel_id)
@@ -47,9 +47,8 @@ def may_stay(snapshot: Snapshot, state: VoiceState, wall_ms: int) -> bool:
         return False
     if snapshot.guild is None:
         return state.user_id in snapshot.recipients
-    until_ms = member.communication_disabled_until_ms
     permissions = resolve(snapshot, member, channel, wall_ms)
-    if until_ms is not None and until_ms > wall_ms and not permissions & P.ADMINISTRATOR:
+    if member.only_reads(wall_ms) and not permissions & P.ADMINISTRATOR:
         return False
     needs = P.VIEW_CHANNEL if state.let_in else P.VIEW_CHANNEL | P.CONNECT
     return permissions & needs == needs

@@ -61,6 +61,7 @@ from hearth.core.ports.directory import Directory
 from hearth.store.directory import SqlDirectory
 from hearth.store.directory.schema import TABLES
 from hearth.store.sql.database import Connection
+from tests.contract.welcomes import WELCOMES, stored_welcomes
 
 GUILD, CATEGORY, CHANNEL, ROLE = 1000, 1001, 1002, 1003
 ANN, BOB, BOT = 100, 101, 102
@@ -130,6 +131,15 @@ refusal = Refusal(source="gateway", subject="Identify", reason="No", remedy="Yes
 request_log = RequestLog(application_id=application.id, refusals=(refusal,))
 guild = Guild(
     bots_capped=True,
+    home_header="h1",
+    vanity_code="den",
+    invites_disabled_until_ms=1 << 41,
+    dms_disabled_until_ms=1 << 42,
+    raid_protection=False,
+    raid_limit=30,
+    raid_detected_at_ms=1 << 40,
+    raid_until_ms=1 << 43,
+    raid_counts_from_ms=1 << 39,
     id=GUILD,
     name="Gärten 🌱",
     owner_id=ANN,
@@ -208,6 +218,7 @@ ann_member = Member(
     flags=2,
     temporary=True,
     bio="hi",
+    holds=5,
     banner="b2",
 )
 bob_member = Member(guild_id=GUILD, user_id=BOB, joined_at_ms=EPOCH_MS, roles=(ROLE,))
@@ -384,6 +395,9 @@ invite = Invite(
     max_uses=9,
     uses=1,
     temporary=True,
+    role_ids=(ROLE,),
+    streamer_id=ANN,
+    targeted=True,
 )
 harvest = Harvest(
     user_id=ANN,
@@ -503,6 +517,7 @@ WORLD: list[Struct] = [
     *ASSETS,
     stored_file,
     upload,
+    *WELCOMES,
     invite,
     ban,
     emoji_image,
@@ -602,7 +617,7 @@ async def everything(directory: Directory) -> list[Struct]:
     found += [await directory.emoji_image(1004), *await directory.bans(GUILD, 10)]
     found += [await directory.asset(asset.path) for asset in ASSETS]
     found += [await directory.upload("xyz"), *await directory.files_of([501])]
-    found += await directory.invites_of(GUILD)
+    found += [*await directory.invites_of(GUILD), *await stored_welcomes(directory)]
     for private in await directory.private_channels(ANN):
         found += [private.channel, *private.recipients]
     found += [*await directory.operator_log(10), *await directory.alerts()]

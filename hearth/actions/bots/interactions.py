@@ -198,9 +198,8 @@ async def _reachable(here: InMessages, application_id: int) -> Application:
         raise Refused(UNKNOWN_APPLICATION)
     if here.snapshot.guild is None:
         await require_reachable(here)
-    # Buttons work in channels that members can only read, but not during a timeout.
-    until_ms = member and member.communication_disabled_until_ms
-    if until_ms and until_ms > world.wall_ms() and not here.may(P.ADMINISTRATOR):
+    # Buttons work in channels that members can only read, but not during a timeout or hold.
+    if member and member.only_reads(world.wall_ms()) and not here.may(P.ADMINISTRATOR):
         raise Refused(MISSING_PERMISSIONS)
     return application
 

@@ -53,8 +53,7 @@ async def add_my_message_reaction(here: InMessages, message_id: int, emoji_name:
         # Everybody may join an existing reaction, even with the emoji of another guild.
         emoji = await _existing(here, message_id, emoji) or await _usable_emoji(here, emoji.id)
     may_add = here.may(P.ADD_REACTIONS)
-    until_ms = member.communication_disabled_until_ms
-    if not may_add and until_ms is not None and until_ms > world.wall_ms():
+    if not may_add and member.only_reads(world.wall_ms()):
         raise Refused(MISSING_PERMISSIONS)  # also when joining an existing reaction
     guild = here.snapshot.guild
     told = ReactionAdd(

@@ -46,6 +46,18 @@ class Guild(Struct, frozen=True, gc=False, kw_only=True):
     banner: str | None = None
     bots_capped: bool = False
     """Whether a bot never has more rights than the person who added it."""
+    home_header: str | None = None
+    vanity_code: str | None = None
+    invites_disabled_until_ms: int | None = None
+    dms_disabled_until_ms: int | None = None
+    raid_protection: bool = True
+    raid_limit: int | None = None
+    """Joins in a minute that raise the alarm; None to follow the guild's normal rate."""
+    raid_detected_at_ms: int | None = None
+    raid_until_ms: int | None = None
+    """Until this time, newcomers wait in the queue."""
+    raid_counts_from_ms: int | None = None
+    """Joins before this time raise no alarm, because a moderator has dealt with them."""
 
 
 class Snapshot(Struct, kw_only=True):

@@ -26,6 +26,11 @@ class Invite(Struct, frozen=True, gc=False, kw_only=True):
     max_uses: int = 0
     uses: int = 0
     temporary: bool = False
+    role_ids: tuple[int, ...] = ()
+    streamer_id: int | None = None
+    """The member whose stream the invite leads to."""
+    targeted: bool = False
+    """Whether only the users of its `InviteTargets` can use the invite."""
 
     @property
     def expires_at_ms(self) -> int | None:

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 from functools import lru_cache
-from typing import Annotated
+from typing import Annotated, Final
 
 from msgspec import UNSET, Meta, Struct, UnsetType
 
@@ -14,10 +14,22 @@ MAX_TIMEOUT_MS = 28 * 24 * 3600 * 1000
 """Maximum length of a timeout in milliseconds."""
 
 
+class Hold:
+    """The reasons why a member is held back, as bits of `Member.holds`."""
+
+    RULES: Final = 1 << 0
+    """The member has not accepted the rules yet."""
+    QUEUE: Final = 1 << 1
+    """The member joined during a raid and waits for a moderator."""
+    AUTOMOD: Final = 1 << 2
+    """An automod rule blocks the member's profile."""
+
+
 class Member(Struct, frozen=True, gc=False, kw_only=True):
     """A user's membership in a guild. `roles` are ascending IDs without @everyone.
 
-    A `temporary` member without roles leaves with the end of their last session.
+    A `temporary` member without roles leaves with the end of their last session. A member with
+    `holds` can only read, as during a timeout.
     """
 
     guild_id: int
@@ -33,6 +45,17 @@ class Member(Struct, frozen=True, gc=False, kw_only=True):
     temporary: bool = False
     bio: str | None = None
     banner: str | None = None
+    holds: int = 0
+
+    @property
+    def pending(self) -> bool:
+        """Whether the member has yet to be let in: after the rules, or from the raid queue."""
+        return bool(self.holds & (Hold.RULES | Hold.QUEUE))
+
+    def only_reads(self, wall_ms: int) -> bool:
+        """Return whether the member is held back or timed out. Administrators are exempt."""
+        until_ms = self.communication_disabled_until_ms
+        return bool(self.holds) or (until_ms is not None and until_ms > wall_ms)
 
 
 class PartialMemberObject(Struct, gc=False, kw_only=True):
@@ -49,6 +72,8 @@ class PartialMemberObject(Struct, gc=False, kw_only=True):
     banner: str | None = None
     premium_since: None = None
     pending: bool = False
+    holds: int | UnsetType = UNSET
+    """The bits of `Hold`, if there are any. Discord lacks this field."""
 
 
 class MemberObject(PartialMemberObject, gc=False, kw_only=True):
@@ -76,6 +101,8 @@ def member_object(member: Member, user: User, *, in_event: bool = False) -> Memb
         flags=member.flags,
         deaf=member.deaf,
         mute=member.mute,
+        pending=member.pending,
+        holds=member.holds or UNSET,
         guild_id=str(member.guild_id) if in_event else UNSET,
     )
 
@@ -94,6 +121,8 @@ def partial_member_json(member: Member) -> PartialMemberObject:
             flags=member.flags,
             deaf=member.deaf,
             mute=member.mute,
+            pending=member.pending,
+            holds=member.holds or UNSET,
         )
     )
 

@@ -26,6 +26,7 @@ from hearth.core.ports.scheduled import Scheduled
 from hearth.core.ports.sign_in import SignIn
 from hearth.core.ports.unread import Unread
 from hearth.core.ports.webhooks import Webhooks
+from hearth.core.ports.welcome import Welcomes
 
 
 class Directory(
@@ -46,6 +47,7 @@ class Directory(
     SignIn,
     Unread,
     Webhooks,
+    Welcomes,
     Protocol,
 ):
     """The metadata. An SQL database is its durable form."""

@@ -39,6 +39,7 @@ from hearth.store.directory.social import SocialQueries
 from hearth.store.directory.stickers import StickerQueries
 from hearth.store.directory.users import UserQueries
 from hearth.store.directory.webhooks import WebhookQueries
+from hearth.store.directory.welcome import WelcomeQueries
 from hearth.store.sql.database import Connection, Database, Engine, Instant
 from hearth.store.sql.migrate import migrate, migrations
 from hearth.store.sql.sqlite import Sqlite
@@ -75,6 +76,7 @@ class SqlDirectory(
     StickerQueries,
     UserQueries,
     WebhookQueries,
+    WelcomeQueries,
 ):
     """The `Directory` port, which describes each method. Each call is one transaction."""
 

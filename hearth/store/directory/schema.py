@@ -56,6 +56,7 @@ from hearth.store.directory.stickers import STICKERS
 from hearth.store.directory.tables import Table
 from hearth.store.directory.users import USERS
 from hearth.store.directory.webhooks import WEBHOOK_USES, WEBHOOKS
+from hearth.store.directory.welcome import WELCOME_TABLES
 from hearth.store.sql.database import Connection
 
 # A new stored type needs a row here, a Table in its resource's file, and a migration. Rows are
@@ -95,6 +96,7 @@ TABLES: tuple[Table[Any], ...] = (
     BANS,
     BAN_SWEEPS,
     INVITES,
+    *WELCOME_TABLES,
     AUTHORIZATIONS,
     AUTHORIZATION_CODES,
     ACCESS_TOKENS,

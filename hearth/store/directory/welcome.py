@@ -1,0 +1,62 @@
+"""Welcome settings, join requests, vanity addresses and the targets of invites in SQL."""
+
+from hearth.core.ids import MAX_ID
+from hearth.core.models.welcome import (
+    InviteTargets,
+    JoinRequest,
+    OnboardingAnswers,
+    VanityAddress,
+    Welcome,
+)
+from hearth.store.directory.queries import Queries
+from hearth.store.directory.tables import Table
+
+WELCOMES = Table(Welcome, "welcomes", ["guild_id"])
+ONBOARDING_ANSWERS = Table(OnboardingAnswers, "onboarding_answers", ["guild_id", "user_id"])
+JOIN_REQUESTS = Table(JoinRequest, "join_requests", ["guild_id", "user_id"], ids=["id"])
+VANITY_ADDRESSES = Table(VanityAddress, "vanity_addresses", ["guild_id"])
+INVITE_TARGETS = Table(InviteTargets, "invite_targets", ["code"])
+
+WELCOME_TABLES = (WELCOMES, ONBOARDING_ANSWERS, JOIN_REQUESTS, VANITY_ADDRESSES, INVITE_TARGETS)
+
+
+class WelcomeQueries(Queries):
+    """Reads of what newcomers meet."""
+
+    async def welcome(self, guild_id: int) -> Welcome | None:
+        return await self._one(WELCOMES, "guild_id = ?", guild_id)
+
+    async def onboarding_answers(self, guild_id: int, user_id: int) -> OnboardingAnswers | None:
+        return await self._one(
+            ONBOARDING_ANSWERS, "guild_id = ? AND user_id = ?", guild_id, user_id
+        )
+
+    async def join_request(self, guild_id: int, request_id: int) -> JoinRequest | None:
+        return await self._one(JOIN_REQUESTS, "guild_id = ? AND id = ?", guild_id, request_id)
+
+    async def join_request_of(self, guild_id: int, user_id: int) -> JoinRequest | None:
+        return await self._one(JOIN_REQUESTS, "guild_id = ? AND user_id = ?", guild_id, user_id)
+
+    async def join_requests_of(self, user_id: int) -> list[JoinRequest]:
+        return await self._many(JOIN_REQUESTS, "WHERE user_id = ? ORDER BY id", user_id)
+
+    async def join_requests(
+        self, guild_id: int, status: str, limit: int, *, before: int | None, after: int | None
+    ) -> list[JoinRequest]:
+        order = "DESC" if after is None else "ASC"
+        rest = (
+            f"WHERE guild_id = ? AND status = ? AND id > ? AND id < ? ORDER BY id {order} LIMIT ?"
+        )
+        below = MAX_ID if before is None else min(before, MAX_ID)
+        above = min(after or 0, MAX_ID)
+        return await self._many(JOIN_REQUESTS, rest, guild_id, status, above, below, limit)
+
+    async def count_join_requests(self, guild_id: int, status: str) -> int:
+        statement = "SELECT count(*) FROM join_requests WHERE guild_id = ? AND status = ?"
+        return await self._value(statement, guild_id, status) or 0
+
+    async def vanity_address(self, code: str) -> VanityAddress | None:
+        return await self._one(VANITY_ADDRESSES, "code = ?", code)
+
+    async def invite_targets(self, code: str) -> InviteTargets | None:
+        return await self._one(INVITE_TARGETS, "code = ?", code)
