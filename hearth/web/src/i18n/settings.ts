@@ -20,6 +20,7 @@ export const settings = texts("settings", {
     log: "Request log",
   },
   tabs: { account: "Account", security: "Security", sessions: "Devices", authorized: "Authorized apps", appearance: "Appearance", notifications: "Notifications", keys: "Keyboard", voice: "Voice", applications: "Applications" },
+  moderation: "Moderation",
   communityTabs: {
     overview: "Overview",
     roles: "Roles",

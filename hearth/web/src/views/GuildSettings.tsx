@@ -1,6 +1,6 @@
-// Settings of a community: overview, invites and bans here, the larger pages in files of their own.
+// Settings of a community: overview and invites here, the larger pages in files of their own.
 import { createResource, createSignal, type JSX, lazy, Match, Show, Suspense, Switch } from "solid-js";
-import { changeGuild, listBans, listInvites, revokeInvite, unban } from "../actions/guilds.ts";
+import { changeGuild, listInvites, revokeInvite } from "../actions/guilds.ts";
 import { ownAuthority } from "../actions/setup.ts";
 import { iconUrl } from "../core/cdn.ts";
 import { inviteLink } from "../core/setup.ts";
@@ -18,8 +18,8 @@ import { Picture } from "../ui/Picture.tsx";
 import { Rows } from "../ui/Rows.tsx";
 import { attempt, say } from "../ui/toast.tsx";
 import { draftOf } from "../parts/drafts.ts";
-import { Face } from "../parts/Face.tsx";
 import { copy } from "../ui/clipboard.ts";
+import { deskPage } from "./desk/pages.ts";
 import styles from "./Settings.module.css";
 import { Transfer } from "./Transfer.tsx";
 
@@ -28,7 +28,6 @@ const Bots = lazy(() => import("./Bots.tsx"));
 const Emojis = lazy(() => import("./Emojis.tsx"));
 const Stickers = lazy(() => import("./Stickers.tsx"));
 const WebhookList = lazy(() => import("../parts/webhooks/WebhookList.tsx"));
-const AuditLog = lazy(() => import("./AuditLog.tsx"));
 
 export default function GuildSettings(props: { guildId: Id; tab: string }): JSX.Element {
   return (
@@ -58,11 +57,6 @@ export default function GuildSettings(props: { guildId: Id; tab: string }): JSX.
             <Stickers guildId={props.guildId} />
           </Suspense>
         </Match>
-        <Match when={props.tab === "audit"}>
-          <Suspense>
-            <AuditLog guildId={props.guildId} />
-          </Suspense>
-        </Match>
         <Match when={props.tab === "invites"}>
           <Invites guildId={props.guildId} />
         </Match>
@@ -74,8 +68,12 @@ export default function GuildSettings(props: { guildId: Id; tab: string }): JSX.
             </Suspense>
           </div>
         </Match>
-        <Match when={props.tab === "bans"}>
-          <Bans guildId={props.guildId} />
+        <Match when={deskPage(props.tab)} keyed>
+          {({ Page }) => (
+            <Suspense>
+              <Page guildId={props.guildId} />
+            </Suspense>
+          )}
         </Match>
       </Switch>
     </Show>
@@ -169,39 +167,6 @@ function Invites(props: { guildId: Id }): JSX.Element {
             </Button>
             <Button kind="quiet" onClick={() => void attempt(() => revokeInvite(one.code)).then(() => refetch())}>
               {text.invites.revoke}
-            </Button>
-          </>
-        )}
-      </Rows>
-    </div>
-  );
-}
-
-function Bans(props: { guildId: Id }): JSX.Element {
-  const [list, { refetch }] = createResource(() => props.guildId, listBans);
-  const [query, setQuery] = createSignal("");
-  const found = () => {
-    const wanted = query().trim().toLowerCase();
-    return (list.latest ?? []).filter((one) =>
-      [one.user.username, one.user.global_name ?? "", one.user.id, one.reason ?? ""].some((text) => text.toLowerCase().includes(wanted)),
-    );
-  };
-  return (
-    <div class={styles.section}>
-      <h1>{text.bans.title}</h1>
-      <Show when={list.latest?.length}>
-        <TextField label={text.bans.find} type="search" value={query()} onInput={(event) => setQuery(event.currentTarget.value)} />
-      </Show>
-      <Rows found={list} list={found()} nothing={query() ? text.bans.notFound : text.bans.none}>
-        {(one) => (
-          <>
-            <Face id={one.user.id} size={32} />
-            <span class="grow">
-              <b>{userName(one.user)}</b>
-              <span class="soft small">{one.reason || text.bans.noReason}</span>
-            </span>
-            <Button kind="quiet" onClick={() => void attempt(() => unban(props.guildId, one.user.id)).then(() => refetch())}>
-              {text.bans.unban}
             </Button>
           </>
         )}

@@ -14,6 +14,7 @@ import { Icon, type IconName } from "../ui/Icon.tsx";
 import { follow, match, navigate, path } from "../ui/router.ts";
 import { Account, Security } from "./Account.tsx";
 import { Appearance } from "./Appearance.tsx";
+import { deskPages } from "./desk/pages.ts";
 import { Devices } from "./Devices.tsx";
 import styles from "./Settings.module.css";
 
@@ -54,8 +55,6 @@ const GUILD_TABS: [tab: string, name: string, icon: IconName, needs?: Permission
   ["invites", text.communityTabs.invites, "mail", ["MANAGE_GUILD"]],
   ["bots", text.communityTabs.bots, "bot", ["MANAGE_GUILD"]],
   ["webhooks", text.communityTabs.webhooks, "link", ["MANAGE_WEBHOOKS"]],
-  ["bans", text.communityTabs.bans, "lock", ["BAN_MEMBERS"]],
-  ["audit", text.communityTabs.audit, "clock", ["VIEW_AUDIT_LOG"]],
 ];
 
 export default function Settings(): JSX.Element {
@@ -72,6 +71,14 @@ export default function Settings(): JSX.Element {
     if (application()) return APPLICATION_TABS;
     return id ? GUILD_TABS.filter(([, , , needs]) => !needs || needs.some((one) => mayIn(id, one))) : TABS;
   };
+  const desk = () => (guildId() ? deskPages(guildId() as string) : []);
+  const link = (name: string, words: string, icon: IconName) => (
+    <li>
+      <a href={`${base()}/${name}`} aria-current={tab() === name ? "page" : undefined} onClick={follow}>
+        <Icon name={icon} size={18} /> {words}
+      </a>
+    </li>
+  );
   const title = () => (guildId() ? (guilds[guildId() as string]?.name ?? text.title) : (application()?.name ?? text.title));
   const close = () => navigate(guildId() ? `/channels/${guildId()}` : (places()[""] ?? "/channels/@me"));
   const keys = (event: KeyboardEvent) => {
@@ -101,16 +108,14 @@ export default function Settings(): JSX.Element {
               </a>
             </li>
           </Show>
-          <For each={tabs()}>
-            {([name, words, icon]) => (
-              <li>
-                <a href={`${base()}/${name}`} aria-current={tab() === name ? "page" : undefined} onClick={follow}>
-                  <Icon name={icon} size={18} /> {words}
-                </a>
-              </li>
-            )}
-          </For>
+          <For each={tabs()}>{([name, words, icon]) => link(name, words, icon)}</For>
         </ul>
+        <Show when={desk().length}>
+          <h3>{text.moderation}</h3>
+          <ul>
+            <For each={desk()}>{(page) => link(page.tab, page.name, page.icon)}</For>
+          </ul>
+        </Show>
         <Show when={!guildId() && !application()}>
           <Button kind="quiet" icon="logout" class={styles.out} onClick={() => void logOut()}>
             {text.logOut}

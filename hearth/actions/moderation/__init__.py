@@ -1,0 +1,1 @@
+"""The moderators' desk: members, automod, raids, reports, and taking actions back."""

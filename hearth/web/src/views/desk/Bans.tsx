@@ -1,0 +1,45 @@
+// The people who are banned from a community, with the reasons.
+import { createResource, createSignal, type JSX, Show } from "solid-js";
+import { listBans, unban } from "../../actions/guilds.ts";
+import type { Id } from "../../core/types.ts";
+import { community as text } from "../../i18n/community.ts";
+import { Face } from "../../parts/Face.tsx";
+import { userName } from "../../store/users.ts";
+import { Button } from "../../ui/Button.tsx";
+import { TextField } from "../../ui/Field.tsx";
+import { Rows } from "../../ui/Rows.tsx";
+import { attempt } from "../../ui/toast.tsx";
+import styles from "../Settings.module.css";
+
+export default function Bans(props: { guildId: Id }): JSX.Element {
+  const [list, { refetch }] = createResource(() => props.guildId, listBans);
+  const [query, setQuery] = createSignal("");
+  const found = () => {
+    const wanted = query().trim().toLowerCase();
+    return (list.latest ?? []).filter((one) =>
+      [one.user.username, one.user.global_name ?? "", one.user.id, one.reason ?? ""].some((text) => text.toLowerCase().includes(wanted)),
+    );
+  };
+  return (
+    <div class={styles.section}>
+      <h1>{text.bans.title}</h1>
+      <Show when={list.latest?.length}>
+        <TextField label={text.bans.find} type="search" value={query()} onInput={(event) => setQuery(event.currentTarget.value)} />
+      </Show>
+      <Rows found={list} list={found()} nothing={query() ? text.bans.notFound : text.bans.none}>
+        {(one) => (
+          <>
+            <Face id={one.user.id} size={32} />
+            <span class="grow">
+              <b>{userName(one.user)}</b>
+              <span class="soft small">{one.reason || text.bans.noReason}</span>
+            </span>
+            <Button kind="quiet" onClick={() => void attempt(() => unban(props.guildId, one.user.id)).then(() => refetch())}>
+              {text.bans.unban}
+            </Button>
+          </>
+        )}
+      </Rows>
+    </div>
+  );
+}

@@ -1,0 +1,30 @@
+// The pages under "Moderation" in the settings of a community. Each is loaded when it is first shown.
+import { type Component, lazy } from "solid-js";
+import type { Permission } from "../../core/permissions.ts";
+import type { Id } from "../../core/types.ts";
+import { settings } from "../../i18n/settings.ts";
+import { mayIn } from "../../store/channels.ts";
+import type { IconName } from "../../ui/Icon.tsx";
+
+export interface DeskPage {
+  /** The end of the address: /settings/guild/ID/TAB. */
+  tab: string;
+  name: string;
+  icon: IconName;
+  /** People with any of these permissions see the page. */
+  needs: Permission[];
+  Page: Component<{ guildId: Id }>;
+}
+
+const names = settings.communityTabs;
+
+const PAGES: DeskPage[] = [
+  { tab: "bans", name: names.bans, icon: "lock", needs: ["BAN_MEMBERS"], Page: lazy(() => import("./Bans.tsx")) },
+  { tab: "audit", name: names.audit, icon: "clock", needs: ["VIEW_AUDIT_LOG"], Page: lazy(() => import("../AuditLog.tsx")) },
+];
+
+/** Return the pages that the person may open. */
+export const deskPages = (guildId: Id): DeskPage[] => PAGES.filter((page) => page.needs.some((one) => mayIn(guildId, one)));
+
+/** Return the page of an address. The server refuses its data to people without the permission. */
+export const deskPage = (tab: string): DeskPage | undefined => PAGES.find((page) => page.tab === tab);
