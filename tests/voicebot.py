@@ -12,10 +12,12 @@ from nacl.bindings import (
 from nacl.bindings import (
     crypto_aead_xchacha20poly1305_ietf_encrypt as xchacha_seal,
 )
+from nacl.secret import SecretBox
 
 from tests.harness import Client
 
 GCM, XCHACHA = "aead_aes256_gcm_rtpsize", "aead_xchacha20_poly1305_rtpsize"
+XSALSA = "xsalsa20_poly1305"
 WITHIN_S = 20.0
 
 
@@ -27,12 +29,16 @@ class Crypt:
 
     def seal(self, header: bytes, said: bytes, nonce: bytes) -> bytes:
         """Return an encrypted packet."""
+        if self.mode == XSALSA:
+            return header + SecretBox(self.key).encrypt(said, header + bytes(12)).ciphertext
         if self.mode == GCM:
             return header + AESGCM(self.key).encrypt(nonce + bytes(8), said, header) + nonce
         return header + xchacha_seal(said, header, nonce + bytes(20), self.key) + nonce
 
     def open(self, data: bytes) -> bytes:
         """Decrypt a packet with a header of twelve bytes. Raises if the packet is invalid."""
+        if self.mode == XSALSA:
+            return SecretBox(self.key).decrypt(data[12:], data[:12] + bytes(12))
         header, sealed, nonce = data[:12], data[12:-4], data[-4:]
         if self.mode == GCM:
             return AESGCM(self.key).decrypt(nonce + bytes(8), sealed, header)

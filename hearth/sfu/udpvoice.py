@@ -1,27 +1,11 @@
-"""Voice for bots: IP discovery, and encrypted Opus (Discord topic "Voice connections").
-
-A datagram is a readable header, the encrypted data with its tag, and the last four bytes of the
-nonce. The other bytes of the nonce are zero.
-
-One key serves both directions. Clients count nonces from 0, and the server counts from `FIRST`. A
-client that reaches this number, or uses a nonce of the server, must connect again with a new key.
-"""
+"""Voice for bots: IP discovery, and encrypted Opus (Discord topic "Voice connections")."""
 
 import logging
 import secrets
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Literal
+from typing import TYPE_CHECKING
 
-from cryptography.exceptions import InvalidTag
-from cryptography.hazmat.primitives.ciphers.aead import AESGCM
-from nacl.bindings import (
-    crypto_aead_xchacha20poly1305_ietf_decrypt as xchacha_open,
-)
-from nacl.bindings import (
-    crypto_aead_xchacha20poly1305_ietf_encrypt as xchacha_seal,
-)
-from nacl.exceptions import CryptoError
-
+from hearth.sfu.bot_ciphers import OPUS, Cipher, HeaderCipher, Mode, cipher_for
 from hearth.sfu.track import Publisher
 from hearth.sfu.udp import Address, Udp
 
@@ -30,21 +14,6 @@ if TYPE_CHECKING:
 
 logger = logging.getLogger(__name__)
 
-Mode = Literal["aead_aes256_gcm_rtpsize", "aead_xchacha20_poly1305_rtpsize"]
-
-OPUS = 120
-HEADER, TAG, NONCE = 12, 16, 4
-WINDOW = 1024
-"""How far behind the newest nonce a packet may be. Each nonce is accepted once."""
-
-FIRST = 0xC0C0C000
-"""The server's first nonce.
-
-A client with little-endian nonces would reach it after twelve million packets, any other client
-after three billion.
-"""
-
-LAST = 0xFFFFFFFF
 PACKETS_PER_S, BYTES_PER_S = 100, 64_000
 """Limits for a microphone: twice the packets of Opus at 20 ms, and its highest bitrate."""
 
@@ -58,100 +27,6 @@ _PING, _PONG = b"\x13\x37\xca\xfe", b"\x13\x37\xf0\x0d"
 _REQUEST = b"\x00\x01\x00\x46"
 
 
-class Window:
-    """The nonces that were received. It accepts none twice, and no very old ones."""
-
-    __slots__ = ("newest", "seen")
-
-    def __init__(self) -> None:
-        self.newest = -1
-        self.seen = 0
-        """Bit i stands for `newest - i`."""
-
-    def fresh(self, number: int) -> bool:
-        """Return whether a nonce is new and recent enough."""
-        behind = self.newest - number
-        return behind < 0 or (behind < WINDOW and not self.seen >> behind & 1)
-
-    def mark(self, number: int) -> None:
-        """Mark the nonce of a decrypted packet as used."""
-        ahead = number - self.newest
-        if ahead > 0:
-            self.seen = (self.seen << min(ahead, WINDOW) | 1) & ((1 << WINDOW) - 1)
-            self.newest = number
-        else:
-            self.seen |= 1 << -ahead
-
-
-class Cipher:
-    """Decrypts what a bot sends and encrypts what it receives, with one key."""
-
-    def __init__(self, mode: Mode, key: bytes) -> None:
-        self.mode = mode
-        self._key = key
-        self._gcm = AESGCM(key) if mode == "aead_aes256_gcm_rtpsize" else None
-        self._pad = bytes(8 if self._gcm else 20)
-        self._next = FIRST
-        self._window = Window()
-        self._first = b""
-        self.order: Literal["big", "little"] | None = None
-        """The byte order of the client's nonces. The second packet shows it."""
-
-    @property
-    def worn(self) -> bool:
-        """Whether all nonces are used, so that a new key is necessary."""
-        return self._next > LAST
-
-    def is_ours(self, nonce: bytes) -> bool:
-        """Return whether the server used this nonce. The key is unsafe then."""
-        return FIRST <= int.from_bytes(nonce) < self._next
-
-    def seal(self, header: bytes, payload: bytes) -> bytes:
-        """Return an encrypted datagram with this header."""
-        nonce = self._next.to_bytes(NONCE)
-        self._next += 1
-        if self._gcm is not None:
-            sealed = self._gcm.encrypt(nonce + self._pad, payload, header)
-        else:
-            sealed = xchacha_seal(payload, header, nonce + self._pad, self._key)
-        return header + sealed + nonce
-
-    def open(self, data: bytes, size: int) -> bytes | None:
-        """Return the decrypted payload after a header of `size` bytes, or None if it is invalid or
-        old."""
-        header, sealed, nonce = data[:size], data[size:-NONCE], data[-NONCE:]
-        number = int.from_bytes(nonce, self.order or "big")
-        if not self._window.fresh(number):
-            return None
-        try:
-            if self._gcm is not None:
-                said = self._gcm.decrypt(nonce + self._pad, sealed, header)
-            else:
-                said = xchacha_open(sealed, header, nonce + self._pad, self._key)
-        except (InvalidTag, CryptoError):
-            return None
-        if self.order is None:
-            number = self._learn(nonce, number)
-        self._window.mark(number)
-        return said
-
-    def _learn(self, nonce: bytes, number: int) -> int:
-        """Learn the client's byte order from its second packet, and return the packet's number."""
-        if not self._first:
-            self._first = nonce
-            return number
-        big, little = (
-            abs(int.from_bytes(nonce, order) - int.from_bytes(self._first, order))
-            for order in ("big", "little")
-        )
-        self.order = "big" if big <= little else "little"
-        if self.order == "little":
-            self._window = Window()
-            self._window.mark(int.from_bytes(self._first, "little"))
-            number = int.from_bytes(nonce, "little")
-        return number
-
-
 class Bot:
     """The way to one bot. It implements `BotTransport`."""
 
@@ -161,7 +36,7 @@ class Bot:
         self._ip = ip
         self._now = now
         self._address: Address | None = None
-        self._cipher: Cipher | None = None
+        self._cipher: Cipher | HeaderCipher | None = None
         self._proven_at = 0.0
         self._allowance: tuple[float, float, float] = (now(), PACKETS_PER_S, BYTES_PER_S)
         self._again: tuple[float, bytes] | None = None
@@ -197,7 +72,7 @@ class Bot:
     def select(self, mode: Mode) -> bytes:
         """Return a new key (opcode 1)."""
         key = secrets.token_bytes(32)
-        self._cipher = Cipher(mode, key)
+        self._cipher = cipher_for(mode, key)
         self._again = None
         self.peer.bot = self
         return key
@@ -220,19 +95,17 @@ class Bot:
 
     def _packet(self, data: bytes) -> None:
         cipher = self._cipher
-        size = header_size(data)
-        if cipher is None or size is None or int.from_bytes(data[8:12]) != self.peer.ssrc:
+        if cipher is None or not cipher.fits(data) or int.from_bytes(data[8:12]) != self.peer.ssrc:
             return
         if not self._may_send(len(data)):
             return
-        if cipher.is_ours(data[-NONCE:]):
+        if cipher.is_ours(data):
             self._lose("nonce")
             return
-        said = cipher.open(data, size)
-        if said is None:
+        payload = cipher.open(data)
+        if payload is None:
             return
         self._proven_at = self._now()
-        payload = payload_of(data, said)
         if payload:
             self.peer.heard(
                 int.from_bytes(data[2:4]), int.from_bytes(data[4:8]), bool(data[1] & 0x80), payload
@@ -330,28 +203,3 @@ def discovery_answer(request: bytes, address: Address) -> bytes:
     """Return the answer to a discovery request: type 2, length 70, SSRC, address and port."""
     ip = host_of(address).encode()[:63]
     return b"\x00\x02\x00\x46" + request[4:8] + ip.ljust(64, b"\0") + int(address[1]).to_bytes(2)
-
-
-def header_size(data: bytes) -> int | None:
-    """Return the length of the readable part of an Opus packet, or None for other packets.
-
-    It has twelve bytes, four for each contributing source, and four if there are extensions, whose
-    contents are encrypted.
-    """
-    if len(data) < HEADER + TAG + NONCE or data[0] >> 6 != 2 or data[1] & 0x7F != OPUS:
-        return None
-    size = HEADER + 4 * (data[0] & 0x0F) + 4 * (data[0] >> 4 & 1)
-    return size if len(data) >= size + TAG + NONCE else None
-
-
-def payload_of(data: bytes, said: bytes) -> bytes:
-    """Return the payload without padding and extensions, or nothing if it is malformed."""
-    if data[0] & 0x20:
-        if not said or said[-1] > len(said):
-            return b""
-        said = said[: len(said) - said[-1]]
-    if data[0] & 0x10:
-        size = header_size(data)
-        assert size is not None
-        said = said[4 * int.from_bytes(data[size - 2 : size]) :]
-    return said

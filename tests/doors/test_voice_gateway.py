@@ -12,7 +12,7 @@ from tests.doors.conftest import Den
 from tests.harness import Client
 from tests.sfu.peer import TestPeer
 from tests.sfu.test_video import Camera
-from tests.voicebot import GCM, XCHACHA, VoiceBot
+from tests.voicebot import GCM, XCHACHA, XSALSA, VoiceBot
 
 FAR = "127.0.0.7"
 """Local address from which some clients send media, and nothing else."""
@@ -77,7 +77,8 @@ async def talk(den: Den) -> AsyncIterator[Talk]:
 
 async def test_two_bots_hear_each_other(talk: Talk) -> None:
     one, two = await talk.inside(GCM), await talk.inside(XCHACHA)
-    assert one.ready["modes"] == [GCM, XCHACHA]
+    assert one.ready["modes"] == [GCM, XCHACHA, XSALSA]
+    assert one.ready["heartbeat_interval"] > 1000
     assert one.server["endpoint"] == f"127.0.0.1:{talk.den.server.port}/voice"
     assert (one.ready["ip"], one.ready["port"]) == ("127.0.0.1", talk.den.server.port)
     await one.hears(two, b"there")
@@ -207,7 +208,7 @@ async def test_an_unknown_encryption_mode_is_refused(talk: Talk) -> None:
     await one.dial()
     await one.say(0, one.identity())
     await one.next(2)
-    data = {"address": "", "port": 0, "mode": "xsalsa20_poly1305"}
+    data = {"address": "", "port": 0, "mode": "plain"}
     await one.say(1, {"protocol": "udp", "data": data})
     assert await one.closed() == 4016
 

@@ -9,12 +9,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from hearth.sfu.bot_ciphers import FIRST, LAST, WINDOW, Cipher, Window
 from hearth.sfu.media import MediaServer
 from hearth.sfu.room import Peer
 from hearth.sfu.sfu import Sfu
-from hearth.sfu.udpvoice import FIRST, FRESH_S, LAST, WINDOW, Bot, Cipher, Window
+from hearth.sfu.udpvoice import FRESH_S, Bot
 from tests.sfu.told import ALL, Told
-from tests.voicebot import GCM, XCHACHA, Crypt, discovery, rtp
+from tests.voicebot import GCM, XCHACHA, XSALSA, Crypt, discovery, rtp
 
 HOME, ELSEWHERE = ("192.0.2.7", 4000), ("198.51.100.9", 53)
 Mode = Any
@@ -127,7 +128,7 @@ async def test_audio_is_encrypted_in_both_directions(wire: Wire, mode: str) -> N
     assert [int.from_bytes(data[-4:]) for data in (first, second)] == [FIRST, FIRST + 1]
 
 
-@pytest.mark.parametrize("mode", [GCM, XCHACHA])
+@pytest.mark.parametrize("mode", [GCM, XCHACHA, XSALSA])
 async def test_modified_and_foreign_packets_are_dropped(wire: Wire, mode: str) -> None:
     peer, crypt = wire.bot(mode)
     listener = Listener(wire)
@@ -144,6 +145,24 @@ async def test_modified_and_foreign_packets_are_dropped(wire: Wire, mode: str) -
     wire.come(good)
     assert listener.heard == [b"opus"]
     assert wire.told.gone == []
+
+
+async def test_the_header_is_the_nonce_of_the_older_mode(wire: Wire) -> None:
+    peer, crypt = wire.bot(XSALSA)
+    listener = Listener(wire)
+
+    def packet(number: int, said: bytes, first: int = 0x80) -> bytes:
+        stamp = (number - 2) * 960 % (1 << 32)  # It starts again at the third packet.
+        head = rtp(peer.ssrc, number, first=first)
+        return crypt.seal(head[:4] + stamp.to_bytes(4) + head[8:], said, b"")
+
+    packets = [packet(number, b"%d" % number) for number in (0, 2, 1, 3)]
+    for each in (*packets, *packets, packet(4, b"\xbe\xde\0\1abcd4", 0x90)):
+        wire.come(each)
+    assert listener.heard == [b"0", b"2", b"1", b"3", b"4"]
+    wire.sent.clear()
+    wire.sfu.join(1, 12, ALL).heard(7, 6720, False, b"back")
+    assert [crypt.open(data) for data, _ in wire.sent] == [b"back"]
 
 
 @pytest.mark.parametrize("order", ["big", "little"])
@@ -306,6 +325,6 @@ def test_a_cipher_detects_the_byte_order_of_nonces() -> None:
         cipher, crypt = Cipher(GCM, key), Crypt(GCM, key)
         for n in (1, 2, 300, 299, 70_000):
             data = crypt.seal(rtp(1, n & 0xFFFF), b"x", count(n))
-            assert cipher.open(data, 12) == b"x"
-            assert cipher.open(data, 12) is None
+            assert cipher.open(data) == b"x"
+            assert cipher.open(data) is None
         assert cipher.order == order

@@ -248,9 +248,9 @@ class Media(Protocol):
         ...
 
 
-MODES = ("aead_aes256_gcm_rtpsize", "aead_xchacha20_poly1305_rtpsize")
+MODES = ("aead_aes256_gcm_rtpsize", "aead_xchacha20_poly1305_rtpsize", "xsalsa20_poly1305")
 """Encryption modes for bots.
 
 The order matters: discord.js takes the first mode that it knows, and needs an extra package for the
-second. discord.py knows only the second.
+second. discord.py knows only the second, and discordgo 0.29 only the third.
 """

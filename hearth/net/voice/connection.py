@@ -163,6 +163,8 @@ class VoiceConnection(VoiceSocket):
                         "ip": self.media_ip,
                         "port": seat.peer.port,
                         "modes": MODES,
+                        # discordgo reads the interval here, not in HELLO.
+                        "heartbeat_interval": int(conversation.HEARTBEAT_S * 1000),
                         "experiments": [],
                         "streams": wish.streams[:8] if wish.video else [],
                         "ice_servers": relays,

@@ -53,10 +53,12 @@ discordgo() {
     go mod init examples && go get "$module@v0.29.0" || return 1
     source=$(go list -m -f '{{.Dir}}' "$module")
     sed -n '/^package main$/,/^}$/p' "$here/../../../docs/bots.md" >hearth.txt
-    for name in autocomplete avatar components context_menus dm_pingpong echo modals pingpong slash_commands; do
+    for example in "$source"/examples/*/; do
+        name=$(basename "$example")
         mkdir -p "source/$name" && cp "$source/examples/$name/main.go" "source/$name" &&
             cp hearth.txt "source/$name/hearth.go" || return 1
     done
+    cp "$source/examples/airhorn/airhorn.dca" .
     go build -p 1 -ldflags=-w -o . ./source/...
 }
 

@@ -1,0 +1,47 @@
+"""The example `airhorn` of discordgo plays its sound, and discord.py hears it."""
+
+import asyncio
+import subprocess
+from pathlib import Path
+
+import discord
+import pytest
+
+from tests.conformance.examples.conftest import installed
+from tests.conformance.voice.conftest import Ear, Room
+from tests.conformance.voice.test_voice import CONNECT_S, until
+
+pytestmark = pytest.mark.soak
+
+
+def frames_in(file: Path) -> list[bytes]:
+    """Return the Opus frames of a DCA file. Each follows its length."""
+    data, frames = file.read_bytes(), []
+    while data:
+        end = 2 + int.from_bytes(data[:2], "little")
+        frames.append(data[2:end])
+        data = data[end:]
+    return frames
+
+
+async def test_airhorn(room: Room) -> None:
+    folder, bot = installed("discordgo-0.29.0"), await room.python()
+    ear = Ear(await room.voice_channel(bot).connect(timeout=CONNECT_S))
+    env = {"HEARTH_URL": room.server.url, "SSL_CERT_FILE": str(room.ca)}
+    program = await asyncio.create_subprocess_exec(
+        folder / "airhorn", "-t", room.account.token, cwd=folder, env=env, stdout=subprocess.DEVNULL
+    )
+    try:
+        guild, channel = bot.get_guild(room.guild), bot.get_channel(room.text)
+        assert guild is not None
+        assert isinstance(channel, discord.TextChannel)
+        await until(lambda: getattr(guild.get_member(room.account.id), "activity", None))
+        # The example lacks the intent for content, so it reads only messages that mention it.
+        await channel.send(f"!airhorn <@{room.account.id}>")
+        frames = frames_in(folder / "airhorn.dca")
+        await until(lambda: frames[-1] in ear.heard and len(ear.heard) > len(frames) * 0.9)
+        assert {*ear.heard} <= {*frames}
+    finally:
+        if program.returncode is None:
+            program.kill()
+        await program.wait()
