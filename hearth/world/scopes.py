@@ -196,6 +196,9 @@ class InGuild(Scope):
 
     holds_guild = True
 
+    for_stranded: ClassVar[bool] = False
+    """Whether a capped bot may call after the person who added it has left."""
+
     snapshot: Snapshot
     member: Member | None
     """The caller; None for the operator and the server, who have all permissions."""
@@ -220,6 +223,8 @@ class InGuild(Scope):
             self.member = snapshot.members.get(who.user_id)
             if self.member is None:
                 raise Refused(stranger)
+            if who.kind == "bot" and snapshot.is_stranded(who.user_id) and not self.for_stranded:
+                raise Refused(MISSING_ACCESS)
         else:
             self.member = None
 

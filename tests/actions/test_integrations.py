@@ -279,6 +279,27 @@ async def test_a_bot_rests_from_commands_until_somebody_takes_it_over(house: Hou
     assert "INTERACTION_CREATE" in house.told()
 
 
+async def test_a_capped_bot_gets_no_commands_from_channels_beyond_the_cap(house: House) -> None:
+    await capped_administrator(house)
+    wish = {"name": "ping", "description": "Pong"}
+    made = await house.call("create_application_command", APP, wish, application_id=APP)
+    data = {"id": made["id"], "version": made["version"]}
+    run = {"type": 2, "application_id": APP, "channel_id": HIDDEN, "data": data}
+    await house.call("create_interaction", ANN, run)
+    await house.call("delete_guild_member_role", ANN, user_id=CAT, role_id=MODS, **HERE)
+    house.told()
+    await house.refused(MISSING_ACCESS, "create_interaction", ANN, run)
+
+
+async def test_a_stranded_bot_can_only_leave(house: House) -> None:
+    await capped_administrator(house)
+    await house.call("leave_guild", CAT, **HERE)
+    house.told()
+    await house.refused(MISSING_ACCESS, "list_guild_members", APP, **HERE)
+    await house.call("leave_guild", APP, **HERE)
+    assert APP not in (await house.snapshot()).members
+
+
 async def test_the_cap_outlasts_the_account_and_only_administrators_lift_it(house: House) -> None:
     await capped_administrator(house)
     lift = {"capped": False}

@@ -125,6 +125,10 @@ class Oracle:
             if session.intents & Intent.GUILDS:
                 yield "GUILD_DELETE", {"id": str(home.key), **_removal(session, commit)}
             return
+        if snapshot.is_stranded(user_id):
+            if session.intents & Intent.GUILDS:
+                yield "GUILD_DELETE", {"id": str(home.key), "unavailable": True}
+            return
         sees, saw = visible(snapshot, user_id), self.known[home.key][user_id]
         if session.intents & Intent.GUILDS:
             for channel_id in sorted(saw - sees):

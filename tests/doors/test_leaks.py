@@ -385,7 +385,7 @@ class Play:
                     for home in gateway.world.homes.values()
                     if home.snapshot is not None
                     and home.snapshot.guild is not None
-                    and session.user_id in home.snapshot.members
+                    and home.snapshot.admits(session.user_id)
                 }
                 assert set(session.guilds) == member_of
         return total

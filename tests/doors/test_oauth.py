@@ -179,7 +179,15 @@ async def test_a_capped_bot_stops_hearing_what_its_sponsor_loses(den: Den) -> No
 
     await bob.delete(f"/users/@me/guilds/{den.guild}")
     await den.say(ann, "secret")
+    assert await bot.event("GUILD_DELETE") == {"id": str(den.guild), "unavailable": True}
+    assert (await bot.get(f"{guild}/members/{ann.id}")).status == 403
+    await ann.patch(f"{guild}/bots", {"capped": False})
+    assert (await bot.event("GUILD_CREATE"))["id"] == str(den.guild)
+    await ann.patch(f"{guild}/bots", {"capped": True})
+    assert (await bot.event("GUILD_DELETE"))["unavailable"]
+    await ann.put(f"{guild}/bots/{bot.id}/sponsor")
+    assert (await bot.event("GUILD_CREATE"))["id"] == str(den.guild)
     await ann.delete(f"{guild}/integrations/{bot.id}")
-    await bot.event("GUILD_DELETE")
+    assert await bot.event("GUILD_DELETE") == {"id": str(den.guild)}
     assert "secret" not in repr(gateway.dispatches)
     assert (await ann.event("INTEGRATION_DELETE"))["application_id"] == str(bot.id)

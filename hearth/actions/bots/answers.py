@@ -12,7 +12,7 @@ from hearth.actions.bots.ephemeral import (
     remove_ephemeral,
     send_ephemeral,
 )
-from hearth.actions.bots.interaction_objects import app_permissions, is_installed
+from hearth.actions.bots.interaction_objects import app_permissions, is_capped_out, is_installed
 from hearth.actions.messages.messages import (
     compose_edit,
     compose_message,
@@ -109,6 +109,8 @@ class ByInteraction(InChannel, TokenInPath):
         self.who = Principal(kind="bot", user_id=claims.application_id)
         self.snapshot, self.member = snapshot, None
         self.channel = snapshot.channels[claims.channel_id]
+        if is_capped_out(self, claims.application_id):
+            raise Refused(self.invalid)
         own = app_permissions(self, claims.application_id)
         self._permissions = GRANTED | own & (P.MENTION_EVERYONE | P.SEND_VOICE_MESSAGES)
 

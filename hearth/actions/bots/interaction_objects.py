@@ -17,7 +17,7 @@ from hearth.core.models.messages import Message, MessageObject
 from hearth.core.models.private import private_channel_object
 from hearth.core.models.roles import role_object
 from hearth.core.models.users import user_json
-from hearth.core.permissions import resolve
+from hearth.core.permissions import has_message_access, resolve
 from hearth.core.wire import encode
 from hearth.world.scopes import InChannel
 
@@ -42,6 +42,19 @@ def is_installed(snapshot: Snapshot, application_id: int) -> bool:
     if snapshot.is_stranded(application_id):
         return False
     return application_id in snapshot.members or application_id in snapshot.integrations
+
+
+def is_capped_out(here: InChannel, application_id: int) -> bool:
+    """Return whether a bot is capped at a person who has no access to this channel."""
+    snapshot = here.snapshot
+    sponsor_id = snapshot.sponsors().get(application_id)
+    if sponsor_id is None:
+        return False
+    sponsor = snapshot.members.get(sponsor_id)
+    if sponsor is None:
+        return True
+    bits = resolve(snapshot, sponsor, here.channel, here.world.wall_ms())
+    return not has_message_access(snapshot, sponsor, here.channel, bits)
 
 
 def app_permissions(here: InChannel, application_id: int) -> int:

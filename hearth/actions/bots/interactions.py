@@ -14,6 +14,7 @@ from hearth.actions.bots.interaction_objects import (
     Json,
     Resolved,
     interaction_object,
+    is_capped_out,
     is_installed,
     message_for_bot,
     resolved_object,
@@ -27,6 +28,7 @@ from hearth.actions.messages.reading import message_of
 from hearth.actions.people.gateway import presence_of
 from hearth.core.components.uses import Use, check_submission, check_use
 from hearth.core.errors import (
+    MISSING_ACCESS,
     MISSING_PERMISSIONS,
     NOT_A_TEXT_CHANNEL,
     UNKNOWN_APPLICATION,
@@ -196,6 +198,8 @@ async def _reachable(here: InMessages, application_id: int) -> Application:
     application = await world.applications.find(application_id) if installed else None
     if application is None:
         raise Refused(UNKNOWN_APPLICATION)
+    if is_capped_out(here, application_id):
+        raise Refused(MISSING_ACCESS)
     if here.snapshot.guild is None:
         await require_reachable(here)
     # Buttons work in channels that members can only read, but not during a timeout or hold.

@@ -217,8 +217,14 @@ async def delete_guild_by_post(here: InGuild) -> None:
     await _delete(here)
 
 
+class Leaving(InGuild):
+    """For all members, also for a capped bot that has lost its access."""
+
+    for_stranded = True
+
+
 @operation("DELETE", "/users/@me/guilds/{guild_id}", commits=True)
-async def leave_guild(here: InGuild) -> None:
+async def leave_guild(here: Leaving) -> None:
     """Leave a guild. Its owner cannot."""
     member = here.member
     if member is None or member.user_id == here.guild.owner_id:

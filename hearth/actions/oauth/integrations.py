@@ -130,7 +130,8 @@ async def update_guild_bots(here: InGuild, body: GuildBotsPatch) -> None:
     if guild.bots_capped != body.capped:
         change = Change("bots_capped", guild.bots_capped, body.capped)
         await here.commit(
-            save=[replace(guild, bots_capped=body.capped)],
+            # Saved integrations make every process look for bots that lose or regain the guild.
+            save=[replace(guild, bots_capped=body.capped), *here.snapshot.integrations.values()],
             audit=[Audit(AuditAction.GUILD_UPDATE, guild.id, [change])],
             tell=[GuildIntegrationsUpdate()],
         )

@@ -39,9 +39,13 @@ class GuildDelete(Event):
     guild_id: int
     removal: Removal | None = None
     """Discord lacks this field. Bots do not get it."""
+    away: bool = False
+    """Whether the user stays a member, and the guild is only unavailable to them."""
 
     def data(self, at: Context) -> Any:
         shown = {"id": str(self.guild_id)}
+        if self.away:
+            return {**shown, "unavailable": True}
         return shown if self.removal is None else {**shown, "removal": self.removal}
 
 

@@ -108,6 +108,10 @@ class Snapshot(Struct, kw_only=True):
             return False
         return bot_id in self.members and added.user_id not in self.members
 
+    def admits(self, user_id: int) -> bool:
+        """Return whether a user may read the guild: a member, but no stranded bot."""
+        return user_id in self.members and not self.is_stranded(user_id)
+
 
 class GuildObject(Struct, gc=False, kw_only=True):
     """A guild in replies and events. Features that Hearth lacks have empty values."""

@@ -18,6 +18,7 @@ from hearth.core.events.guilds import (
 from hearth.core.events.users import AuthSessionChange
 from hearth.core.events.voice import VoiceServerUpdate, VoiceStateUpdate
 from hearth.core.models.guilds import Snapshot
+from hearth.core.models.integrations import Integration
 from hearth.core.models.members import Member
 from hearth.core.models.private import Recipient
 from hearth.core.models.users import Token
@@ -82,7 +83,7 @@ class Hub:
         for guild_id in guild_ids:
             home = await self.world.home(guild_id)
             snapshot = home.snapshot
-            if snapshot is not None and session.user_id in snapshot.members:
+            if snapshot is not None and snapshot.admits(session.user_id):
                 homes.append(home)
         return homes
 
@@ -99,7 +100,7 @@ class Hub:
         for home in homes:
             if self.world.homes.get(home.key) is not home:
                 later[home.key] = None
-            elif home.snapshot is not None and session.user_id in home.snapshot.members:
+            elif home.snapshot is not None and home.snapshot.admits(session.user_id):
                 self._enter(session, home)
                 entered.append(home)
         for guild_id in later:
@@ -226,6 +227,9 @@ class Hub:
                 for session in self.of_user.get(noun.user_id, ()):
                     if session.cohort(home.key) is not None:
                         self._take_away(session, home, _removal(noun.user_id, commit))
+        for noun in commit.save:
+            if isinstance(noun, Integration) and snapshot.is_stranded(noun.bot_id):
+                self._suspend(noun.bot_id, home)
         assert home.views is not None
         # A session that loses a channel sees the channel's old settings, never the new ones.
         known, guild.channels = guild.channels, snapshot.channels
@@ -248,6 +252,13 @@ class Hub:
             self.audience.send_all(sessions, events, home)
             if snapshot.voice_states:
                 self.audience.send_all(sessions, voices_in(snapshot, gained, gone=False), home)
+
+    def _suspend(self, bot_id: int, home: Home) -> None:
+        """Take a guild from a stranded bot as in an outage, so that the bot keeps its data."""
+        for session in self.of_user.get(bot_id, ()):
+            if session.cohort(home.key) is not None:
+                self._leave(session, home.key)
+                self.audience.send_all((session,), (GuildDelete(home.key, away=True),), home)
 
     def _delete_guild(self, home: Home, guild: GuildSessions) -> None:
         for session in list(guild.sessions()):
@@ -297,6 +308,9 @@ class Hub:
                     arrival.moved = True
                 for session in self.of_user.get(noun.user_id, ()):
                     self.welcome_later(session, commit.home)
+            elif isinstance(noun, Integration):  # A stranded bot can have a sponsor again.
+                for session in self.of_user.get(noun.bot_id, ()):
+                    self.welcome_later(session, commit.home)
 
     def welcome_later(self, session: Session, guild_id: int) -> None:
         """Add a session to a guild of its user, unless it is there already."""
@@ -309,7 +323,7 @@ class Hub:
         snapshot = home.snapshot
         if (
             snapshot is None
-            or session.user_id not in snapshot.members
+            or not snapshot.admits(session.user_id)
             or self.sessions.get(session.id) is not session
             or session.cohort(guild_id) is not None
         ):

@@ -195,7 +195,7 @@ def _chunk(session: Session, home: Home, asked: MembersAsked, index: int, count:
     def make() -> Payload:
         snapshot = home.snapshot
         # The user may have left the guild before this is encoded.
-        still = snapshot is not None and session.user_id in snapshot.members
+        still = snapshot is not None and snapshot.admits(session.user_id)
         members = snapshot.members if snapshot is not None and still else {}
         ids = asked.user_ids[index * CHUNK : (index + 1) * CHUNK]
         present = [members[user_id] for user_id in ids if user_id in members]
