@@ -31,6 +31,7 @@ from hearth.core.models.audit import AuditEntry
 from hearth.core.models.bans import Ban, BanSweep
 from hearth.core.models.channels import Channel
 from hearth.core.models.commands import Command, CommandPermissions
+from hearth.core.models.desk import Arrival, FormerName, MemberFlag, ModeratorNote, Visit
 from hearth.core.models.devices import DeviceUse, StoredDevice
 from hearth.core.models.emojis import Emoji, EmojiImage
 from hearth.core.models.exports import Harvest
@@ -105,6 +106,11 @@ Noun = (
     | WebhookUse
     | Ban
     | BanSweep
+    | Arrival
+    | FormerName
+    | MemberFlag
+    | ModeratorNote
+    | Visit
     | Invite
     | InviteTargets
     | VanityAddress

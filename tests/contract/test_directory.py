@@ -24,6 +24,7 @@ from hearth.store.directory.schema import TABLES
 from hearth.store.sql.database import Connection
 from hearth.store.sql.sqlite import SqliteConnection
 from tests.contract import worlds
+from tests.contract.desks import CHANGED_DESKS, visit
 from tests.contract.welcomes import CHANGED_WELCOMES
 from tests.contract.worlds import (
     ANN,
@@ -108,6 +109,7 @@ async def test_saving_a_record_again_replaces_it(world: SqlDirectory) -> None:
         replace(worlds.scheduled_message, tried_at_ms=None),
         replace(worlds.harvest, status=2, completed_at_ms=None),
         replace(worlds.ban_sweep, newest=2),
+        *CHANGED_DESKS,
         *[replace(asset, blob=b"\x06", type="png") for asset in worlds.ASSETS],
         replace(worlds.stored_file, size=7),
         replace(worlds.upload, blob=None),
@@ -193,7 +195,7 @@ async def test_deleting_a_guild_deletes_its_records(world: SqlDirectory) -> None
         worlds.decisions,
     ]
     left += [worlds.alert, worlds.dm_icon, *worlds.MAIL]
-    left += [worlds.device, worlds.device_use]
+    left += [worlds.device, worlds.device_use, visit]
     assert same(await everything(world), left)
     assert {name for name, found in (await rows(world)).items() if found} == {
         "application_emojis",
@@ -206,7 +208,7 @@ async def test_deleting_a_guild_deletes_its_records(world: SqlDirectory) -> None
         "assets", "mail_addresses", "letters", "digests", "known_devices",
         "passkeys", "used_challenges", "identities",
         "authorizations", "authorization_codes", "access_tokens", "signing_keys",
-        "devices", "device_uses",
+        "devices", "device_uses", "visits",
     }  # fmt: skip
 
 
@@ -233,7 +235,7 @@ async def test_owners_cannot_be_deleted_before_their_guilds(world: SqlDirectory)
         await world.commit([], [worlds.ann])
     await world.commit([], [worlds.ann, worlds.guild, worlds.application])
     left = [worlds.bob, worlds.bot, worlds.look, worlds.alert, worlds.dm_icon]
-    left.append(worlds.signing_key)
+    left += [worlds.signing_key, visit]
     assert same(await everything(world), left)
 
 

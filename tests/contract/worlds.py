@@ -61,6 +61,7 @@ from hearth.core.ports.directory import Directory
 from hearth.store.directory import SqlDirectory
 from hearth.store.directory.schema import TABLES
 from hearth.store.sql.database import Connection
+from tests.contract.desks import DESKS, stored_desks
 from tests.contract.welcomes import WELCOMES, stored_welcomes
 
 GUILD, CATEGORY, CHANNEL, ROLE = 1000, 1001, 1002, 1003
@@ -510,6 +511,7 @@ WORLD: list[Struct] = [
     device,
     harvest,
     ban_sweep,
+    *DESKS,
     *MAIL,
     *SIGN_IN,
     *OAUTH,
@@ -625,7 +627,7 @@ async def everything(directory: Directory) -> list[Struct]:
     own = await directory.personal(ANN)
     found += [*own.relationships, *own.notes, *own.settings, *own.notification_settings]
     found += [*own.pin_acks, *own.dismissed_mentions]
-    found += await directory.saved_messages(ANN)
+    found += [*await directory.saved_messages(ANN), *await stored_desks(directory)]
     found += [await directory.command(961), *await directory.command_permissions(GUILD)]
     found += [await directory.interaction(981), await directory.ephemeral_message(982)]
     found += await directory.scheduled_messages(ANN)

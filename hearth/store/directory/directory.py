@@ -18,6 +18,7 @@ from hearth.store.directory.bans import BanQueries
 from hearth.store.directory.channels import ChannelQueries
 from hearth.store.directory.commands import CommandQueries
 from hearth.store.directory.consumers import CursorQueries
+from hearth.store.directory.desk import DeskQueries
 from hearth.store.directory.devices import DeviceQueries
 from hearth.store.directory.emojis import EmojiQueries
 from hearth.store.directory.entering import EnteringQueries
@@ -55,6 +56,7 @@ class SqlDirectory(
     ChannelQueries,
     CommandQueries,
     CursorQueries,
+    DeskQueries,
     DeviceQueries,
     EmojiQueries,
     EnteringQueries,

@@ -21,6 +21,7 @@ from hearth.store.directory.audit import AUDIT_LOG
 from hearth.store.directory.bans import BAN_SWEEPS, BANS
 from hearth.store.directory.channels import CHANNELS
 from hearth.store.directory.commands import COMMAND_PERMISSIONS, COMMANDS
+from hearth.store.directory.desk import DESK_TABLES
 from hearth.store.directory.devices import DEVICE_USES, DEVICES
 from hearth.store.directory.emojis import EMOJI_IMAGES, EMOJIS
 from hearth.store.directory.exports import HARVESTS
@@ -95,6 +96,7 @@ TABLES: tuple[Table[Any], ...] = (
     WEBHOOK_USES,
     BANS,
     BAN_SWEEPS,
+    *DESK_TABLES,
     INVITES,
     *WELCOME_TABLES,
     AUTHORIZATIONS,
