@@ -55,24 +55,11 @@ ROWS: tuple[Deferred, ...] = (
         "forwards come with message snapshots",
         values=(1,),
     ),
-    *(
-        row
-        for operation in ("create_guild_channel", "update_channel")
-        for row in (
-            Deferred(operation, "type", "community", _FORUMS, values=(15, 16)),
-            Deferred(operation, "available_tags", "community", _FORUMS),
-            Deferred(operation, "default_reaction_emoji", "community", _FORUMS),
-            Deferred(operation, "default_sort_order", "community", _FORUMS),
-            Deferred(operation, "default_forum_layout", "community", _FORUMS),
-            Deferred(operation, "default_tag_setting", "community", _FORUMS),
-        )
-    ),
     Deferred("update_channel", "archived", "community", "there are no threads yet"),
     Deferred("update_channel", "locked", "community", "there are no threads yet"),
     Deferred("update_channel", "invitable", "community", "there are no threads yet"),
     Deferred("update_channel", "auto_archive_duration", "community", "there are no threads yet"),
     Deferred("update_channel", "applied_tags", "community", _FORUMS),
-    Deferred("update_channel", "flags", "community", _FORUMS),
     *(
         row
         for operation in ("update_application", "update_my_application")

@@ -274,6 +274,13 @@ NOT_IN_VOICE = Error(
 ALREADY_ACKNOWLEDGED = Error(
     40060, 400, "Interaction has already been acknowledged.", "Send a follow-up, or edit @original."
 )
+TAG_NAMES_NOT_UNIQUE = Error(40061, 400, "Tag names must be unique", "Rename one of the tags.")
+TAG_REQUIRED = Error(
+    40067,
+    400,
+    "A tag is required to create a forum post in this channel",
+    "Name one of the channel's `available_tags` in `applied_tags`.",
+)
 
 # 50xxx: invalid requests
 MISSING_ACCESS = Error(

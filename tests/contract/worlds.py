@@ -30,6 +30,7 @@ from hearth.core.models.commands import (
 from hearth.core.models.devices import DeviceUse, StoredDevice
 from hearth.core.models.emojis import Emoji, EmojiImage
 from hearth.core.models.exports import Harvest
+from hearth.core.models.forums import Tag
 from hearth.core.models.guilds import Guild
 from hearth.core.models.integrations import Integration
 from hearth.core.models.interactions import EphemeralMessage, Interaction
@@ -187,6 +188,12 @@ channel = Channel(
     owner_id=ANN,
     link_previews=False,
     nicks=((ANN, "Keeper"),),
+    available_tags=(Tag(id=7, name="solved", moderated=True, emoji_id=1 << 60, emoji_name="✅"),),
+    default_reaction_id=1 << 60,
+    default_reaction_name="👍",
+    default_sort_order=1,
+    default_forum_layout=2,
+    default_tag_setting="match_all",
 )
 everyone = Role(id=GUILD, guild_id=GUILD, name="@everyone", permissions=(1 << 53) - 1)
 role = Role(

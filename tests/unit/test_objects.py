@@ -160,6 +160,7 @@ FORUM = WRITE | {
     "default_reaction_emoji",
     "default_sort_order",
     "default_forum_layout",
+    "default_tag_setting",
 }
 
 

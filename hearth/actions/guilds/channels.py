@@ -6,6 +6,7 @@ from typing import Any
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from hearth.actions.guilds.forums import forum_changes, forum_values
 from hearth.actions.messages import private
 from hearth.actions.messages.assets import PICTURE_BODY_BYTES
 from hearth.actions.messages.channel_settings import forget_settings
@@ -114,6 +115,7 @@ async def create_guild_channel(here: InGuild, body: ChannelCreate) -> ChannelObj
         raise Refused(MAX_CHANNELS)
     values = body.values()
     kind = values.setdefault("type", ChannelType.GUILD_TEXT)
+    values |= forum_values(here, kind, body)
     parent = category_of(here, values.get("parent_id"), kind)
     overwrites = values.pop("overwrites", None)
     # discord.py sends an empty list if a bot gives no overwrites.
@@ -167,7 +169,7 @@ async def update_channel(
         here.require(P.MANAGE_ROLES)
         values["overwrites"] = overwrites = _known(overwrites)
         _may_overwrite(here, _givable(here, before), before.overwrites, overwrites)
-    after = replace(before, **values)
+    after = replace(before, **values, **forum_values(here, kind, body, before))
     await _commit_change(here, before, after)
     return _object(here, after)
 
@@ -414,7 +416,7 @@ def _shown(before: Channel | None, after: Channel | None) -> list[Change]:
     return [
         Change(c.key, _text(c.key, c.old), _text(c.key, c.new))
         for c in changes(before, after, AUDITED)
-    ]
+    ] + forum_changes(before, after)
 
 
 def _text(key: str, value: Any) -> Any:

@@ -8,6 +8,16 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.display_names import limits, text_channel_name
 from hearth.core.member_lists import member_list_id, viewers
+from hearth.core.models.forums import (
+    EmojiChoice,
+    EmojiChoiceObject,
+    Tag,
+    TagObject,
+    Tags,
+    TagSetting,
+    reaction_object,
+    tag_object,
+)
 from hearth.core.wire import Bits, Form, Problem, Snowflake, timestamp
 
 
@@ -42,6 +52,9 @@ TEXT_CHANNELS = frozenset(
     }
 )
 """Channel types that hold messages."""
+
+FORUMS = frozenset({ChannelType.GUILD_FORUM, ChannelType.GUILD_MEDIA})
+"""Channel types that hold posts."""
 
 
 class OverwriteType(IntEnum):
@@ -91,6 +104,12 @@ class Channel(Struct, frozen=True, gc=False, kw_only=True):
     link_previews: bool = True
     nicks: tuple[tuple[int, str], ...] = ()
     """The names that a bot gave to the people of its group DM, by user ID."""
+    available_tags: tuple[Tag, ...] = ()
+    default_reaction_id: int | None = None
+    default_reaction_name: str | None = None
+    default_sort_order: int | None = None
+    default_forum_layout: int | None = None
+    default_tag_setting: str | None = None
 
     @property
     def is_thread(self) -> bool:
@@ -139,9 +158,10 @@ class ChannelObject(Struct, gc=False, kw_only=True):
     user_limit: int | UnsetType = UNSET
     rtc_region: str | UnsetType | None = UNSET
     video_quality_mode: int | UnsetType = UNSET
-    available_tags: tuple[()] | UnsetType = UNSET
-    default_reaction_emoji: UnsetType | None = UNSET
-    default_sort_order: UnsetType | None = UNSET
+    available_tags: list[TagObject] | UnsetType = UNSET
+    default_reaction_emoji: EmojiChoiceObject | UnsetType | None = UNSET
+    default_sort_order: int | UnsetType | None = UNSET
+    default_tag_setting: str | UnsetType = UNSET
     default_forum_layout: int | UnsetType = UNSET
     member_list_id: str | UnsetType = UNSET
     """The `id` of its list in GUILD_MEMBER_LIST_UPDATE. Only events for channels have it."""
@@ -150,8 +170,7 @@ class ChannelObject(Struct, gc=False, kw_only=True):
 
 
 _VOICE = frozenset({ChannelType.GUILD_VOICE, ChannelType.GUILD_STAGE_VOICE})
-_FORUM = frozenset({ChannelType.GUILD_FORUM, ChannelType.GUILD_MEDIA})
-_TEXT = frozenset({ChannelType.GUILD_TEXT, ChannelType.GUILD_ANNOUNCEMENT, *_FORUM})
+_TEXT = frozenset({ChannelType.GUILD_TEXT, ChannelType.GUILD_ANNOUNCEMENT, *FORUMS})
 
 
 def channel_object(
@@ -199,11 +218,14 @@ def channel_object(
     shown.default_thread_rate_limit_per_user = channel.default_thread_rate_limit_per_user or 0
     if channel.default_auto_archive_duration is not None:
         shown.default_auto_archive_duration = channel.default_auto_archive_duration
-    if kind in _FORUM:
-        shown.available_tags = ()
-        shown.default_reaction_emoji = None
-        shown.default_sort_order = None
-        shown.default_forum_layout = 0
+    if kind in FORUMS:
+        shown.available_tags = [tag_object(tag) for tag in channel.available_tags]
+        shown.default_reaction_emoji = reaction_object(
+            channel.default_reaction_id, channel.default_reaction_name
+        )
+        shown.default_sort_order = channel.default_sort_order
+        shown.default_forum_layout = channel.default_forum_layout or 0
+        shown.default_tag_setting = channel.default_tag_setting or "match_some"
     return shown
 
 
@@ -256,11 +278,11 @@ class ChannelFields(Form, kw_only=True):
     video_quality_mode: Literal[1, 2] | UnsetType | None = UNSET
     default_auto_archive_duration: ArchiveMinutes | UnsetType | None = UNSET
     default_thread_rate_limit_per_user: Seconds | UnsetType | None = UNSET
-    available_tags: Any = UNSET
-    default_reaction_emoji: Any = UNSET
-    default_sort_order: Any = UNSET
-    default_forum_layout: Any = UNSET
-    default_tag_setting: Any = UNSET
+    available_tags: Tags | UnsetType | None = UNSET
+    default_reaction_emoji: EmojiChoice | UnsetType | None = UNSET
+    default_sort_order: Literal[0, 1] | UnsetType | None = UNSET
+    default_forum_layout: Literal[0, 1, 2] | UnsetType | None = UNSET
+    default_tag_setting: TagSetting | UnsetType | None = UNSET
     link_previews: bool | UnsetType | None = UNSET
     """Not a field of Discord's."""
 
@@ -311,7 +333,7 @@ def name_for(kind: int, name: str) -> str:
 
 def topic_problems(kind: int, topic: str | UnsetType | None) -> Iterable[Problem]:
     """Yield an error if a topic is too long for channels of a type."""
-    if kind not in _FORUM and topic and len(topic) > TOPIC_LENGTH:
+    if kind not in FORUMS and topic and len(topic) > TOPIC_LENGTH:
         yield ("topic",), "BASE_TYPE_MAX_LENGTH", f"Must be {TOPIC_LENGTH} or fewer in length."
 
 
@@ -355,9 +377,6 @@ class ChannelPatch(ChannelFields, kw_only=True):
     applied_tags: Any = UNSET
 
     def values(self) -> dict[str, Any]:
-        """Return the requested fields of `Channel`.
-
-        Flags of guild channels cannot be changed yet.
-        """
+        """Return the requested fields of `Channel`."""
         named = {} if self.name is UNSET else {"name": self.name}
         return {**named, **ChannelFields.values(self)}
