@@ -61,6 +61,8 @@ NAMES = {
     "webhook.wait": Name(
         "posting", "a webhook with `wait`, 32 connections", "posts per second / a bot's", "×"
     ),
+    "raid": Name("posting", "1,000 joins in a minute", "time until protection begins", "s"),
+    "raid.posting": Name("posting", "1,000 joins in a minute", "delivery p99 / without joins", "×"),
     "click": Name("bots", _CLICKS.format("a new message"), "click to answer p99", "ms"),
     "click.update": Name("bots", _CLICKS.format("an edit"), "click to answer p99", "ms"),
     "click.ephemeral": Name(

@@ -30,6 +30,7 @@ import packaged
 import pauses
 import picker
 import pushes
+import raids
 import rooms
 import scrolling
 import seed
@@ -65,6 +66,7 @@ MODULES = (
     starts,
     certificates,
     interactions,
+    raids,
     successors,
     used,
     webhooks,

@@ -206,7 +206,7 @@ class Answer:
     def __init__(self, status: int, headers: Any, text: str) -> None:
         self.status = status
         self.headers = headers
-        plain = headers.get("Content-Type", "").startswith("text/plain")
+        plain = headers.get("Content-Type", "").startswith(("text/plain", "text/csv"))
         self.body: Any = (text if plain else json.loads(text)) if text else None
 
     @property

@@ -130,41 +130,10 @@ _give(
     P.MANAGE_GUILD,
 )
 _give(
-    {"guild_join_requests": [], "total": 0},
-    InGuild,
-    "get_guild_join_requests GET /guilds/{guild_id}/requests",
-    P.KICK_MEMBERS,
-)
-_give(
-    {"code": None, "uses": 0},
-    InGuild,
-    "get_guild_vanity_url GET /guilds/{guild_id}/vanity-url",
-    P.MANAGE_GUILD,
-)
-_give(
     {"enabled": False, "channel_id": None},
     InGuild,
     "get_guild_widget_settings GET /guilds/{guild_id}/widget",
     P.MANAGE_GUILD,
-)
-_give(
-    {"description": None, "welcome_channels": []},
-    InGuild,
-    "get_guild_welcome_screen GET /guilds/{guild_id}/welcome-screen",
-)
-_give(None, InGuild, "get_guild_new_member_welcome GET /guilds/{guild_id}/new-member-welcome")
-_declare(
-    lambda here: {
-        "guild_id": str(here.home.key),
-        "prompts": [],
-        "default_channel_ids": [],
-        "enabled": False,
-        "mode": 0,
-    },
-    InGuild,
-    "get_guilds_onboarding GET /guilds/{guild_id}/onboarding",
-    0,
-    200,
 )
 _give(
     _NO_THREADS,
@@ -263,14 +232,6 @@ _refuse(
     """,
 )
 _refuse(
-    errors.UNKNOWN_INVITE_TARGETS,
-    SignedIn,
-    """
-    get_invite_target_users GET /invites/{code}/target-users
-    get_invite_target_users_job_status GET /invites/{code}/target-users/job-status
-    """,
-)
-_refuse(
     errors.WIDGET_DISABLED,
     Open,
     """
@@ -318,7 +279,6 @@ _refuse(
     get_auto_moderation_rule GET /guilds/{guild_id}/auto-moderation/rules/{rule_id}
     update_auto_moderation_rule PATCH /guilds/{guild_id}/auto-moderation/rules/{rule_id}
     delete_auto_moderation_rule DELETE /guilds/{guild_id}/auto-moderation/rules/{rule_id}
-    action_guild_join_request PATCH /guilds/{guild_id}/requests/{request_id}
     """,
 )
 
@@ -342,7 +302,6 @@ _refuse(
     /users/@me/applications/{application_id}/role-connection
     delete_application_user_role_connection DELETE \
     /users/@me/applications/{application_id}/role-connection
-    update_invite_target_users PUT /invites/{code}/target-users
     create_lobby POST /lobbies
     create_or_join_lobby PUT /lobbies
     update_user_message_external_moderation_metadata PUT \
@@ -360,12 +319,9 @@ _refuse(
     preview_prune_guild GET /guilds/{guild_id}/prune
     prune_guild POST /guilds/{guild_id}/prune
     create_auto_moderation_rule POST /guilds/{guild_id}/auto-moderation/rules
-    update_guild_incident_actions PUT /guilds/{guild_id}/incident-actions
-    put_guilds_onboarding PUT /guilds/{guild_id}/onboarding
     create_guild_scheduled_event POST /guilds/{guild_id}/scheduled-events
     create_guild_soundboard_sound POST /guilds/{guild_id}/soundboard-sounds
     create_guild_template POST /guilds/{guild_id}/templates
-    update_guild_welcome_screen PATCH /guilds/{guild_id}/welcome-screen
     update_guild_widget_settings PATCH /guilds/{guild_id}/widget
     """,
 )

@@ -79,13 +79,8 @@ ROWS: tuple[Deferred, ...] = (
             Deferred(operation, "event_webhooks_types", "none", _EVENTS),
         )
     ),
-    Deferred("update_guild", "home_header", "community", "headers come with the server guide"),
-    *(
-        Deferred(
-            "create_channel_invite", parameter, "community", "targeted invites come with community"
-        )
-        for parameter in ("target_type", "target_user_id", "target_application_id", "role_ids")
-    ),
+    Deferred("create_channel_invite", "target_type", "none", _ACTIVITIES, values=(2,)),
+    Deferred("create_channel_invite", "target_application_id", "none", _ACTIVITIES),
 )
 
 _BY_OPERATION: dict[str, list[tuple[str, Deferred]]] = defaultdict(list)

@@ -34,6 +34,10 @@ APPLICATIONS_CLOSED = Error(
 MAX_APPLICATIONS = Error(
     0, 400, "Maximum number of applications reached", "Delete an application first."
 )
+UNKNOWN_JOIN_REQUEST = Error(
+    0, 404, "Unknown Join Request", "It was decided, changed or withdrawn."
+)
+NOT_INVITED = Error(0, 403, "This invite is for other people", "Ask for an invite of your own.")
 METHOD_NOT_ALLOWED = Error(
     0, 405, "405: Method Not Allowed", "Use another method: the path exists, but not with this one."
 )
@@ -131,7 +135,7 @@ UNKNOWN_SCHEDULED_EVENT = Error(
 )
 UNKNOWN_SOUND = Error(10097, 404, "Unknown Sound", "Hearth has no soundboard yet.")
 UNKNOWN_INVITE_TARGETS = Error(
-    10129, 404, "Unknown Invite Target Users", "Hearth has no invites for certain users yet."
+    10129, 404, "Unknown Invite Target Users", "Upload a list first: anybody can use this invite."
 )
 
 # 20xxx: accounts and slow mode
@@ -281,6 +285,7 @@ TAG_REQUIRED = Error(
     "A tag is required to create a forum post in this channel",
     "Name one of the channel's `available_tags` in `applied_tags`.",
 )
+INVITES_PAUSED = Error(40069, 403, "Invites are paused for this guild", "Try again later.")
 
 # 50xxx: invalid requests
 MISSING_ACCESS = Error(
@@ -529,6 +534,7 @@ MAX_ACTIVE_THREADS = Error(
 NOT_A_FORUM = Error(
     220003, 400, "Webhooks can only create threads in forum channels", "Leave out `thread_name`."
 )
+ONBOARDING_EMPTY = Error(350000, 400, "Cannot enable onboarding", "Add a question or a channel.")
 NOBODY_BANNED = Error(
     500000,
     400,

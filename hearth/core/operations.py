@@ -101,6 +101,7 @@ class Operation(Struct, frozen=True, kw_only=True):
     creates: bool = False
     oauth: str = ""
     quiet: bool = False
+    text_type: str = "text/plain"
 
     @property
     def reply(self) -> Any:
@@ -133,6 +134,7 @@ def operation(
     creates: bool = False,
     oauth: str = "",
     quiet: bool = False,
+    text_type: str = "text/plain",
 ) -> Callable[[Verb], Verb]:
     """Declare the function below as an operation. Its name is Discord's operationId.
 
@@ -143,6 +145,7 @@ def operation(
     is `Created` has the status 201. `oauth` is the OAuth2 scope
     that a Bearer token needs; without it, Bearer tokens are refused. With `quiet`, replies have the
     headers of the rate limit only once it is reached: libraries expect no limit there.
+    `text_type` is the content type of a reply that is a str.
     """
 
     def declare(verb: Verb) -> Verb:
@@ -174,6 +177,7 @@ def operation(
             creates=creates,
             oauth=oauth,
             quiet=quiet,
+            text_type=text_type,
         )
         return verb
 

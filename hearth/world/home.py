@@ -13,6 +13,7 @@ from hearth.core.models.presence import Presence, Shown
 from hearth.core.models.users import User
 from hearth.core.ports.clock import Clock
 from hearth.core.ports.message_log import MessageLog
+from hearth.core.raids import JoinMeter
 from hearth.core.visibility import Views, tables
 from hearth.core.voice import Ticket
 from hearth.world.busy import Busy
@@ -74,6 +75,7 @@ class Home:
         "_rendered",
         "_tickets",
         "_world",
+        "joins",
         "key",
         "n",
         "presences",
@@ -93,6 +95,8 @@ class Home:
         """The presence of each session, in the home of a user."""
         self.touched = world.clock.now()
         """Time of the last use, in monotonic seconds."""
+        self.joins: JoinMeter | None = None
+        """The recent joins of a guild, in its owner process."""
         self._rendered: dict[int, _Rendered] | None = None
         self._kept: dict[tuple[int, ...], Kept] | None = None
         self._busy: Busy | None = None

@@ -176,7 +176,7 @@ async def test_a_full_guild_has_the_code_of_discord(
     await strangers(house)
     made = await make(house)
     house.told()
-    monkeypatch.setattr("hearth.actions.guilds.invites.MOST_MEMBERS", 3)
+    monkeypatch.setattr("hearth.actions.guilds.joining.MOST_MEMBERS", 3)
     refused = await house.refused(MAX_MEMBERS, "accept_invite", DAN, code=made["code"])
     assert refused.body["code"] == 30019
 

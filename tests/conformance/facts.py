@@ -17,12 +17,17 @@ BEYOND = {
     "UserPIIResponse": {"bio", "pronouns", "token"},
     "MessageResponse": {"guild_id", "member"},
     "GuildIncomingWebhookResponse": {"last_used_at"},  # Hearth's own
+    "GuildIncidentsDataResponse": {"raid_detected_at"},
+    "GuildMemberResponse": {"holds"},  # Hearth's own
     "PrivateApplicationResponse": {"summary"},
     "IntegrationApplicationResponse": {"summary"},
 }
 
 # Values that are in the documentation, but not in the OpenAPI document: media channels.
 MORE_VALUES: dict[tuple[str, str], list[Any]] = {("GuildChannelResponse", "type"): [16]}
+
+# Features that Discord sends, and that its OpenAPI document lacks.
+MORE_FEATURES = ("GUILD_ONBOARDING", "GUILD_SERVER_GUIDE", "MEMBER_VERIFICATION_MANUAL_APPROVAL")
 
 JSON_TYPES = {bool: "boolean", int: "integer", str: "string", float: "number"}
 
@@ -98,6 +103,7 @@ def value_faults(limits: dict[str, Any], value: Any, path: str) -> list[str]:
         if limits.get("format") == "date-time" and parse_timestamp(value) is None:
             return [f"{path}: {value!r} is no time"]
     known = value is None or "enum" not in limits or value in limits["enum"]
+    known = known or (".features." in path and value in MORE_FEATURES)
     return [] if known else [f"{path}: {value!r} is none of {limits['enum']}"]
 
 

@@ -74,7 +74,11 @@ def texts() -> list[tuple[str, str]]:
 @pytest.mark.parametrize(("table", "column"), texts())
 async def test_check_reports_invalid_text(world: SqlDirectory, table: str, column: str) -> None:
     """The check reports the table and column of the text instead of failing."""
-    await run(world, f"UPDATE {table} SET {column} = CAST(x'ff' AS TEXT) || {column}")
+    # The code of an invite is a foreign key, so both of its tables change at once.
+    linked = ["invites", "invite_targets"]
+    tables = linked if table in linked and column == "code" else [table]
+    changes = [f"UPDATE {each} SET {column} = CAST(x'ff' AS TEXT) || {column}" for each in tables]
+    await world._database.write(lambda c: [c.execute(each) for each in changes])
     found = await world.check()
     assert any(f"{column} is not valid UTF-8" in each and table in each for each in found), found
 

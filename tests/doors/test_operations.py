@@ -341,6 +341,16 @@ async def an_invite(house: House) -> dict[str, Any]:
     return {"code": made["code"], "channel_id": channel}
 
 
+async def a_targeted_invite(house: House) -> dict[str, Any]:
+    listed = {"target_users_file": str(house.bad.id)}
+    made = await house.do("POST", f"/channels/{await house.channel()}/invites", **listed)
+    return {"code": made["code"]}
+
+
+async def no_request(house: House) -> dict[str, Any]:
+    return {"request_id": 1}
+
+
 async def an_invite_elsewhere(house: House) -> dict[str, Any]:
     answer = await house.bad.post("/guilds", {"name": "Other"})
     channel = answer.body["system_channel_id"]
@@ -698,6 +708,37 @@ REST: dict[str, Row] = {
     "invite_resolve": Row(dict.fromkeys(ROLES, 200), prepare=an_invite),
     "invite_revoke": Row(in_guild(200) | {"blind": 50013}, P.MANAGE_CHANNELS, prepare=an_invite),
     "accept_invite": Row(signed_in(200) | {"bot": 20001}, prepare=an_invite_elsewhere),
+    "get_invite_target_users": Row(in_guild(200), P.MANAGE_GUILD, prepare=a_targeted_invite),
+    "get_invite_target_users_job_status": Row(
+        in_guild(200), P.MANAGE_GUILD, prepare=a_targeted_invite
+    ),
+    "update_invite_target_users": Row(in_guild(50035), P.MANAGE_GUILD, {}, an_invite),
+    "get_guild_vanity_url": Row(in_guild(200), P.MANAGE_GUILD),
+    "update_guild_vanity_url": Row(in_guild(200), P.MANAGE_GUILD, {"code": None}),
+    "update_guild_incident_actions": Row(in_guild(200), P.MANAGE_GUILD, {}),
+    "get_raid_protection": Row(in_guild(200), P.KICK_MEMBERS),
+    "update_raid_protection": Row(in_guild(200), P.MANAGE_GUILD, {}),
+    "list_raid_queue": Row(in_guild(200), P.KICK_MEMBERS),
+    "decide_raid_queue": Row(in_guild(200), P.KICK_MEMBERS, {"action": "kick"}),
+    "get_guild_welcome_screen": Row(in_guild(200, 200)),
+    "update_guild_welcome_screen": Row(in_guild(200), P.MANAGE_GUILD, {"description": "Hi"}),
+    "get_guild_new_member_welcome": Row(in_guild(204, 204)),
+    "put_guild_new_member_welcome": Row(in_guild(200), P.MANAGE_GUILD, {}),
+    "get_guilds_onboarding": Row(in_guild(200, 200)),
+    "put_guilds_onboarding": Row(in_guild(200), P.MANAGE_GUILD | P.MANAGE_ROLES, {"mode": 1}),
+    "get_onboarding_responses": Row(in_guild(200, 200) | {"bot": 20001}),
+    "put_onboarding_responses": Row(
+        in_guild(50035, 50035) | {"bot": 20001}, body={"onboarding_responses": []}
+    ),
+    "get_member_verification": Row(in_guild(200, 200) | {"stranger": 10004}),
+    "update_member_verification": Row(in_guild(200), P.MANAGE_GUILD, {}),
+    "list_my_join_requests": Row(people(200)),
+    "submit_join_request": Row(people(404) | {"stranger": 10004}, body={"form_fields": []}),
+    "delete_my_join_request": Row(in_guild(404, 404) | {"stranger": 10004}),
+    "get_guild_join_requests": Row(in_guild(200), P.KICK_MEMBERS),
+    "action_guild_join_request": Row(
+        in_guild(404), P.KICK_MEMBERS, {"action": "APPROVED"}, no_request
+    ),
     "bulk_update_guild_roles": Row(in_guild(200, below=50013), P.MANAGE_ROLES, prepare=an_order),
     "guild_role_member_counts": Row(in_guild(200, 200)),
     "bulk_update_guild_channels": Row(
@@ -857,6 +898,7 @@ INTERNAL = {
     "end_temporary_stay",
     "is_connected",
     "sweep_banned",
+    "judge_newcomers",
     "set_session_presence",
     "show_mentions",
     "show_presence",

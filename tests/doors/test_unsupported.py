@@ -33,12 +33,7 @@ READS = {
     "get_application_user_role_connection",
     "get_current_user_application_entitlements",
     "get_entitlements",
-    "get_guild_join_requests",
-    "get_guild_new_member_welcome",
-    "get_guild_vanity_url",
-    "get_guild_welcome_screen",
     "get_guild_widget_settings",
-    "get_guilds_onboarding",
     "get_sku_subscriptions",
     "list_auto_moderation_rules",
     "list_guild_scheduled_events",
@@ -59,7 +54,6 @@ NO_CODE = {
     "get_auto_moderation_rule",
     "update_auto_moderation_rule",
     "delete_auto_moderation_rule",
-    "action_guild_join_request",
 }
 """Operations without an own error code in Discord's reference. They answer 404 with code 0."""
 

@@ -29,6 +29,7 @@ from hearth.core.models.bans import (
     BulkBanObject,
     ban_object,
 )
+from hearth.core.models.members import Member
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.permissions import P, outranks
 from hearth.world.gate import call
@@ -117,6 +118,27 @@ async def unban_user_from_guild(here: InGuild, user_id: int) -> None:
         audit=[Audit(AuditAction.MEMBER_BAN_REMOVE, user_id)],
         tell=[GuildBanRemove(ban)],
     )
+
+
+async def remove_with_messages(here: InGuild, members: list[Member], *, ban: bool) -> None:
+    """Kick or ban people in one commit, and delete what they wrote since the first one joined."""
+    if not members:
+        return
+    user_ids = [each.user_id for each in members]
+    seconds = (here.world.wall_ms() - min(each.joined_at_ms for each in members)) // 1000 + 1
+    sweeps = _sweeps(here, user_ids, seconds)
+    if ban:
+        await _add(here, user_ids, sweeps, seconds)
+    else:
+        more = await belongings(here, user_ids)
+        await here.commit(
+            save=more.save,
+            delete=[*members, *more.delete],
+            audit=[*(Audit(AuditAction.MEMBER_KICK, each) for each in user_ids), *more.audit],
+            tell=[*(GuildMemberRemove(each, kicked=True) for each in members), *more.tell],
+            beside=sweeps,
+        )
+    _start(here, sweeps)
 
 
 async def _ban(here: InGuild, user_id: int) -> Ban:

@@ -78,6 +78,7 @@ PICTURES = {
     "splash": "splashes",
     "banner": "banners",
     "discovery_splash": "discovery-splashes",
+    "home_header": "home-headers",
 }
 """A guild's pictures by field, and where each is found."""
 

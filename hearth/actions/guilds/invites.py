@@ -2,59 +2,56 @@
 
 import secrets
 import string
-from contextlib import suppress
 
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from hearth.actions.guilds.invite_targets import read_targets
+from hearth.actions.guilds.joining import Way, check_open, join
+from hearth.actions.guilds.roles import check_role_change
+from hearth.core.commits import Noun
 from hearth.core.errors import (
-    BANNED,
-    MAX_GUILDS,
     MAX_INVITES,
-    MAX_MEMBERS,
     MISSING_PERMISSIONS,
+    NOT_INVITED,
+    REGISTRATION_CLOSED,
     UNAUTHORIZED,
     UNKNOWN_INVITE,
     USERS_ONLY,
     WRONG_CHANNEL_TYPE,
     Refused,
+    invalid_form,
     lacking,
 )
-from hearth.core.events.guilds import GuildMemberAdd, InviteDelete
 from hearth.core.events.guilds import InviteCreate as InviteCreated
-from hearth.core.events.messages import MessageCreate
+from hearth.core.events.guilds import InviteDelete
 from hearth.core.limits import Rate
 from hearth.core.models.audit import AuditAction
-from hearth.core.models.channels import TEXT_CHANNELS, Channel, ChannelType
-from hearth.core.models.guilds import Guild
+from hearth.core.models.channels import Channel, ChannelType
+from hearth.core.models.guilds import Snapshot
 from hearth.core.models.invites import (
+    STREAM,
     Invite,
     InviteCreate,
     InviteObject,
     InviteQuery,
     invite_object,
+    invite_role_object,
 )
-from hearth.core.models.members import Member
-from hearth.core.models.messages import Message, MessageType
+from hearth.core.models.members import Hold, Member
+from hearth.core.models.users import user_json
+from hearth.core.models.welcome import VanityAddress
 from hearth.core.operations import Principal, operation
 from hearth.core.patch import Change
-from hearth.core.permissions import P
-from hearth.core.ports.message_log import Entry, Kind
-from hearth.core.record import encode
+from hearth.core.permissions import P, resolve
 from hearth.world.scopes import Audit, InChannel, InGuild, Open, Params
 from hearth.world.world import World
 
 MOST_INVITES = 1000
-MOST_MEMBERS = 500_000
-MOST_GUILDS = 100
-"""Maximum number of guilds per person."""
 
 CODE_LETTERS = string.ascii_letters + string.digits
 CODE_LENGTH = 10
 """Characters of a code. They hold 60 random bits, so nobody can guess a code."""
-
-NO_JOIN_MESSAGES = 1 << 0
-"""System channel flag that turns off messages about new members."""
 
 INVITABLE = frozenset(
     {
@@ -69,10 +66,11 @@ INVITABLE = frozenset(
 
 
 async def _guild_of(world: World, params: Params) -> int:
-    invite = await world.directory.invite(str(params["code"]))
-    if invite is None:
+    code = str(params["code"])
+    found = await world.directory.invite(code) or await world.directory.vanity_address(code.lower())
+    if found is None:
         raise Refused(UNKNOWN_INVITE)
-    return invite.guild_id
+    return found.guild_id
 
 
 class ByInvite(InGuild):
@@ -109,11 +107,13 @@ class AsGuest(InGuild):
     needs=P.CREATE_INSTANT_INVITE,
     commits=True,
     rate=Rate(5, per=15),
+    files=P.CREATE_INSTANT_INVITE,
 )
 async def create_channel_invite(here: InChannel, body: InviteCreate) -> InviteObject:
     """Create an invite to a channel.
 
-    An unused one with equal settings is returned unless `unique` is set.
+    An unused one with equal settings is returned unless `unique` is set. Giving roles needs
+    MANAGE_ROLES.
     """
     world, guild = here.world, here.guild
     if here.channel.type not in INVITABLE:
@@ -128,9 +128,18 @@ async def create_channel_invite(here: InChannel, body: InviteCreate) -> InviteOb
         channel_id=here.channel.id,
         inviter_id=here.who.user_id or None,
         created_at_ms=now,
+        streamer_id=_streamer(here, body),
         **body.values(),
     )
-    if body.unique is UNSET or not body.unique:
+    if invite.role_ids:
+        if not here.permissions_in(None) & P.MANAGE_ROLES:
+            raise lacking(P.MANAGE_ROLES)
+        here.require(P.MANAGE_ROLES)
+        check_role_change(here, (), invite.role_ids)
+    targets = await read_targets(here, invite.code, body.target_users_file)
+    if targets is not None:
+        invite = replace(invite, targeted=True)
+    elif body.unique is UNSET or not body.unique:
         for other in known:
             alike = replace(invite, code=other.code, created_at_ms=other.created_at_ms)
             if other == alike and other not in lapsed:
@@ -140,6 +149,7 @@ async def create_channel_invite(here: InChannel, body: InviteCreate) -> InviteOb
     await here.commit(
         save=[invite],
         delete=lapsed,
+        beside=[] if targets is None else [targets],
         audit=[Audit(AuditAction.INVITE_CREATE, None, _changes(None, invite))],
         tell=[InviteCreated(invite)],
     )
@@ -165,55 +175,115 @@ async def list_guild_invites(here: InGuild) -> list[InviteObject]:
 @operation("GET", "/invites/{code}")
 async def invite_resolve(here: Open, code: str, query: InviteQuery) -> InviteObject:
     """Show where an invite leads. Anybody with its code can ask."""
-    world = here.world
-    invite = await world.directory.invite(code)
-    if invite is None or invite.lapsed(world.wall_ms()):
-        raise Refused(UNKNOWN_INVITE)
-    # The guild may belong to another process. Its copy is enough, because nothing is changed.
-    snapshot = (await world.home(invite.guild_id)).snapshot
-    channel = None if snapshot is None else snapshot.channels.get(invite.channel_id)
-    if snapshot is None or snapshot.guild is None or channel is None:
-        raise Refused(UNKNOWN_INVITE)
+    invite, snapshot, _ = await _find(here.world, code)
     counts = len(snapshot.members), len(snapshot.presences)
-    return await _object(
-        world, invite, snapshot.guild, channel, counts=counts if query.with_counts else None
-    )
+    return await _object(here.world, invite, snapshot, counts=counts if query.with_counts else None)
 
 
 @operation("POST", "/invites/{code}", commits=True, rate=Rate(10, per=60))
 async def accept_invite(here: AsGuest, code: str) -> InviteObject:
-    """Join the guild that an invite leads to. Members do not use up the invite."""
-    world, guild, me = here.world, here.guild, here.who.user_id
+    """Join the guild that an invite leads to. Members do not use up the invite.
+
+    If the guild asks questions, the caller gets a join request instead.
+    """
+    world, me = here.world, here.who.user_id
     # The guild's lock is held, so of two people at once the second sees the first one's use.
-    invite = await world.directory.invite(code)
-    if invite is None or invite.lapsed(world.wall_ms()):
+    invite, snapshot, vanity = await _find(world, code)
+    if invite.guild_id != here.guild.id or "INVITES_DISABLED" in here.guild.features:
         raise Refused(UNKNOWN_INVITE)
-    channel = here.snapshot.channels.get(invite.channel_id)
-    if channel is None or "INVITES_DISABLED" in guild.features:
-        raise Refused(UNKNOWN_INVITE)
-    counts = len(here.snapshot.members), len(here.snapshot.presences)
-    if here.member is None:
-        await check_join(here, me)
-        await world.load_users([me])
-        here.tell((), save=[world.user(me)])
-        member = Member(
-            guild_id=guild.id,
-            user_id=me,
-            joined_at_ms=world.wall_ms(),
-            temporary=invite.temporary,
-        )
-        used = replace(invite, uses=invite.uses + 1)
-        gone = used.lapsed(world.wall_ms())
-        await here.commit(
-            save=[member],
-            delete=[used] if gone else [],
-            beside=[] if gone else [used],
-            tell=[GuildMemberAdd(member)],
-        )
-        await greet(here, member)
-    shown = await _object(world, invite, guild, channel, counts=counts)
-    shown.new_member = here.member is None
+    counts = len(snapshot.members), len(snapshot.presences)
+    member = here.member or await join(here, me, await _way(here, invite, vanity))
+    shown = await _object(world, invite, snapshot, counts=counts)
+    shown.new_member = here.member is None and member is not None
+    if member is None or member.holds & Hold.RULES:
+        shown.show_verification_form = True
     return shown
+
+
+async def check_new_account(world: World, code: str, *, needed: bool) -> None:
+    """Refuse an invite that a new account could not accept. `needed`: accounts need an invite."""
+    invite, snapshot, vanity = await _find(world, code)
+    if "INVITES_DISABLED" in snapshot.the_guild.features:
+        raise Refused(UNKNOWN_INVITE)
+    if invite.targeted:
+        raise Refused(NOT_INVITED)
+    if needed and vanity is not None:
+        raise Refused(REGISTRATION_CLOSED)  # Anybody can guess a vanity address.
+    check_open(snapshot, world.wall_ms())
+
+
+async def _find(world: World, code: str) -> tuple[Invite, Snapshot, VanityAddress | None]:
+    """Return a valid invite with its guild. A vanity address is returned as an invite too."""
+    invite = await world.directory.invite(code)
+    vanity = None if invite else await world.directory.vanity_address(code.lower())
+    found = invite or vanity
+    # The guild may belong to another process. Its copy is enough, because nothing is changed.
+    snapshot = None if found is None else (await world.home(found.guild_id)).snapshot
+    if snapshot is not None and vanity is not None:
+        landing = Invite(
+            code=vanity.code,
+            guild_id=vanity.guild_id,
+            channel_id=_first_open_channel(snapshot),
+            inviter_id=None,
+            created_at_ms=0,
+        )
+        return landing, snapshot, vanity
+    if snapshot is None or invite is None or invite.lapsed(world.wall_ms()):
+        raise Refused(UNKNOWN_INVITE)
+    if invite.channel_id not in snapshot.channels:
+        raise Refused(UNKNOWN_INVITE)
+    return invite, snapshot, None
+
+
+def _first_open_channel(snapshot: Snapshot) -> int:
+    """Return the ID of the first channel that a member without roles sees, or 0."""
+    guild = snapshot.the_guild
+    nobody = Member(guild_id=guild.id, user_id=0, joined_at_ms=0)
+    seen = [
+        (each.id != guild.system_channel_id, each.type, each.position, each.id)
+        for each in snapshot.channels.values()
+        if each.type in INVITABLE and resolve(snapshot, nobody, each, 0) & P.VIEW_CHANNEL
+    ]
+    return min(seen)[-1] if seen else 0
+
+
+async def _way(here: AsGuest, invite: Invite, vanity: VanityAddress | None) -> Way:
+    """Return what joining by an invite brings and changes. Refuse people whom it does not name."""
+    if vanity is not None:
+        return Way(invite_code=vanity.code, beside=[replace(vanity, uses=vanity.uses + 1)])
+    now, expected = here.world.wall_ms(), False
+    if invite.targeted:
+        targets = await here.world.directory.invite_targets(invite.code)
+        if targets is None or here.who.user_id not in targets.user_ids:
+            raise Refused(NOT_INVITED)
+        # A raider who is a member already could list the others.
+        inviter = here.snapshot.members.get(invite.inviter_id or 0)
+        rights = 0 if inviter is None else resolve(here.snapshot, inviter, None, now)
+        expected = bool(rights & (P.MANAGE_GUILD | P.KICK_MEMBERS))
+    used = replace(invite, uses=invite.uses + 1)
+    rows: list[Noun] = [used]
+    return Way(
+        invite_code=invite.code,
+        inviter_id=invite.inviter_id,
+        role_ids=invite.role_ids,
+        temporary=invite.temporary,
+        expected=expected,
+        delete=rows if used.lapsed(now) else [],
+        beside=[] if used.lapsed(now) else rows,
+    )
+
+
+def _streamer(here: InChannel, body: InviteCreate) -> int | None:
+    """Return the member whose stream a new invite leads to, if it has one."""
+    if body.target_type != STREAM:
+        if body.target_user_id:
+            raise invalid_form((("target_type",), "BASE_TYPE_REQUIRED", "Send 1 for a stream."))
+        return None
+    state = here.snapshot.voice_states.get(body.target_user_id or 0)
+    if state is None or state.channel_id != here.channel.id or not state.self_stream:
+        text = "Name a member who is streaming in this channel."
+        raise invalid_form((("target_user_id",), "GUILD_INVITE_INVALID_STREAMER", text))
+    return state.user_id
 
 
 @operation("DELETE", "/invites/{code}", commits=True)
@@ -227,44 +297,13 @@ async def invite_revoke(here: ByInvite, code: str) -> InviteObject:
         there = here.permissions_in(channel)
         if missing := (P.MANAGE_CHANNELS | P.VIEW_CHANNEL) & ~there:
             raise lacking(missing)
-    shown = await _object(here.world, invite, here.guild, channel)
+    shown = await _object(here.world, invite, here.snapshot)
     await here.commit(
         delete=[invite],
         audit=[Audit(AuditAction.INVITE_DELETE, None, _changes(invite, None))],
         tell=[InviteDelete(invite)],
     )
     return shown
-
-
-async def greet(here: InGuild, member: Member) -> None:
-    """Announce a new member in the system channel, if the guild wants that."""
-    guild, world = here.guild, here.world
-    channel = here.snapshot.channels.get(guild.system_channel_id or 0)
-    if channel is None or channel.type not in TEXT_CHANNELS:
-        return
-    if guild.system_channel_flags & NO_JOIN_MESSAGES:
-        return
-    message = Message(
-        id=world.make_id(),
-        channel_id=channel.id,
-        author_id=member.user_id,
-        type=MessageType.USER_JOIN,
-        content="",
-    )
-    entry = Entry(Kind.CREATE, channel.id, message.id, encode(message))
-    with suppress(Refused):  # The greeting is optional: with a full disk, people can still join.
-        await world.post(here.home, entry, MessageCreate(message))
-
-
-async def check_join(here: InGuild, user_id: int) -> None:
-    """Raise a refusal if a person is banned, or if a limit keeps them out of the guild."""
-    directory = here.world.directory
-    if await directory.bans_among(here.guild.id, [user_id]):
-        raise Refused(BANNED)
-    if len(here.snapshot.members) >= MOST_MEMBERS:
-        raise Refused(MAX_MEMBERS)
-    if len(await directory.guilds_of(user_id)) >= MOST_GUILDS:
-        raise Refused(MAX_GUILDS)
 
 
 async def _alive(here: InGuild) -> list[Invite]:
@@ -278,26 +317,29 @@ async def _alive(here: InGuild) -> list[Invite]:
 
 
 async def _shown(here: InGuild, invite: Invite, *, with_metadata: bool = True) -> InviteObject:
-    channel = here.snapshot.channels[invite.channel_id]
-    return await _object(here.world, invite, here.guild, channel, with_metadata=with_metadata)
+    return await _object(here.world, invite, here.snapshot, with_metadata=with_metadata)
 
 
 async def _object(
     world: World,
     invite: Invite,
-    guild: Guild,
-    channel: Channel,
+    snapshot: Snapshot,
     *,
     counts: tuple[int, int] | None = None,
     with_metadata: bool = False,
 ) -> InviteObject:
-    inviter = None
-    if invite.inviter_id is not None:
-        await world.load_users([invite.inviter_id])
-        inviter = world.user(invite.inviter_id)
-    return invite_object(
-        invite, guild, channel, inviter, counts=counts, with_metadata=with_metadata
+    await world.load_users(each for each in (invite.inviter_id, invite.streamer_id) if each)
+    inviter = None if invite.inviter_id is None else world.user(invite.inviter_id)
+    channel = snapshot.channels.get(invite.channel_id)
+    shown = invite_object(
+        invite, snapshot.the_guild, channel, inviter, counts=counts, with_metadata=with_metadata
     )
+    if invite.role_ids:
+        roles = (snapshot.roles.get(role_id) for role_id in invite.role_ids)
+        shown.roles = [invite_role_object(role) for role in roles if role is not None]
+    if invite.streamer_id is not None:
+        shown.target_type, shown.target_user = STREAM, user_json(world.user(invite.streamer_id))
+    return shown
 
 
 def _changes(before: Invite | None, after: Invite | None) -> list[Change]:
@@ -311,6 +353,7 @@ def _changes(before: Invite | None, after: Invite | None) -> list[Change]:
         "max_uses": one.max_uses,
         "max_age": one.max_age_s,
         "temporary": one.temporary,
+        "role_ids": [str(role_id) for role_id in one.role_ids] or None,
     }
     if after is None:
         return [Change(key, value, None) for key, value in values.items()]

@@ -25,8 +25,10 @@ from hearth.core.events.guilds import GuildMemberRemove, GuildMemberUpdate
 from hearth.core.limits import Rate
 from hearth.core.models.audit import AuditAction
 from hearth.core.models.members import (
+    BYPASSES_VERIFICATION,
     MAX_TIMEOUT_MS,
     TIMEOUT_TOO_LONG,
+    Hold,
     Member,
     MemberObject,
     MemberPatch,
@@ -75,6 +77,8 @@ async def update_guild_member(here: InGuild, user_id: int, body: MemberPatch) ->
         may_set_flags(here)
         # Clients can set only the flag BYPASSES_VERIFICATION.
         values["flags"] = (member.flags & ~4) | ((body.flags or 0) & 4)
+        if values["flags"] & BYPASSES_VERIFICATION:
+            values["holds"] = member.holds & ~Hold.RULES
     given, taken = [], []
     if body.roles is not UNSET:
         here.require(P.MANAGE_ROLES)

@@ -12,6 +12,7 @@ from msgspec import UNSET, UnsetType
 
 from hearth.actions.messages.attachments import attach, delete_files
 from hearth.actions.messages.components import require_bot
+from hearth.actions.messages.newcomers import count_message
 from hearth.actions.messages.reach import open_for_all, require_reachable
 from hearth.actions.messages.reading import (
     WEBHOOK,
@@ -207,6 +208,8 @@ async def store_message(
 ) -> None:
     """Store and publish a new message."""
     _slow_down(here)
+    if (joins := here.home.joins) is not None and here.who.user_id in joins.newcomers:
+        count_message(here, joins)
     if here.snapshot.guild is None:
         await open_for_all(here)
     entry = Entry(Kind.CREATE, message.channel_id, message.id, encode(message), nonce=key)

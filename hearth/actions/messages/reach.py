@@ -8,10 +8,14 @@ from hearth.core.models.private import PrivateChannelObject
 from hearth.core.models.social import RelationshipType
 from hearth.core.models.users import User
 from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.permissions import P, resolve
 from hearth.core.reach import Acquaintance, may_message
 from hearth.world.gate import call
 from hearth.world.scopes import InChannel
 from hearth.world.world import World
+
+MODERATOR = P.KICK_MEMBERS | P.BAN_MEMBERS | P.MODERATE_MEMBERS | P.MANAGE_GUILD
+"""Each of these permissions makes a member a moderator."""
 
 
 class Opened(Struct):
@@ -31,9 +35,24 @@ async def may_write_to(world: World, writer: User, reader: User, channel_id: int
     blocked = not friend and await world.ties.blocked(writer.id, reader.id)
     guild = False
     if not blocked and (writer.bot or not (dm or friend)):
-        guild = await world.directory.share_a_guild(writer.id, reader.id)
+        guild = await _meet_in_a_guild(world, writer, reader)
     between = Acquaintance(guild=guild, dm=dm, friend=friend, blocked=blocked)
     return may_message(writer, reader, between)
+
+
+async def _meet_in_a_guild(world: World, writer: User, reader: User) -> bool:
+    """Return whether a common guild allows a DM. Pauses and holds spare bots and moderators."""
+    now = world.wall_ms()
+    guilds = await world.directory.shared_guilds(writer.id, reader.id, now)
+    if any(guilds.values()) or (guilds and (writer.bot or reader.bot)):
+        return True
+    for guild_id in guilds:
+        snapshot = (await world.home(guild_id)).snapshot
+        for user in (writer, reader):
+            member = None if snapshot is None else snapshot.members.get(user.id)
+            if snapshot and member and resolve(snapshot, member, None, now) & MODERATOR:
+                return True
+    return False
 
 
 async def require_reachable(here: InChannel) -> None:

@@ -3,7 +3,7 @@
 from msgspec.structs import replace
 
 from hearth.actions.guilds.departing_bots import integration_audit
-from hearth.actions.guilds.invites import MOST_MEMBERS, greet
+from hearth.actions.guilds.joining import MOST_MEMBERS, greet
 from hearth.actions.guilds.roles import MOST_ROLES, may_change, shown_changes
 from hearth.actions.oauth.integrations import shown_integration
 from hearth.core.commits import Noun

@@ -1,18 +1,20 @@
 """The scope `guilds.join`: a bot adds a person to a guild."""
 
-from hearth.actions.guilds.invites import check_join, greet
+from hearth.actions.guilds.joining import Way, join
 from hearth.actions.guilds.members import may_set_flags
 from hearth.actions.guilds.roles import check_role_change, role_audit
 from hearth.core.errors import BOTS_ONLY, INVALID_OAUTH2_TOKEN, Refused
-from hearth.core.events.guilds import GuildMemberAdd
-from hearth.core.models.members import Member, MemberObject, MemberPut, member_object
+from hearth.core.models.members import (
+    BYPASSES_VERIFICATION,
+    Member,
+    MemberObject,
+    MemberPut,
+    member_object,
+)
 from hearth.core.operations import operation
 from hearth.core.permissions import P
 from hearth.world.bearers import grantor
 from hearth.world.scopes import InGuild
-
-BYPASSES_VERIFICATION = 1 << 2
-"""The only flag of a member that clients can set."""
 
 
 @operation(
@@ -43,7 +45,6 @@ async def add_guild_member(here: InGuild, user_id: int, body: MemberPut) -> Memb
     if body.flags:
         may_set_flags(here)
     given, _ = check_role_change(here, (), roles)
-    await check_join(here, user_id)
     member = Member(
         guild_id=here.guild.id,
         user_id=user_id,
@@ -54,8 +55,6 @@ async def add_guild_member(here: InGuild, user_id: int, body: MemberPut) -> Memb
         deaf=bool(body.deaf),
         flags=(body.flags or 0) & BYPASSES_VERIFICATION,
     )
-    here.tell((), save=[world.user(user_id)])
     audit = [role_audit(member, given, [])] if given else []
-    await here.commit(save=[member], audit=audit, tell=[GuildMemberAdd(member)])
-    await greet(here, member)
+    member = await join(here, user_id, Way(member=member, audit=audit)) or member
     return member_object(member, world.user(user_id))

@@ -26,6 +26,7 @@ from hearth.core.models.applications import application_object
 from hearth.core.models.attachments import Attachment
 from hearth.core.models.commands import command_object
 from hearth.core.models.devices import device_object
+from hearth.core.models.join_requests import join_request_object
 from hearth.core.models.messages import message_object
 from hearth.core.models.notifying import PREFERENCES, decision_object
 from hearth.core.models.private import PrivateChannel, PrivateChannelObject
@@ -60,6 +61,7 @@ read_states.json    how far you have read, by channel
 saved.json          the messages that you saved, and their reminders
 scheduled.json      the messages that wait to be sent at a later time
 guilds.json         your communities, and your profile and roles there
+join_requests.json  your requests to join communities, with your answers
 dms.json            your DMs and group DMs, and who is in them
 channels.json       the channels with your messages; without a name if you cannot see them
 pictures/           your avatar and banner, those that you have in guilds, and your groups' icons
@@ -145,6 +147,10 @@ async def _kept(world: World, user_id: int) -> dict[str, Any]:
             for guild_id in await directory.guilds_of(user_id)
             if (found := await _guild(world, guild_id, user_id)) is not None
         ],
+        "join_requests": [
+            join_request_object(each, world.user(user_id))
+            for each in await directory.join_requests_of(user_id)
+        ],
         "dms": await _dms(world, user_id),
     }
 
@@ -156,6 +162,7 @@ async def _guild(world: World, guild_id: int, user_id: int) -> dict[str, Any] | 
     member = None if snapshot is None else snapshot.members.get(user_id)
     if snapshot is None or guild is None or member is None:
         return None
+    answers = await world.directory.onboarding_answers(guild_id, user_id)
     return {
         "id": str(guild_id),
         "name": guild.name,
@@ -163,6 +170,7 @@ async def _guild(world: World, guild_id: int, user_id: int) -> dict[str, Any] | 
         "joined_at": timestamp(member.joined_at_ms),
         "nick": member.nick,
         "bio": member.bio,
+        "onboarding_responses": [str(each) for each in answers.option_ids] if answers else [],
         "roles": [role.name for i in member.roles if (role := snapshot.roles.get(i)) is not None],
     }
 

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 import msgspec
 
+from hearth.actions.guilds.invites import check_new_account
 from hearth.actions.people.auth import (
     attempt,
     give_token,
@@ -24,7 +25,6 @@ from hearth.core.commits import Noun
 from hearth.core.errors import (
     INVALID_LINK,
     REGISTRATION_CLOSED,
-    UNKNOWN_INVITE,
     Refused,
     invalid_form,
     rate_limited,
@@ -46,10 +46,9 @@ from hearth.core.models.accounts import (
     ResetObject,
     password_problem,
 )
-from hearth.core.models.invites import InviteQuery
 from hearth.core.models.settings import LEGACY, Setting, UserSettingsPatch
 from hearth.core.models.users import Credential, User
-from hearth.core.operations import ANONYMOUS, OPERATIONS, SYSTEM, Principal, operation
+from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
 from hearth.core.ports.failures import Conflict
 from hearth.core.wire import Problem
 from hearth.world.gate import call
@@ -153,7 +152,7 @@ async def check_admission(world: World, mode: str, invite: str | None) -> None:
     if mode == "closed" or (mode == "invite" and invite is None):
         raise Refused(REGISTRATION_CLOSED)
     if invite is not None:
-        await _check_invite(world, invite)
+        await check_new_account(world, invite, needed=mode == "invite")
 
 
 async def new_user(
@@ -203,17 +202,6 @@ def be_patient(here: Open, what: str = "register") -> None:
     if wait > 0:
         raise rate_limited(round(wait, 3))
     world.counters.failures.attempt(key, max(1, int(FREE_ACCOUNTS * world.settings.scale)), now)
-
-
-async def _check_invite(world: World, code: str) -> None:
-    """Refuse an invalid invite before the account is created."""
-    resolve = OPERATIONS["invite_resolve"]
-    await call(world, resolve, ANONYMOUS, {"code": code}, None, InviteQuery())
-    invite = await world.directory.invite(code)
-    snapshot = None if invite is None else (await world.home(invite.guild_id)).snapshot
-    guild = None if snapshot is None else snapshot.guild
-    if guild is None or "INVITES_DISABLED" in guild.features:
-        raise Refused(UNKNOWN_INVITE)
 
 
 async def _join(world: World, user: User, code: str) -> None:

@@ -8,7 +8,7 @@ from hearth.core.models.bans import Ban
 from hearth.core.models.channels import Channel, channel_object
 from hearth.core.models.emojis import emoji_object
 from hearth.core.models.guilds import guild_object
-from hearth.core.models.invites import Invite
+from hearth.core.models.invites import HAS_TARGET_USERS, STREAM, Invite
 from hearth.core.models.members import Member, member_object
 from hearth.core.models.roles import Role, role_object
 from hearth.core.models.stickers import sticker_object
@@ -228,11 +228,14 @@ class InviteCreate(Event):
             "temporary": invite.temporary,
             "uses": invite.uses,
             "type": 0,
-            "flags": 0,
+            "flags": HAS_TARGET_USERS if invite.targeted else 0,
+            "role_ids": [str(role_id) for role_id in invite.role_ids],
             "expires_at": None if invite.expires_at_ms is None else timestamp(invite.expires_at_ms),
         }
         if invite.inviter_id is not None:
             d["inviter"] = user_json(at.user(invite.inviter_id))
+        if invite.streamer_id is not None:
+            d |= {"target_type": STREAM, "target_user": user_json(at.user(invite.streamer_id))}
         return d
 
 

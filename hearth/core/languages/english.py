@@ -93,6 +93,10 @@ ENGLISH: Final = Texts(
         invalid="This link is not valid",
         invalid_text="To stop these e-mails, open the settings and choose Notifications.",
     ),
+    raid_alert=(
+        "**Possible raid:** {count} accounts joined in a short time. They and all further "
+        "newcomers can only read until a moderator decides under Community settings → Raids."
+    ),
     notices=Notices(
         hidden={
             "message": "New messages",

@@ -96,6 +96,10 @@ GERMAN: Final = Texts(
         invalid_text="Um diese E-Mails abzubestellen, öffne die Einstellungen und wähle"
         " „Benachrichtigungen“.",
     ),
+    raid_alert=(
+        "**Möglicher Raid:** {count} Konten sind in kurzer Zeit beigetreten. Sie und alle weiteren "
+        "Neuen können nur lesen, bis ihr unter Community-Einstellungen → Raids entscheidet."
+    ),
     notices=Notices(
         hidden={
             "message": "Neue Nachrichten",

@@ -89,6 +89,7 @@ class Texts(Struct, frozen=True, gc=False, kw_only=True):
     digest: DigestMail
     unsubscribe: UnsubscribePage
     notices: Notices
+    raid_alert: str
 
 
 def counted(forms: Forms, count: int, **gaps: Any) -> str:

@@ -69,7 +69,7 @@ class GuildPatch(Form, kw_only=True):
     splash: str | UnsetType | None = UNSET
     banner: str | UnsetType | None = UNSET
     discovery_splash: str | UnsetType | None = UNSET
-    home_header: Any = UNSET
+    home_header: str | UnsetType | None = UNSET
 
     def values(self) -> dict[str, Any]:
         """Return the requested fields of `Guild`, except for features and owner."""

@@ -10,12 +10,13 @@ from hearth.core.models.integrations import Integration
 from hearth.core.models.members import Member
 from hearth.core.models.presence import Presence
 from hearth.core.models.private import Recipient
+from hearth.core.models.raids import IncidentsObject
 from hearth.core.models.roles import Role, RoleObject, role_object
 from hearth.core.models.stickers import Sticker, StickerObject, sticker_object
 from hearth.core.models.users import User
 from hearth.core.models.voice import Call, StageInstance, VoiceChannel, VoiceState
 from hearth.core.models.webhooks import Webhook
-from hearth.core.wire import Snowflake
+from hearth.core.wire import Snowflake, timestamp
 
 
 class Guild(Struct, frozen=True, gc=False, kw_only=True):
@@ -143,7 +144,7 @@ class GuildObject(Struct, gc=False, kw_only=True):
     splash: str | None
     discovery_splash: str | None
     banner: str | None
-    home_header: None = None
+    home_header: str | None
     application_id: None = None
     region: str = "deprecated"
     widget_enabled: bool = False
@@ -152,16 +153,29 @@ class GuildObject(Struct, gc=False, kw_only=True):
     max_members: int = 500_000
     max_video_channel_users: int = 25
     max_stage_video_channel_users: int = 50
-    vanity_url_code: None = None
+    vanity_url_code: str | None
     premium_tier: int = 0
     premium_subscription_count: int = 0
-    incidents_data: None = None
+    incidents_data: IncidentsObject | None
     approximate_member_count: int | UnsetType = UNSET
     approximate_presence_count: int | UnsetType = UNSET
 
 
 def _id(value: int | None) -> str | None:
     return None if value is None else str(value)
+
+
+def incidents_object(guild: Guild) -> IncidentsObject | None:
+    """Return a guild's pauses, which may be over by now. A raid alarm shows as paused invites."""
+    invites_ms = max(guild.invites_disabled_until_ms or 0, guild.raid_until_ms or 0)
+    dms_ms, raid_ms = guild.dms_disabled_until_ms, guild.raid_detected_at_ms
+    if not (invites_ms or dms_ms or raid_ms):
+        return None
+    return IncidentsObject(
+        invites_disabled_until=timestamp(invites_ms) if invites_ms else None,
+        dms_disabled_until=timestamp(dms_ms) if dms_ms else None,
+        raid_detected_at=timestamp(raid_ms) if raid_ms else UNSET,
+    )
 
 
 def guild_object(snapshot: Snapshot, *, with_counts: bool = False) -> GuildObject:
@@ -195,6 +209,9 @@ def guild_object(snapshot: Snapshot, *, with_counts: bool = False) -> GuildObjec
         splash=guild.splash,
         discovery_splash=guild.discovery_splash,
         banner=guild.banner,
+        home_header=guild.home_header,
+        vanity_url_code=guild.vanity_code,
+        incidents_data=incidents_object(guild),
         approximate_member_count=len(snapshot.members) if with_counts else UNSET,
         approximate_presence_count=len(snapshot.presences) if with_counts else UNSET,
     )
@@ -214,7 +231,7 @@ class GuildPreviewObject(Struct, gc=False, kw_only=True):
     approximate_presence_count: int
     emojis: list[EmojiObject]
     stickers: list[StickerObject]
-    home_header: None = None
+    home_header: str | None
 
 
 def guild_preview_object(snapshot: Snapshot) -> GuildPreviewObject:
@@ -227,6 +244,7 @@ def guild_preview_object(snapshot: Snapshot) -> GuildPreviewObject:
         description=guild.description,
         splash=guild.splash,
         discovery_splash=guild.discovery_splash,
+        home_header=guild.home_header,
         features=guild.features,
         approximate_member_count=len(snapshot.members),
         approximate_presence_count=len(snapshot.presences),

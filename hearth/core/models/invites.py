@@ -6,8 +6,15 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.models.channels import Channel
 from hearth.core.models.guilds import Guild
+from hearth.core.models.roles import Role, RoleColorsObject, role_object
 from hearth.core.models.users import User, UserObject, user_json
-from hearth.core.wire import Form, Snowflake, timestamp
+from hearth.core.wire import Form, Snowflake, path_id, timestamp
+
+HAS_TARGET_USERS = 1 << 4
+"""The flag of an invite that only certain users can accept."""
+
+STREAM = 1
+"""The `target_type` of an invite to a member's stream."""
 
 
 class Invite(Struct, frozen=True, gc=False, kw_only=True):
@@ -57,7 +64,7 @@ class InviteGuildObject(Struct, gc=False, kw_only=True):
     nsfw: bool
     splash: str | None = None
     banner: str | None = None
-    vanity_url_code: None = None
+    vanity_url_code: str | None = None
     premium_subscription_count: int = 0
 
 
@@ -69,13 +76,32 @@ class InviteChannelObject(Struct, gc=False, kw_only=True):
     name: str
 
 
+class InviteRoleObject(Struct, gc=False, kw_only=True):
+    """A role that an invite gives."""
+
+    id: str
+    name: str
+    position: int
+    color: int
+    colors: RoleColorsObject
+    icon: str | None
+    unicode_emoji: str | None
+
+
+def invite_role_object(role: Role) -> InviteRoleObject:
+    """Return a role as people outside of the guild see it."""
+    shown = role_object(role)
+    names = InviteRoleObject.__struct_fields__
+    return InviteRoleObject(**{name: getattr(shown, name) for name in names})
+
+
 class InviteObject(Struct, gc=False, kw_only=True):
     """An invite in replies. Only people who manage invites see the number of uses."""
 
     code: str
     guild: InviteGuildObject
     guild_id: str
-    channel: InviteChannelObject
+    channel: InviteChannelObject | None
     expires_at: str | None
     type: int = 0
     flags: int = 0
@@ -88,12 +114,34 @@ class InviteObject(Struct, gc=False, kw_only=True):
     temporary: bool | UnsetType = UNSET
     created_at: str | UnsetType = UNSET
     new_member: bool | UnsetType = UNSET
+    show_verification_form: bool | UnsetType = UNSET
+    """Whether the person has to fill in the guild's form next."""
+    roles: list[InviteRoleObject] | UnsetType = UNSET
+    target_type: int | UnsetType = UNSET
+    target_user: UserObject | UnsetType = UNSET
+
+
+def invite_guild_object(guild: Guild) -> InviteGuildObject:
+    """Return a guild for people outside of it."""
+    return InviteGuildObject(
+        id=str(guild.id),
+        name=guild.name,
+        icon=guild.icon,
+        description=guild.description,
+        features=guild.features,
+        verification_level=guild.verification_level,
+        nsfw_level=guild.nsfw_level,
+        nsfw=guild.nsfw_level in (1, 3),
+        splash=guild.splash,
+        banner=guild.banner,
+        vanity_url_code=guild.vanity_code,
+    )
 
 
 def invite_object(
     invite: Invite,
     guild: Guild,
-    channel: Channel,
+    channel: Channel | None,
     inviter: User | None,
     *,
     counts: tuple[int, int] | None = None,
@@ -103,20 +151,12 @@ def invite_object(
     expires = invite.expires_at_ms
     shown = InviteObject(
         code=invite.code,
-        guild=InviteGuildObject(
-            id=str(guild.id),
-            name=guild.name,
-            icon=guild.icon,
-            description=guild.description,
-            features=guild.features,
-            verification_level=guild.verification_level,
-            nsfw_level=guild.nsfw_level,
-            nsfw=guild.nsfw_level in (1, 3),
-            splash=guild.splash,
-            banner=guild.banner,
-        ),
+        guild=invite_guild_object(guild),
         guild_id=str(guild.id),
-        channel=InviteChannelObject(id=str(channel.id), type=channel.type, name=channel.name),
+        channel=None
+        if channel is None
+        else InviteChannelObject(id=str(channel.id), type=channel.type, name=channel.name),
+        flags=HAS_TARGET_USERS if invite.targeted else 0,
         expires_at=None if expires is None else timestamp(expires),
         inviter=UNSET if inviter is None else user_json(inviter),
     )
@@ -131,6 +171,10 @@ def invite_object(
     return shown
 
 
+IdList = Annotated[str, Meta(max_length=6000)]
+"""IDs with commas between them."""
+
+
 class InviteCreate(Form, kw_only=True):
     """Body of create_channel_invite."""
 
@@ -141,7 +185,16 @@ class InviteCreate(Form, kw_only=True):
     target_type: Literal[1, 2] | UnsetType | None = UNSET
     target_user_id: Snowflake | UnsetType | None = UNSET
     target_application_id: Snowflake | UnsetType | None = UNSET
-    role_ids: Any = UNSET
+    role_ids: Annotated[list[Snowflake], Meta(max_length=250)] | IdList | None = None
+    target_users_file: str | None = None
+    """The CSV file with the only users who can accept the invite, if it is not sent as a file."""
+
+    def roles(self) -> tuple[int, ...]:
+        """Return the IDs of the roles that the invite gives, ascending."""
+        wanted = self.role_ids or ()
+        if isinstance(wanted, str):
+            wanted = [path_id("role_ids", each.strip()) for each in wanted.split(",")]
+        return tuple(sorted({*wanted}))
 
     def values(self) -> dict[str, Any]:
         """Return the requested fields of `Invite`. By default, an invite expires after a day."""
@@ -151,6 +204,7 @@ class InviteCreate(Form, kw_only=True):
             "max_age_s": day if age is UNSET or age is None else age,
             "max_uses": self.max_uses or 0,
             "temporary": bool(self.temporary),
+            "role_ids": self.roles(),
         }
 
 
@@ -162,3 +216,33 @@ class InviteQuery(Struct, kw_only=True):
     guild_scheduled_event_id: Snowflake | None = None
     target_channel_id: Snowflake | None = None
     target_message_id: Snowflake | None = None
+
+
+class TargetsPut(Struct, kw_only=True):
+    """Body of update_invite_target_users. The CSV can come as a file, or as this text."""
+
+    target_users_file: str | None = None
+
+
+class TargetsJobObject(Struct, gc=False, kw_only=True):
+    """The state of reading an invite's list of users. The status 2 means completed."""
+
+    status: int = 2
+    total_users: int
+    processed_users: int
+    created_at: str
+    completed_at: str
+    error_message: None = None
+
+
+class VanityObject(Struct, gc=False, kw_only=True):
+    """A guild's vanity address."""
+
+    code: str | None
+    uses: int
+
+
+class VanityPatch(Struct, kw_only=True):
+    """Body of update_guild_vanity_url."""
+
+    code: Annotated[str, Meta(max_length=100)] | None

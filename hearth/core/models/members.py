@@ -14,6 +14,10 @@ MAX_TIMEOUT_MS = 28 * 24 * 3600 * 1000
 """Maximum length of a timeout in milliseconds."""
 
 
+COMPLETED_ONBOARDING, BYPASSES_VERIFICATION, STARTED_ONBOARDING = 1 << 1, 1 << 2, 1 << 3
+"""Flags of a member. Clients can set only BYPASSES_VERIFICATION."""
+
+
 class Hold:
     """The reasons why a member is held back, as bits of `Member.holds`."""
 

@@ -9,6 +9,13 @@ FieldType = Literal["TERMS", "TEXT_INPUT", "PARAGRAPH", "MULTIPLE_CHOICE"]
 STARTED, SUBMITTED, REJECTED, APPROVED = "STARTED", "SUBMITTED", "REJECTED", "APPROVED"
 """The states of a join request."""
 
+GATE = "MEMBER_VERIFICATION_GATE_ENABLED"
+APPROVAL = "MEMBER_VERIFICATION_MANUAL_APPROVAL"
+ONBOARDING = "GUILD_ONBOARDING"
+WELCOME_SCREEN = "WELCOME_SCREEN_ENABLED"
+GUIDE = "GUILD_SERVER_GUIDE"
+"""The features of a guild that tell clients, and the path of joining, which parts are on."""
+
 
 class Signpost(Struct, frozen=True, gc=False, kw_only=True):
     """A channel that the welcome screen or the guide recommends. `talk` asks to write there."""

@@ -53,7 +53,14 @@ class People(Protocol):
         ...
 
     async def share_a_guild(self, one: int, other: int) -> bool:
-        """Return whether two users are members of the same guild."""
+        """Return whether two users are in the same guild, which does not hold `one` back."""
+        ...
+
+    async def shared_guilds(self, one: int, other: int, wall_ms: int) -> dict[int, bool]:
+        """Return the guilds of both users, each with whether it lets `one` begin DMs.
+
+        A guild does not while it has paused DMs or holds `one` back.
+        """
         ...
 
     async def share_a_friend(self, one: int, other: int) -> bool:

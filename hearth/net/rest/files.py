@@ -46,7 +46,7 @@ _HARMLESS = re.compile(
 _ID = r"\d{1,20}"
 _PICTURE = re.compile(
     rf"^((?:avatars|icons|splashes|discovery-splashes|banners|role-icons|channel-icons)/{_ID}"
-    rf"|app-icons/{_ID}"
+    rf"|(?:app-icons|home-headers)/{_ID}"
     rf"|guilds/{_ID}/users/{_ID}/(?:avatars|banners))"
     r"/((?:a_)?[0-9a-f]{32})\.(png|jpe?g|gif|webp)$"
 )

@@ -223,7 +223,7 @@ def _responses(operation: Operation, schemas: Schemas) -> Json:
     if operation.returns is File:
         good["content"] = {"application/octet-stream": {}}
     elif operation.returns is str:
-        good["content"] = {"text/plain": {}}
+        good["content"] = {operation.text_type: {}}
     elif operation.returns is not NoneType:
         schema = schemas.reply(operation.reply)
         good |= {"description": "The reply.", "content": {"application/json": {"schema": schema}}}

@@ -321,7 +321,8 @@ class Rest:
                 request, reply.value, self._limit_headers(reply.limit)
             )
         if operation.returns is str:
-            return web.Response(text=reply.value, headers=self._limit_headers(reply.limit))
+            headers = self._limit_headers(reply.limit)
+            return web.Response(text=reply.value, content_type=operation.text_type, headers=headers)
         body, status = encode(reply.value), 201 if reply.created else operation.status
         if "client" in params:
             return self._respond(200, body, {**oauth.NO_STORE}, reply.limit)

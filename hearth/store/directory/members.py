@@ -70,6 +70,15 @@ class MemberQueries(Queries):
     async def share_a_guild(self, one: int, other: int) -> bool:
         statement = (
             "SELECT 1 FROM members a JOIN members b ON b.guild_id = a.guild_id AND b.user_id = ?"
-            " WHERE a.user_id = ? LIMIT 1"
+            " WHERE a.user_id = ? AND a.holds = 0 LIMIT 1"
         )
         return await self._value(statement, other, one) is not None
+
+    async def shared_guilds(self, one: int, other: int, wall_ms: int) -> dict[int, bool]:
+        statement = (
+            "SELECT g.id, a.holds, g.dms_disabled_until_ms FROM members a"
+            " JOIN members b ON b.guild_id = a.guild_id AND b.user_id = ?"
+            " JOIN guilds g ON g.id = a.guild_id WHERE a.user_id = ?"
+        )
+        rows = await self._database.read(lambda c: c.all(statement, (other, one)))
+        return {row[0]: not row[1] and (row[2] or 0) <= wall_ms for row in rows}

@@ -1,0 +1,159 @@
+"""The one path by which a person joins a guild: invite, vanity address, discovery or OAuth2."""
+
+from collections.abc import Sequence
+from contextlib import suppress
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from hearth.actions.guilds.raid_alarm import count_join, is_alarmed, waiting_in
+from hearth.core.commits import Noun
+from hearth.core.errors import BANNED, INVITES_PAUSED, MAX_GUILDS, MAX_MEMBERS, Refused
+from hearth.core.events.guilds import GuildMemberAdd
+from hearth.core.events.messages import MessageCreate
+from hearth.core.models.channels import TEXT_CHANNELS
+from hearth.core.models.desk import Arrival
+from hearth.core.models.guilds import Snapshot
+from hearth.core.models.members import BYPASSES_VERIFICATION, STARTED_ONBOARDING, Hold, Member
+from hearth.core.models.messages import Message, MessageType
+from hearth.core.models.raids import MOST_WAITING
+from hearth.core.models.welcome import APPROVAL, APPROVED, GATE, ONBOARDING, JoinRequest
+from hearth.core.permissions import P, outranks, resolve
+from hearth.core.ports.message_log import Entry, Kind
+from hearth.core.record import encode
+from hearth.world.scopes import Audit, InGuild
+
+MOST_MEMBERS = 500_000
+MOST_GUILDS = 100
+"""Maximum number of guilds per person."""
+
+NO_JOIN_MESSAGES = 1 << 0
+"""System channel flag that turns off messages about new members."""
+
+
+class Way(Struct, frozen=True, kw_only=True):
+    """How a person comes in, and what changes in the same commit, such as an invite's uses."""
+
+    invite_code: str | None = None
+    inviter_id: int | None = None
+    role_ids: tuple[int, ...] = ()
+    """Roles from the inviter, who must still be able to give them."""
+    member: Member | None = None
+    """The new member, if a bot adds the person with a profile of its choice."""
+    temporary: bool = False
+    expected: bool = False
+    """Whether a manager named this person, who then is no part of a raid."""
+    approved: bool = False
+    """Whether a moderator approved the person's request, which no pause and no rule stops."""
+    beside: Sequence[Noun] = ()
+    delete: Sequence[Noun] = ()
+    audit: Sequence[Audit] = ()
+
+
+async def join(here: InGuild, user_id: int, way: Way) -> Member | None:
+    """Add a person who is no member yet, or return None if the person must apply first.
+
+    The caller holds the guild's lock. The new member is held back if the guild has rules to accept
+    or a raid is going on.
+    """
+    world = here.world
+    await _check(here, user_id, way)
+    if APPROVAL in here.guild.features and not way.approved and way.member is None:
+        await _start_request(here, user_id, way)
+        return None
+    holds = 0
+    if not way.approved and not way.expected and await count_join(here, user_id):
+        holds |= Hold.QUEUE
+    now, features = world.wall_ms(), here.guild.features
+    member = way.member or Member(
+        guild_id=here.guild.id,
+        user_id=user_id,
+        joined_at_ms=now,
+        temporary=way.temporary,
+        roles=_givable(here.snapshot, way, now),
+    )
+    if GATE in features and not way.approved and not member.flags & BYPASSES_VERIFICATION:
+        holds |= Hold.RULES
+    flags = member.flags | (STARTED_ONBOARDING if ONBOARDING in features else 0)
+    member = replace(member, holds=member.holds | holds, flags=flags)
+    await world.load_users([user_id])
+    here.tell((), save=[world.user(user_id)])
+    arrival = Arrival(
+        guild_id=member.guild_id, user_id=user_id, code=way.invite_code, inviter_id=way.inviter_id
+    )
+    await here.commit(
+        save=[member],
+        delete=way.delete,
+        beside=[arrival, *way.beside],
+        audit=way.audit,
+        tell=[GuildMemberAdd(member)],
+    )
+    if not member.holds:
+        await greet(here, member)
+    return member
+
+
+def check_open(snapshot: Snapshot, wall_ms: int) -> None:
+    """Raise 40069 if moderators have paused invites."""
+    guild = snapshot.the_guild
+    if "INVITES_DISABLED" in guild.features or (guild.invites_disabled_until_ms or 0) > wall_ms:
+        raise Refused(INVITES_PAUSED)
+
+
+async def _check(here: InGuild, user_id: int, way: Way) -> None:
+    """Raise a refusal if a person is banned, or if a pause or a limit keeps them out."""
+    directory, now = here.world.directory, here.world.wall_ms()
+    if await directory.bans_among(here.guild.id, [user_id]):
+        raise Refused(BANNED)
+    if not way.approved:
+        check_open(here.snapshot, now)
+        if not way.expected and is_alarmed(here.guild, now) and waiting_in(here) >= MOST_WAITING:
+            raise Refused(INVITES_PAUSED)
+    if len(here.snapshot.members) >= MOST_MEMBERS:
+        raise Refused(MAX_MEMBERS)
+    if len(await directory.guilds_of(user_id)) >= MOST_GUILDS:
+        raise Refused(MAX_GUILDS)
+
+
+async def _start_request(here: InGuild, user_id: int, way: Way) -> None:
+    """Store an empty join request. A person who has one already does not use up the invite."""
+    known = await here.world.directory.join_request_of(here.guild.id, user_id)
+    if known is None or known.status == APPROVED:
+        request = JoinRequest(
+            id=here.world.make_id(),
+            guild_id=here.guild.id,
+            user_id=user_id,
+            invite_code=way.invite_code,
+            inviter_id=way.inviter_id,
+            role_ids=way.role_ids,
+        )
+        await here.commit(beside=[request, *way.beside], delete=way.delete)
+
+
+def _givable(snapshot: Snapshot, way: Way, wall_ms: int) -> tuple[int, ...]:
+    """Return those roles of an invite that its inviter could give by hand now."""
+    inviter = snapshot.members.get(way.inviter_id or 0) if way.role_ids else None
+    if inviter is None or not resolve(snapshot, inviter, None, wall_ms) & P.MANAGE_ROLES:
+        return ()
+    roles = (snapshot.roles.get(role_id) for role_id in way.role_ids)
+    return tuple(role.id for role in roles if role and outranks(snapshot, inviter, role))
+
+
+async def greet(here: InGuild, member: Member) -> None:
+    """Announce a new member in the system channel, if the guild wants that."""
+    guild, world = here.guild, here.world
+    channel = here.snapshot.channels.get(guild.system_channel_id or 0)
+    if channel is None or channel.type not in TEXT_CHANNELS:
+        return
+    if guild.system_channel_flags & NO_JOIN_MESSAGES:
+        return
+    message = Message(
+        id=world.make_id(),
+        channel_id=channel.id,
+        author_id=member.user_id,
+        type=MessageType.USER_JOIN,
+        content="",
+    )
+    entry = Entry(Kind.CREATE, channel.id, message.id, encode(message))
+    with suppress(Refused):  # The greeting is optional: with a full disk, people can still join.
+        await world.post(here.home, entry, MessageCreate(message))

@@ -1,0 +1,38 @@
+"""Events of requests to join a guild. Only people get them, and they carry no answers."""
+
+from typing import Any
+
+from hearth.core.events.base import PEOPLE, Context, Event, event
+from hearth.core.permissions import P
+
+
+@event("GUILD_JOIN_REQUEST_CREATE", intent=PEOPLE, needs=P.KICK_MEMBERS)
+class JoinRequestCreate(Event):
+    """A person asks to join the guild."""
+
+    guild_id: int
+    request_id: int
+
+    def data(self, at: Context) -> Any:
+        return {"guild_id": str(self.guild_id), "id": str(self.request_id)}
+
+
+@event("GUILD_JOIN_REQUEST_DELETE", intent=PEOPLE, needs=P.KICK_MEMBERS)
+class JoinRequestDelete(JoinRequestCreate):
+    """A request to join waits no longer: it was decided or withdrawn."""
+
+
+@event("GUILD_JOIN_REQUEST_UPDATE", intent=PEOPLE, to="user")
+class JoinRequestUpdate(Event):
+    """A moderator decided the user's request to join a guild."""
+
+    user: int
+    guild_id: int
+    status: str
+
+    @property
+    def user_id(self) -> int:
+        return self.user
+
+    def data(self, at: Context) -> Any:
+        return {"guild_id": str(self.guild_id), "status": self.status}

@@ -1,0 +1,110 @@
+"""Reads the user IDs of a targeted invite from a CSV file, as people and spreadsheets save it."""
+
+import codecs
+import csv
+import re
+import unicodedata
+from collections import Counter
+
+from hearth.core.ids import MAX_ID
+
+_ID = re.compile(r"""(?:="|'|<@!?)?([0-9]{1,19})(?:[.,]0+)?[">]?""")
+"""An ID, also as a formula, as marked text, as a mention, or with zero decimals."""
+
+_ROUNDED = re.compile(r"[0-9][.,]?[0-9]{0,20}e\+?[0-9]+", re.IGNORECASE)
+_HEADINGS = ("userid", "userids", "id", "ids")
+"""Names of the column with the IDs, in order of preference."""
+
+_SHOWN = 40
+"""Maximum characters of a wrong value in its error."""
+
+AS_TEXT = "Format the column as text before you enter the IDs."
+
+Row = tuple[int, list[str]]
+"""The number of a line, and its cells."""
+
+
+class BadList(ValueError):
+    """The file is no list of user IDs. The text says where, and what to do."""
+
+
+def read_user_ids(data: bytes) -> dict[int, int]:
+    """Return the IDs in a file, each with its first line. Raises `BadList`.
+
+    >>> read_user_ids(b"Guests\\r\\n\\r\\nname;User ID\\r\\nAnn;12\\r\\nBob;'34\\r\\n")
+    {12: 4, 34: 5}
+    """
+    rows = _rows(_text(data))
+    column, start = _column(rows)
+    found: dict[int, int] = {}
+    for line, cells in rows[start:]:
+        cell = cells[column] if column < len(cells) else ""
+        if (user_id := _user_id(cell)) is not None:
+            found.setdefault(user_id, line)
+        elif _ROUNDED.fullmatch(cell):
+            raise BadList(
+                f"Line {line}: a spreadsheet rounded the ID to {cell[:_SHOWN]}. {AS_TEXT}"
+            )
+        elif _heading(cell) not in _HEADINGS:
+            what = f'"{cell[:_SHOWN]}" is not a user ID' if cell else "the user ID is missing"
+            raise BadList(f"Line {line}: {what}. Correct or delete the line.")
+    if not found:
+        raise BadList("The file has no user IDs. Write one ID in each line.")
+    return found
+
+
+def _text(data: bytes) -> str:
+    if data.startswith((b"PK\x03\x04", b"\xd0\xcf\x11\xe0")):
+        raise BadList("The file is a workbook. Save the sheet as CSV.")
+    wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    # IDs are ASCII, so names in an older encoding do no harm.
+    text = data.decode("utf-16" if wide else "utf-8", "replace")
+    return unicodedata.normalize("NFKC", re.sub("[\x00\x1a\ufeff\u200b-\u200f]", "", text))
+
+
+def _rows(text: str) -> list[Row]:
+    """Return the lines that are neither empty nor comments."""
+    lines = [f"{line}\n" for line in re.split("\r\n?|\n", text)]
+    # The decimal comma of a rounded ID separates no columns.
+    bare = [_ROUNDED.sub("", line) for line in lines]
+    delimiter = max(";\t|,", key=lambda each: sum(each in line for line in bare))
+    reader = csv.reader(lines, delimiter=delimiter, skipinitialspace=True)
+    try:
+        rows = [(reader.line_num, [cell.strip() for cell in cells]) for cells in reader]
+    except csv.Error:
+        raise BadList(f"Line {reader.line_num} is not valid CSV. Check its quotes.") from None
+    return [(line, cells) for line, cells in rows if any(cells) and not cells[0].startswith("# ")]
+
+
+def _column(rows: list[Row]) -> tuple[int, int]:
+    """Return the index of the column with the IDs, and of the first row below all titles."""
+    for index, (_, cells) in enumerate(rows):
+        names = [_heading(cell) for cell in cells]
+        for heading in _HEADINGS:
+            if heading in names:
+                return names.index(heading), index + 1
+        if any(map(_is_number, cells)) and not any(names):
+            break
+    numbers = Counter(i for _, cells in rows for i, cell in enumerate(cells) if _is_number(cell))
+    if len(numbers) > 1:
+        raise BadList('Several columns have numbers. Write "user_id" above the one with the IDs.')
+    column = next(iter(numbers), 0)
+    first = next((i for i, (_, cells) in enumerate(rows) if any(map(_is_number, cells))), len(rows))
+    # A line with a long number is a mistyped ID and no title.
+    typos = (
+        i for i, (_, cells) in enumerate(rows[:first]) if re.search("[0-9]{9}", "".join(cells))
+    )
+    return column, next(typos, first)
+
+
+def _heading(cell: str) -> str:
+    return re.sub("[^a-z]", "", cell.lower())
+
+
+def _is_number(cell: str) -> bool:
+    return bool(_ID.fullmatch(cell) or _ROUNDED.fullmatch(cell))
+
+
+def _user_id(cell: str) -> int | None:
+    matched = _ID.fullmatch(cell)
+    return int(matched[1]) if matched and int(matched[1]) <= MAX_ID else None

@@ -1,0 +1,105 @@
+"""Measures how fast raid protection begins, and what a raid costs the members who post."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import time
+from concurrent.futures import ThreadPoolExecutor
+from http.client import HTTPConnection
+from typing import Any
+
+import harness
+import peers
+import seed
+from harness import Failed, Server, median, say, spread
+from rows import Figure, Scale, Values, loaded, ratios, row
+
+from hearth.core.models.users import User
+from hearth.store.directory.directory import SqlDirectory
+
+PER_S = 1000 / 60
+MOST_S, MOST_RATIO, MOST_MESSAGES = 5, 1.2, 20
+MONTH_S = 30 * 86_400
+
+
+async def _accounts(made: seed.World, count: int) -> list[str]:
+    """Store accounts that are no members, and return their tokens."""
+    users = [User(id=made.users[-1] + 1 + i, username=f"raider{i}") for i in range(count)]
+    tokens = [seed.token_of(user.id, int(time.time() * 1000)) for user in users]
+    directory = await SqlDirectory.open(made.data / seed.DATABASE)
+    await directory.commit([*users, *(stored for stored, _ in tokens)], [])
+    await directory.close()
+    return [token for _, token in tokens]
+
+
+def _ask(server: Server, token: str, method: str, path: str, **body: Any) -> Any:
+    """Return the reply to a request, or None if the caller lacks the permission."""
+    connection = HTTPConnection("127.0.0.1", server.port)
+    try:
+        headers = {"Authorization": token, "Content-Type": "application/json"}
+        connection.request(method, seed.API + path, json.dumps(body), headers)
+        found = json.load(response := connection.getresponse())
+    finally:
+        connection.close()
+    if response.status != 200 and found["code"] != 50013:
+        raise Failed(f"{method} {path}: {found}")
+    return found if response.status == 200 else None
+
+
+def _raid(server: Server, made: seed.World, tokens: list[str], code: str) -> tuple[float, int]:
+    """Join and write with each account. Return the seconds until a refusal, and the messages."""
+    begun, stopped_s, written = time.perf_counter(), float("inf"), 0
+    for i, token in enumerate(tokens):
+        time.sleep(max(0, begun + i / PER_S - time.perf_counter()))
+        _ask(server, token, "POST", f"/invites/{code}")
+        if _ask(server, token, "POST", f"/channels/{made.channels[0]}/messages", content="raid"):
+            written += 1
+        else:
+            stopped_s = min(stopped_s, time.perf_counter() - begun)
+    return stopped_s, written
+
+
+def _clear(server: Server, made: seed.World, members: int) -> None:
+    """Remove the queue and end the alarm. Exactly the old members must be left."""
+    guild, owner = f"/guilds/{made.guild}", made.owner_token
+    _ask(server, owner, "POST", f"{guild}/raid-queue", action="kick")
+    _ask(server, owner, "PATCH", f"{guild}/raid-protection", active=False)
+    left = _ask(server, owner, "GET", f"{guild}?with_counts=true")["approximate_member_count"]
+    if left != members:
+        raise Failed(f"{left} members are left after the raid, not {members}")
+
+
+@row("raid", "raid.posting")
+def raid(scale: Scale) -> list[Figure]:
+    n, seconds = scale.of(1000, 200), scale.of(60, 2)
+    made = seed.make(harness.BUILD / "world" / "data", n, age_s=MONTH_S)
+    tokens = asyncio.run(_accounts(made, round(seconds * PER_S)))
+    p99: dict[str, Values] = {"quiet": [], "raid": []}
+    delays_s: Values = []
+    with loaded(peers.hearth, made.data) as (server, load), ThreadPoolExecutor(1) as raiders:
+        load.open(n, made.tokens)
+        invites = f"/channels/{made.channels[0]}/invites"
+        code = _ask(server, made.owner_token, "POST", invites)["code"]
+        for i, order in enumerate(harness.rounds(scale.rounds, list(p99))):
+            for kind in order:
+                going = (
+                    raiders.submit(_raid, server, made, tokens, code) if kind == "raid" else None
+                )
+                answer = load.run(requests=made.posts, rate=10, seconds=seconds, conns=4, expect=n)
+                p99[kind].append(answer["delivery"]["p99"])
+                if going is not None:
+                    stopped_s, written = going.result()
+                    if written > MOST_MESSAGES:
+                        raise Failed(f"members saw {written} messages of the raid")
+                    delays_s.append(stopped_s)
+                    _clear(server, made, n + 2)
+                    load.ask("idle", seconds=scale.of(3, 1))
+            say(f"  round {i + 1}: " + ", ".join(f"{k} {v[-1]:.1f} ms" for k, v in p99.items()))
+    against = ratios(p99["raid"], p99["quiet"])
+    return [
+        Figure("raid", spread(delays_s), f"≤ {MOST_S}", max(delays_s) <= MOST_S),
+        Figure(
+            "raid.posting", spread(against), f"≤ {MOST_RATIO}", median(against) <= MOST_RATIO, p99
+        ),
+    ]
