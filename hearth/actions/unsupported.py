@@ -124,7 +124,6 @@ _give(
     [],
     InGuild,
     """
-    list_auto_moderation_rules GET /guilds/{guild_id}/auto-moderation/rules
     list_guild_templates GET /guilds/{guild_id}/templates
     """,
     P.MANAGE_GUILD,
@@ -272,15 +271,6 @@ _refuse(
     SignedIn,
     "get_sku_subscription GET /skus/{sku_id}/subscriptions/{subscription_id}",
 )
-_refuse(
-    errors.ROUTE_NOT_FOUND,
-    InGuild,
-    """
-    get_auto_moderation_rule GET /guilds/{guild_id}/auto-moderation/rules/{rule_id}
-    update_auto_moderation_rule PATCH /guilds/{guild_id}/auto-moderation/rules/{rule_id}
-    delete_auto_moderation_rule DELETE /guilds/{guild_id}/auto-moderation/rules/{rule_id}
-    """,
-)
 
 # Changes, which are refused
 
@@ -318,7 +308,6 @@ _refuse(
     """
     preview_prune_guild GET /guilds/{guild_id}/prune
     prune_guild POST /guilds/{guild_id}/prune
-    create_auto_moderation_rule POST /guilds/{guild_id}/auto-moderation/rules
     create_guild_scheduled_event POST /guilds/{guild_id}/scheduled-events
     create_guild_soundboard_sound POST /guilds/{guild_id}/soundboard-sounds
     create_guild_template POST /guilds/{guild_id}/templates

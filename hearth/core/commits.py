@@ -9,6 +9,7 @@ from msgspec import Struct
 from msgspec.structs import force_setattr
 
 from hearth.core.events.all import EVENTS
+from hearth.core.events.automod import ProfileActionExecuted
 from hearth.core.events.base import Event
 from hearth.core.events.interactions import EphemeralCreate, EphemeralDelete, EphemeralUpdate
 from hearth.core.events.private import (
@@ -28,6 +29,7 @@ from hearth.core.models.application_emojis import ApplicationEmoji
 from hearth.core.models.assets import Asset
 from hearth.core.models.attachments import PendingUpload, StoredFile
 from hearth.core.models.audit import AuditEntry
+from hearth.core.models.automod import AutomodRule
 from hearth.core.models.bans import Ban, BanSweep
 from hearth.core.models.channels import Channel
 from hearth.core.models.commands import Command, CommandPermissions
@@ -47,6 +49,7 @@ from hearth.core.models.oauth import AccessToken, Authorization, AuthorizationCo
 from hearth.core.models.operators import Alert, OperatorEntry
 from hearth.core.models.presence import Presence, frugal
 from hearth.core.models.private import Recipient, as_member
+from hearth.core.models.reports import Appeal, Report
 from hearth.core.models.request_log import RequestLog
 from hearth.core.models.roles import Role
 from hearth.core.models.saved import SavedMessage
@@ -106,6 +109,9 @@ Noun = (
     | WebhookUse
     | Ban
     | BanSweep
+    | AutomodRule
+    | Report
+    | Appeal
     | Arrival
     | FormerName
     | MemberFlag
@@ -198,6 +204,7 @@ IN_SNAPSHOT: dict[type[Any], tuple[str, str]] = {
     Integration: ("integrations", "bot_id"),
     Emoji: ("emojis", "id"),
     Sticker: ("stickers", "id"),
+    AutomodRule: ("automod_rules", "id"),
     Webhook: ("webhooks", "id"),
     VoiceState: ("voice_states", "user_id"),
     VoiceChannel: ("voice_channels", "channel_id"),
@@ -269,6 +276,7 @@ _TYPES: dict[str, Any] = {
         PrivateChannelUpdate,
         PrivateChannelDelete,
         FriendPresence,
+        ProfileActionExecuted,
         EphemeralCreate,
         EphemeralUpdate,
         EphemeralDelete,

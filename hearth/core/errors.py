@@ -31,6 +31,10 @@ UNKNOWN_UPLOAD = Error(
 APPLICATIONS_CLOSED = Error(
     0, 403, "You cannot create applications here", "Ask the operator to create a bot for you."
 )
+UNKNOWN_RULE = Error(0, 404, "Unknown Automod Rule", "Check the ID. The rule may be deleted.")
+UNKNOWN_CASE = Error(0, 404, "Unknown Report or Appeal", "Read the queue again.")
+CASE_DECIDED = Error(0, 400, "This was already decided", "Read the queue again.")
+NO_APPEAL = Error(0, 400, "You have already appealed", "After a denial, wait for 30 days.")
 MAX_APPLICATIONS = Error(
     0, 400, "Maximum number of applications reached", "Delete an application first."
 )
@@ -531,6 +535,8 @@ THREAD_LOCKED = Error(
 MAX_ACTIVE_THREADS = Error(
     160006, 400, "Maximum number of active threads reached", "Archive a thread first."
 )
+MESSAGE_BLOCKED = Error(200000, 400, "Message was blocked by automatic moderation", "Reword it.")
+TITLE_BLOCKED = Error(200001, 400, "Title was blocked by automatic moderation", "Reword it.")
 NOT_A_FORUM = Error(
     220003, 400, "Webhooks can only create threads in forum channels", "Leave out `thread_name`."
 )

@@ -16,6 +16,7 @@ from hearth.core.ports.message_log import MessageLog
 from hearth.core.raids import JoinMeter
 from hearth.core.visibility import Views, tables
 from hearth.core.voice import Ticket
+from hearth.world.automod import Watch
 from hearth.world.busy import Busy
 
 
@@ -70,6 +71,7 @@ class Home:
     """
 
     __slots__ = (
+        "_automod",
         "_busy",
         "_kept",
         "_rendered",
@@ -100,6 +102,7 @@ class Home:
         self._rendered: dict[int, _Rendered] | None = None
         self._kept: dict[tuple[int, ...], Kept] | None = None
         self._busy: Busy | None = None
+        self._automod: Watch | None = None
         self._tickets: dict[int, Ticket] | None = None
 
     @property
@@ -108,6 +111,13 @@ class Home:
         if self._busy is None:
             self._busy = Busy()
         return self._busy
+
+    @property
+    def automod(self) -> Watch:
+        """The compiled rules and recent messages of a guild; created at the first use."""
+        if self._automod is None:
+            self._automod = Watch()
+        return self._automod
 
     @property
     def tickets(self) -> dict[int, Ticket]:

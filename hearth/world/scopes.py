@@ -5,6 +5,7 @@ from typing import ClassVar
 
 import msgspec
 
+from hearth.core.automod.rules import Catch
 from hearth.core.commits import Noun
 from hearth.core.errors import (
     BOTS_ONLY,
@@ -53,7 +54,7 @@ class Audit(msgspec.Struct, frozen=True, gc=False):
 class Scope:
     """The base of all scopes: world, home, caller and the parameters of the path."""
 
-    __slots__ = ("home", "n", "params", "reason", "uploads", "who", "world")
+    __slots__ = ("caught", "home", "n", "params", "reason", "uploads", "who", "world")
 
     def __init__(self, world: World, home: Home, who: Principal, params: Params) -> None:
         self.world = world
@@ -66,6 +67,8 @@ class Scope:
         """Reason for the audit log, from the request."""
         self.uploads: Sequence[Upload] = ()
         """Files that came with the request."""
+        self.caught: Sequence[Catch] = ()
+        """The catches of automod in a message that is not stored yet."""
 
     holds_guild: ClassVar[bool] = False
     """Whether the home is a guild or a private channel, and has a snapshot."""

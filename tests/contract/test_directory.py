@@ -24,6 +24,7 @@ from hearth.store.directory.schema import TABLES
 from hearth.store.sql.database import Connection
 from hearth.store.sql.sqlite import SqliteConnection
 from tests.contract import worlds
+from tests.contract.cases import CHANGED_CASES
 from tests.contract.desks import CHANGED_DESKS, visit
 from tests.contract.welcomes import CHANGED_WELCOMES
 from tests.contract.worlds import (
@@ -93,6 +94,7 @@ async def test_saving_a_record_again_replaces_it(world: SqlDirectory) -> None:
         replace(worlds.ban, reason=None),
         replace(worlds.invite, uses=2),
         *CHANGED_WELCOMES,
+        *CHANGED_CASES,
         replace(worlds.bob_recipient, open=True),
         replace(worlds.look, uid=5),
         replace(worlds.alert, raised_at_ms=None),

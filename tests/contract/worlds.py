@@ -62,6 +62,7 @@ from hearth.core.ports.directory import Directory
 from hearth.store.directory import SqlDirectory
 from hearth.store.directory.schema import TABLES
 from hearth.store.sql.database import Connection
+from tests.contract.cases import CASES, stored_cases
 from tests.contract.desks import DESKS, stored_desks
 from tests.contract.welcomes import WELCOMES, stored_welcomes
 
@@ -392,7 +393,7 @@ upload = PendingUpload(
     animated=True,
 )
 ASSETS = [ann_avatar, role_icon, dm_icon, emoji_asset, sticker_asset]
-ban = Ban(guild_id=GUILD, user_id=BOB, reason="spam")
+ban = Ban(guild_id=GUILD, user_id=BOB, reason="spam", id=930)
 invite = Invite(
     code="aB3",
     guild_id=GUILD,
@@ -527,6 +528,7 @@ WORLD: list[Struct] = [
     stored_file,
     upload,
     *WELCOMES,
+    *CASES,
     invite,
     ban,
     emoji_image,
@@ -623,6 +625,7 @@ async def everything(directory: Directory) -> list[Struct]:
     found += await directory.audit_entries(GUILD, 100)
     found += await directory.read_states(ANN)
     counts = await directory.mention_counts(ANN, [ANN])
+    found += await stored_cases(directory)
     found += [await directory.emoji_image(1004), *await directory.bans(GUILD, 10)]
     found += [await directory.asset(asset.path) for asset in ASSETS]
     found += [await directory.upload("xyz"), *await directory.files_of([501])]

@@ -382,6 +382,16 @@ async def a_sticker(house: House) -> dict[str, Any]:
     return {"sticker_id": int(made.body["id"])}
 
 
+RULE = {"name": "r", "event_type": 1, "trigger_type": 1, "actions": [{"type": 1}]}
+
+
+async def a_rule(house: House) -> dict[str, Any]:
+    """Return the guild's first automod rule, which is new if the last call deleted it."""
+    path = f"/guilds/{house.guild}/auto-moderation/rules"
+    known = await house.do("GET", path) or [await house.do("POST", path, **RULE)]
+    return {"rule_id": known[0]["id"]}
+
+
 async def a_webhook(house: House) -> dict[str, Any]:
     """Return the guild's first webhook, which is new if the last call deleted it."""
     known = await house.do("GET", f"/guilds/{house.guild}/webhooks")
@@ -776,6 +786,12 @@ REST: dict[str, Row] = {
     "create_interaction_response": Row(
         by_token(200), 0, {"type": 5}, an_interaction, {"with_response": "true"}
     ),
+    "list_auto_moderation_rules": Row(in_guild(200), P.MANAGE_GUILD, prepare=a_rule),
+    "get_auto_moderation_rule": Row(in_guild(200), P.MANAGE_GUILD, prepare=a_rule),
+    "update_auto_moderation_rule": Row(in_guild(200), P.MANAGE_GUILD, {"name": "s"}, a_rule),
+    "delete_auto_moderation_rule": Row(in_guild(204), P.MANAGE_GUILD, prepare=a_rule),
+    "create_auto_moderation_rule": Row(in_guild(200), P.MANAGE_GUILD, RULE),
+    "dry_run_auto_moderation_rule": Row(in_guild(200), P.MANAGE_GUILD, RULE),
     "get_guild_webhooks": Row(in_guild(200), P.MANAGE_WEBHOOKS, prepare=a_webhook),
     "list_channel_webhooks": Row(in_channel(200), P.MANAGE_WEBHOOKS, prepare=a_webhook),
     "get_webhook": Row(in_channel(200), P.MANAGE_WEBHOOKS, prepare=a_webhook),
@@ -899,6 +915,7 @@ INTERNAL = {
     "is_connected",
     "sweep_banned",
     "judge_newcomers",
+    "time_out_caught",
     "set_session_presence",
     "show_mentions",
     "show_presence",

@@ -58,7 +58,7 @@ NOT_PURE = {
 
 
 # Pure functions of modules that are not pure as a whole.
-PURE_PARTS = {"urllib.parse"}
+PURE_PARTS = {"urllib.parse", "re2"}
 
 
 def floor(path: str) -> str:

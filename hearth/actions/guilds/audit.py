@@ -7,6 +7,7 @@ from hearth.core.models.audit import (
     AuditLogQuery,
     audit_entry_object,
 )
+from hearth.core.models.automod import rule_object
 from hearth.core.models.commands import command_object
 from hearth.core.models.users import user_object
 from hearth.core.models.webhooks import webhook_object
@@ -38,12 +39,14 @@ async def list_guild_audit_log_entries(here: InGuild, query: AuditLogQuery) -> A
     # A webhook can be the target of an entry, act with its token, or be the author of a message.
     ids = named | {entry.target_id for entry in entries}
     webhooks = [each for each in here.snapshot.webhooks.values() if each.id in ids]
+    rules = [each for each in here.snapshot.automod_rules.values() if each.id in ids]
     limited = AuditAction.APPLICATION_COMMAND_PERMISSION_UPDATE
     ids = {entry.target_id or 0 for entry in entries if entry.action_type == limited}
     commands = [await world.directory.command(id) for id in sorted(ids)]
     return AuditLogObject(
         application_commands=tuple(command_object(each) for each in commands if each),
         audit_log_entries=[audit_entry_object(entry) for entry in entries],
+        auto_moderation_rules=tuple(rule_object(each) for each in rules),
         users=[user_object(user) for id in sorted(named) if (user := world.known_user(id))],
         webhooks=tuple(webhook_object(each) for each in webhooks),
     )

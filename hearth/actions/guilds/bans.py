@@ -168,7 +168,10 @@ async def _add(here: InGuild, user_ids: list[int], sweeps: list[BanSweep], delet
 
     The audit entries name the period whose messages are deleted.
     """
-    bans = [Ban(guild_id=here.guild.id, user_id=i, reason=here.reason) for i in user_ids]
+    bans = [
+        Ban(guild_id=here.guild.id, user_id=i, reason=here.reason, id=here.world.make_id())
+        for i in user_ids
+    ]
     # Other processes need the user for GUILD_BAN_ADD, even if the user was never a member.
     here.tell((), save=[here.home.user(user_id) for user_id in user_ids])
     options = {"delete_message_seconds": str(delete_s)} if delete_s else None

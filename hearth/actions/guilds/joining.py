@@ -7,6 +7,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.guilds.raid_alarm import count_join, is_alarmed, waiting_in
+from hearth.actions.messages.automod import screen_profile
 from hearth.core.commits import Noun
 from hearth.core.errors import BANNED, INVITES_PAUSED, MAX_GUILDS, MAX_MEMBERS, Refused
 from hearth.core.events.guilds import GuildMemberAdd
@@ -78,6 +79,7 @@ async def join(here: InGuild, user_id: int, way: Way) -> Member | None:
     member = replace(member, holds=member.holds | holds, flags=flags)
     await world.load_users([user_id])
     here.tell((), save=[world.user(user_id)])
+    member = await screen_profile(here, member)
     arrival = Arrival(
         guild_id=member.guild_id, user_id=user_id, code=way.invite_code, inviter_id=way.inviter_id
     )

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from hearth.actions.guilds.departing_bots import belongings
 from hearth.actions.guilds.roles import check_role_change, role_audit
 from hearth.actions.messages.assets import PICTURE_BODY_BYTES, set_picture
+from hearth.actions.messages.automod import screen_profile
 from hearth.actions.voice.voice import Moderated
 from hearth.core.commits import Noun
 from hearth.core.errors import (
@@ -90,6 +91,7 @@ async def update_guild_member(here: InGuild, user_id: int, body: MemberPatch) ->
         given, taken = check_role_change(here, member.roles, roles)
         values["roles"] = roles
     after = replace(member, **values)
+    after = await screen_profile(here, after, renamed=after.nick != member.nick)
     if after != member:
         audit: list[Audit] = []
         shown = _shown(member, after)
@@ -200,6 +202,7 @@ async def _change_myself(
     if "nick" in values:
         here.require(P.CHANGE_NICKNAME)
     after = replace(member, **values)
+    after = await screen_profile(here, after, renamed=after.nick != member.nick)
     if after != member:
         shown = _shown(member, after)
         audit = [Audit(AuditAction.MEMBER_UPDATE, member.user_id, shown)] if shown else []

@@ -12,6 +12,7 @@ from hearth.actions.messages.assets import (
     PictureChange,
     set_picture,
 )
+from hearth.actions.messages.automod import screen_profile
 from hearth.core.commits import Noun
 from hearth.core.errors import (
     INVALID_ROLE,
@@ -221,7 +222,7 @@ async def set_roles(
     taken: list[Role] | None = None,
 ) -> Member:
     """Commit the new roles of a member with an audit entry."""
-    after = replace(member, roles=roles)
+    after = await screen_profile(here, replace(member, roles=roles), renamed=False)
     await here.commit(
         save=[after],
         audit=[role_audit(member, given or [], taken or [])],

@@ -11,6 +11,7 @@ import msgspec
 from msgspec import UNSET, UnsetType
 
 from hearth.actions.messages.attachments import attach, delete_files
+from hearth.actions.messages.automod import flag_message, screen_message
 from hearth.actions.messages.components import require_bot
 from hearth.actions.messages.newcomers import count_message
 from hearth.actions.messages.reach import open_for_all, require_reachable
@@ -28,6 +29,7 @@ from hearth.actions.messages.reading import (
 )
 from hearth.actions.messages.stickers import stickers_of
 from hearth.actions.messages.voice_messages import refuse_edit, voice_message, with_waveform
+from hearth.core.automod.texts import asked_for
 from hearth.core.components.messages import asked_text, with_components
 from hearth.core.errors import (
     EMPTY_MESSAGE,
@@ -171,6 +173,8 @@ async def _compose(
     if referenced is not None:
         await load_named(here.world, [referenced])
     stickers = await stickers_of(here, body.sticker_ids) if body.sticker_ids else ()
+    if here.snapshot.automod_rules:
+        await screen_message(here, asked_for(body, content))
     attachments = await attach(here, body, files)
     if voice is not None:
         attachments = with_waveform(voice, attachments)
@@ -215,6 +219,8 @@ async def store_message(
     entry = Entry(Kind.CREATE, message.channel_id, message.id, encode(message), nonce=key)
     await here.world.post(here.home, entry, MessageCreate(message, referenced, nonce))
     here.world.preview_links(here.home, message)
+    if here.caught:
+        await flag_message(here, message.channel_id, message.id)
 
 
 async def send_message(
@@ -306,6 +312,8 @@ async def compose_edit(
         values["mentions"] = mentions.users
         values["mention_roles"] = mentions.roles
         values["mention_everyone"] = mentions.everyone
+    if here.snapshot.automod_rules and (text := asked_for(body, content)) != before.text:
+        await screen_message(here, text, edit=True)
     if body.attachments is not UNSET or here.uploads:
         values["attachments"] = await attach(here, body, before.attachments)
     if body.sticker_ids is not UNSET:
@@ -346,6 +354,8 @@ async def send_edit(here: InChannel, before: Message, after: Message) -> Message
         entry = Entry(Kind.UPDATE, after.channel_id, after.id, encode(after))
         await _post(here, entry, MessageUpdate(after, referenced_by(here, after)))
         here.world.preview_links(here.home, after)
+        if here.caught:
+            await flag_message(here, after.channel_id, after.id)
         kept = {each.id for each in after.attachments}
         await delete_files(here.world, [each for each in before.attachments if each.id not in kept])
     return (await page(here, [after]))[0]

@@ -245,7 +245,7 @@ async def _attempt(world: World, message: ScheduledMessage) -> Outcome:
     except Refused as refused:
         error = refused.error
         if error.status != 429 and error.status < 500:
-            return Outcome(message.id, error_code=error.code, error=error.text)
+            return Outcome(message.id, error_code=error.code, error=refused.body["message"])
         wait_ms = int(1000 * float(refused.more.get("retry_after", 0))) or AGAIN_MS
         if error is not SLOWMODE:
             logger.warning("scheduled message waits reason=%s", error.text)

@@ -27,7 +27,7 @@ from hearth.core.models.attachments import Attachment
 from hearth.core.models.commands import command_object
 from hearth.core.models.devices import device_object
 from hearth.core.models.join_requests import join_request_object
-from hearth.core.models.messages import message_object
+from hearth.core.models.messages import MessageType, message_object
 from hearth.core.models.notifying import PREFERENCES, decision_object
 from hearth.core.models.private import PrivateChannel, PrivateChannelObject
 from hearth.core.models.saved import saved_object
@@ -229,7 +229,9 @@ def _own(world: World, page: Sequence[bytes], user: User) -> tuple[bytes, list[i
     Return their lines, the IDs of those with files, and the ID behind which the next page begins.
     """
     messages = [each for each in map(readable, reversed(page)) if each is not None]
-    own = [each for each in messages if each.author_id == user.id]
+    # An alert of automod carries the caught person's name, but belongs to the moderators.
+    alert = MessageType.AUTO_MODERATION_ACTION
+    own = [each for each in messages if each.author_id == user.id and each.type != alert]
     lines = [
         encode(message_object(m, user, files=world.files(m.channel_id, m.attachments))) + b"\n"
         for m in own

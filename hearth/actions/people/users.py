@@ -9,6 +9,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from hearth.actions.messages.assets import PICTURE_BODY_BYTES, PictureChange, set_picture
+from hearth.actions.messages.automod import screen_profile
 from hearth.actions.people.accounts import check_free, mailed_resets, taken
 from hearth.actions.people.auth import make_credential, prove
 from hearth.actions.people.emails import (
@@ -197,10 +198,10 @@ async def update_my_user(here: SignedIn, body: MyUserPatch) -> PrivateUserObject
     if email is not None:
         await tell_of_change(here, user, email)
     if user != before:
+        renamed = (user.username, user.global_name) != (before.username, before.global_name)
         for guild_id in await world.directory.guilds_of(me):
-            await call(
-                world, OPERATIONS["show_user"], SYSTEM, {"guild_id": guild_id, "user_id": me}
-            )
+            at = {"guild_id": guild_id, "user_id": me, "renamed": int(renamed)}
+            await call(world, OPERATIONS["show_user"], SYSTEM, at)
     return shown
 
 
@@ -250,6 +251,9 @@ async def show_user(here: InGuild) -> None:
     member = here.snapshot.members.get(user_id)
     if member is not None:
         here.tell([GuildMemberUpdate(member)], save=[here.world.user(user_id)])
+        renamed = bool(here.params.get("renamed")) and not member.nick
+        if (after := await screen_profile(here, member, renamed=renamed)) != member:
+            await here.commit(save=[after], tell=[GuildMemberUpdate(after)])
 
 
 @operation(commits=True)

@@ -1,6 +1,7 @@
 """Every event. Import `EVENTS` from here: each module adds its events when it is imported."""
 
 from hearth.core.events import (
+    automod,
     commands,
     guilds,
     integrations,
@@ -23,6 +24,7 @@ from hearth.core.events.base import EVENTS
 __all__ = ["EVENTS", "MODULES"]
 
 MODULES = (
+    automod,
     commands,
     guilds,
     integrations,

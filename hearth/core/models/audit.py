@@ -5,6 +5,7 @@ from typing import Annotated, Any
 
 from msgspec import UNSET, Meta, Raw, Struct, UnsetType
 
+from hearth.core.models.automod import RuleObject
 from hearth.core.models.commands import CommandObject
 from hearth.core.models.users import UserObject
 from hearth.core.models.webhooks import WebhookObject
@@ -55,6 +56,13 @@ class AuditAction(IntEnum):
     STICKER_UPDATE = 91
     STICKER_DELETE = 92
     APPLICATION_COMMAND_PERMISSION_UPDATE = 121
+    AUTO_MODERATION_RULE_CREATE = 140
+    AUTO_MODERATION_RULE_UPDATE = 141
+    AUTO_MODERATION_RULE_DELETE = 142
+    AUTO_MODERATION_BLOCK_MESSAGE = 143
+    AUTO_MODERATION_FLAG_TO_CHANNEL = 144
+    AUTO_MODERATION_USER_COMMUNICATION_DISABLED = 145
+    AUTO_MODERATION_QUARANTINE_USER = 146
     ONBOARDING_UPDATE = 167
     HOME_SETTINGS_UPDATE = 191
     VOICE_CHANNEL_STATUS_UPDATE = 192
@@ -130,7 +138,7 @@ class AuditLogObject(Struct, gc=False, kw_only=True):
     guild_scheduled_events: tuple[Any, ...] = ()
     threads: tuple[Any, ...] = ()
     application_commands: tuple[CommandObject, ...] = ()
-    auto_moderation_rules: tuple[Any, ...] = ()
+    auto_moderation_rules: tuple[RuleObject, ...] = ()
 
 
 class AuditLogQuery(Struct, kw_only=True):

@@ -11,11 +11,15 @@ DAY_S = 24 * 3600
 
 
 class Ban(Struct, frozen=True, gc=False, kw_only=True):
-    """A user who cannot join a guild."""
+    """A user who cannot join a guild.
+
+    Bans from before appeals existed have the `id` 0. Their reason is not shown to the user.
+    """
 
     guild_id: int
     user_id: int
     reason: str | None = None
+    id: int = 0
 
 
 class BanSweep(Struct, frozen=True, gc=False, kw_only=True):

@@ -4,6 +4,7 @@ from typing import Annotated
 
 from msgspec import UNSET, Meta, Struct, UnsetType
 
+from hearth.core.models.automod import AutomodRule
 from hearth.core.models.channels import Channel
 from hearth.core.models.emojis import Emoji, EmojiObject, emoji_object
 from hearth.core.models.integrations import Integration
@@ -83,6 +84,7 @@ class Snapshot(Struct, kw_only=True):
     """By the ID of the bot."""
     emojis: dict[int, Emoji] = {}
     stickers: dict[int, Sticker] = {}
+    automod_rules: dict[int, AutomodRule] = {}
     webhooks: dict[int, Webhook] = {}
     voice_states: dict[int, VoiceState] = {}
     voice_channels: dict[int, VoiceChannel] = {}

@@ -22,6 +22,7 @@ from hearth.core.ports.notifying import Notifying
 from hearth.core.ports.oauth import OAuth
 from hearth.core.ports.overview import Overview
 from hearth.core.ports.people import People
+from hearth.core.ports.reports import Reports
 from hearth.core.ports.saved import Saved
 from hearth.core.ports.scheduled import Scheduled
 from hearth.core.ports.sign_in import SignIn
@@ -44,6 +45,7 @@ class Directory(
     OAuth,
     Overview,
     People,
+    Reports,
     Saved,
     Scheduled,
     SignIn,

@@ -155,6 +155,9 @@ class Audience:
                     continue
             elif event.to_others and session.user_id == event.user_id and not session.wants_all:
                 continue
+            if event.content and not session.intents & CONTENT:
+                self._pump.tell(session, Payload(event.name, _encode(event.blank(home))))
+                continue
             if payload is None:
                 payload = Payload(event.name, _encode(event.data(home)))
             self._pump.tell(session, payload)

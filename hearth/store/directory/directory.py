@@ -33,6 +33,7 @@ from hearth.store.directory.oauth import OAuthQueries
 from hearth.store.directory.overview import OverviewQueries
 from hearth.store.directory.private import PrivateQueries
 from hearth.store.directory.reads import ReadQueries
+from hearth.store.directory.reports import ReportQueries
 from hearth.store.directory.saved import SavedQueries
 from hearth.store.directory.scheduled import ScheduledQueries
 from hearth.store.directory.sign_in import SignInQueries
@@ -71,6 +72,7 @@ class SqlDirectory(
     OverviewQueries,
     PrivateQueries,
     ReadQueries,
+    ReportQueries,
     SavedQueries,
     ScheduledQueries,
     SignInQueries,

@@ -2,11 +2,13 @@
 
 from typing import TypeVar
 
+from hearth.core.models.automod import AutomodRule
 from hearth.core.models.channels import Channel
 from hearth.core.models.emojis import Emoji
 from hearth.core.models.guilds import Guild, Snapshot
 from hearth.core.models.roles import Role
 from hearth.core.models.stickers import Sticker
+from hearth.store.directory.automod import AUTOMOD_RULES
 from hearth.store.directory.channels import CHANNELS
 from hearth.store.directory.emojis import EMOJIS
 from hearth.store.directory.members import of_guild
@@ -20,7 +22,7 @@ from hearth.store.sql.database import Connection
 
 GUILDS = Table(Guild, "guilds", ids=["id"])
 
-Part = TypeVar("Part", Channel, Role, Emoji, Sticker)
+Part = TypeVar("Part", AutomodRule, Channel, Role, Emoji, Sticker)
 
 
 def snapshot(connection: Connection, guild_id: int) -> Snapshot | None:
@@ -46,6 +48,7 @@ def snapshot(connection: Connection, guild_id: int) -> Snapshot | None:
         integrations={each.bot_id: each for each in integrations},
         emojis=parts(EMOJIS),
         stickers=parts(STICKERS),
+        automod_rules=parts(AUTOMOD_RULES),
         webhooks={each.id: each for each in webhooks},
     )
 

@@ -18,6 +18,7 @@ from hearth.store.directory.applications import APPLICATION_EMOJIS, APPLICATIONS
 from hearth.store.directory.assets import ASSETS
 from hearth.store.directory.attachments import ATTACHMENTS, UPLOADS
 from hearth.store.directory.audit import AUDIT_LOG
+from hearth.store.directory.automod import AUTOMOD_RULES
 from hearth.store.directory.bans import BAN_SWEEPS, BANS
 from hearth.store.directory.channels import CHANNELS
 from hearth.store.directory.commands import COMMAND_PERMISSIONS, COMMANDS
@@ -41,6 +42,7 @@ from hearth.store.directory.oauth import (
 from hearth.store.directory.overview import ALERTS, OPERATOR_LOG
 from hearth.store.directory.private import RECIPIENTS
 from hearth.store.directory.reads import MENTIONS, READ_STATES
+from hearth.store.directory.reports import APPEALS, REPORTS
 from hearth.store.directory.roles import ROLES
 from hearth.store.directory.saved import SAVED_MESSAGES
 from hearth.store.directory.scheduled import SCHEDULED_MESSAGES
@@ -96,6 +98,9 @@ TABLES: tuple[Table[Any], ...] = (
     WEBHOOK_USES,
     BANS,
     BAN_SWEEPS,
+    AUTOMOD_RULES,
+    REPORTS,
+    APPEALS,
     *DESK_TABLES,
     INVITES,
     *WELCOME_TABLES,

@@ -1,0 +1,173 @@
+"""The check of automod, which every path of posting, editing and naming calls.
+
+A rule that fails is skipped and reported to the moderators. A fault never refuses a text.
+"""
+
+import asyncio
+from collections.abc import Sequence
+
+from msgspec.structs import replace
+
+from hearth.actions.messages.automod_actions import Place, act, report_fault
+from hearth.core.automod.folding import forms
+from hearth.core.automod.rules import (
+    WITH_WORDS,
+    Catch,
+    catch_profile,
+    is_checked,
+    is_exempt,
+    match_post,
+    places_of,
+)
+from hearth.core.automod.spam import Post, invite_codes
+from hearth.core.automod.words import Match
+from hearth.core.errors import MESSAGE_BLOCKED, TITLE_BLOCKED, Error, Refused
+from hearth.core.models.automod import QUARANTINED, ActionType, AutomodRule, Trigger
+from hearth.core.models.members import Hold, Member
+from hearth.world.scopes import InChannel, InGuild
+
+SLOW_S = 0.02
+"""Seconds of matching from which a guild's texts are matched in a thread for a minute."""
+
+
+async def screen_message(here: InChannel, text: str, *, edit: bool = False) -> None:
+    """Refuse the text of a message with 200000 if a rule blocks it.
+
+    Other catches wait in `here.caught` until the message is stored: then call `flag_message`.
+    """
+    here.caught = await _screen(here, text, MESSAGE_BLOCKED, edit=edit)
+
+
+async def flag_message(here: InChannel, channel_id: int, message_id: int) -> None:
+    """Take the actions of the rules that caught a message without blocking it."""
+    caught, here.caught = here.caught, ()
+    await act(here, here.who.user_id, caught, Place(here.channel, channel_id, message_id))
+
+
+async def screen_title(here: InChannel, title: str) -> None:
+    """Refuse the name of a thread or post with 200001 if a rule blocks it."""
+    if here.snapshot.automod_rules:
+        caught = await _screen(here, title, TITLE_BLOCKED, edit=True)
+        await act(here, here.who.user_id, caught, Place(here.channel, here.channel.id))
+
+
+async def _screen(here: InChannel, text: str, error: Error, *, edit: bool) -> Sequence[Catch]:
+    """Return the catches in a text. If one of them blocks, take all actions and refuse."""
+    caught = await _catches(here, text, edit=edit)
+    for catch in caught:
+        if (block := catch.rule.action(ActionType.BLOCK_MESSAGE)) is not None:
+            place = Place(here.channel, here.channel.id, blocked=True)
+            await act(here, here.who.user_id, caught, place)
+            timeouts = (each.rule.action(ActionType.TIMEOUT) for each in caught)
+            why = {
+                "trigger_type": catch.rule.trigger_type,
+                "custom_message": block.custom_message,
+                "matched_content": catch.match.content,
+                "timeout_seconds": max((each.duration_s for each in timeouts if each), default=0),
+            }
+            raise Refused(error, {"message": block.custom_message or error.text, "automod": why})
+    return caught
+
+
+async def _catches(here: InChannel, text: str, *, edit: bool) -> list[Catch]:
+    snapshot, member, wall_ms = here.snapshot, here.member, here.world.wall_ms()
+    if not text or member is None or here.who.kind != "user":
+        return []
+    if not is_checked(snapshot, member, here.home.user(member.user_id), wall_ms):
+        return []
+    places = places_of(snapshot, here.channel)
+    post = Post(
+        text=text,
+        author_id=member.user_id,
+        joined_at_ms=member.joined_at_ms,
+        channel_id=here.channel.id,
+        wall_ms=wall_ms,
+        edit=edit,
+    )
+    both: tuple[str, str] | None = None
+    caught: list[Catch] = []
+    for rule in snapshot.automod_rules.values():
+        if not rule.enabled or rule.trigger_type == Trigger.MEMBER_PROFILE:
+            continue
+        if is_exempt(rule, member, places):
+            continue
+        try:
+            both = both or forms(text)
+            match = await _match(here, rule, post, both)
+        except Exception as error:  # noqa: BLE001 - whatever fails, the text goes through
+            await report_fault(here, rule, error)
+            continue
+        if match is not None:
+            caught.append(Catch(rule, match, text))
+    return caught
+
+
+async def _match(
+    here: InGuild, rule: AutomodRule, post: Post, both: tuple[str, str]
+) -> Match | None:
+    watch, clock = here.home.automod, here.world.clock
+    if rule.trigger_type not in WITH_WORDS:
+        if rule.trigger_type == Trigger.SPAM and await invites_elsewhere(here, post.text):
+            post = replace(post, invites_elsewhere=True)
+        return match_post(rule, None, watch.recent, post, both)
+    words = await watch.words(rule)
+    began = clock.now()
+    if began < watch.slow_until:
+        match = await asyncio.to_thread(words.find, post.text, *both)
+    else:
+        match = words.find(post.text, *both)
+    # Linear time can still be long, and one guild's patterns must not delay all others.
+    if clock.now() - began > SLOW_S:
+        watch.slow_until = began + 60
+    return match
+
+
+async def invites_elsewhere(here: InGuild, text: str) -> bool:
+    """Return whether a text has an invite link that does not lead into this guild."""
+    for code in invite_codes(text):
+        if code.lower() != here.guild.vanity_code:
+            invite = await here.world.directory.invite(code)
+            if invite is None or invite.guild_id != here.guild.id:
+                return True
+    return False
+
+
+async def screen_profile(here: InGuild, member: Member, *, renamed: bool = True) -> Member:
+    """Return a member who is about to be saved: held back if a rule blocks their name, else free.
+
+    Call this after a join, and after a change of names (`renamed`) or of roles.
+    """
+    if not here.snapshot.automod_rules and not member.holds:
+        return member
+    catch = await profile_catch(here, member)
+    after = with_hold(member, catch)
+    if catch is not None and (renamed or after != member):
+        await act(here, member.user_id, [catch], None)
+    return after
+
+
+async def profile_catch(
+    here: InGuild, member: Member, rules: Sequence[AutomodRule] | None = None
+) -> Catch | None:
+    """Return the catch in a member's names by the guild's rules, or by `rules`."""
+    user = here.home.user(member.user_id)
+    for rule in here.snapshot.automod_rules.values() if rules is None else rules:
+        if not rule.enabled or rule.trigger_type != Trigger.MEMBER_PROFILE:
+            continue
+        try:
+            catch = catch_profile(rule, await here.home.automod.words(rule), member, user)
+        except Exception as error:  # noqa: BLE001 - whatever fails, the member stays free
+            await report_fault(here, rule, error)
+            continue
+        if catch is not None and not is_exempt(rule, member):
+            return catch if is_checked(here.snapshot, member, user, here.world.wall_ms()) else None
+    return None
+
+
+def with_hold(member: Member, catch: Catch | None) -> Member:
+    """Return a member with automod's hold if the catch blocks them, and otherwise without."""
+    if catch is not None and catch.rule.action(ActionType.BLOCK_INTERACTION):
+        return replace(member, holds=member.holds | Hold.AUTOMOD, flags=member.flags | QUARANTINED)
+    if not member.holds & Hold.AUTOMOD:
+        return member
+    return replace(member, holds=member.holds & ~Hold.AUTOMOD, flags=member.flags & ~QUARANTINED)

@@ -1,0 +1,1 @@
+"""The checks of automod: keywords, patterns, look-alike letters, spam and mentions."""

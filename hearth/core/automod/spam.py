@@ -1,0 +1,107 @@
+"""Recognises spam and floods of mentions, from a message and those shortly before it."""
+
+import re
+from collections import deque
+from collections.abc import Iterable
+
+from msgspec import Struct
+
+from hearth.core.ids import created_ms
+
+RECENT_MS = 30_000
+"""Time in which earlier messages count as repetitions, or as part of a mention raid."""
+
+NEW_MS = 24 * 3_600_000
+"""Age below which an account or a membership is new."""
+
+MOST_KEPT = 2000
+"""Maximum recent messages that are remembered for one guild."""
+
+SHORT = 10
+"""Characters below which a text may be said in several channels, such as "good night"."""
+
+THRESHOLD = 100
+"""Score from which a message is spam."""
+
+POINTS = {"repeated": 100, "many_channels": 100, "new_link": 50, "invite": 50, "everyone": 50}
+"""The score of each sign of spam."""
+
+RAID_AUTHORS, RAID_MENTIONS = 3, 20
+"""A mention raid: at least this many new members, who mention this many people and roles."""
+
+_MENTION = re.compile(r"<@[!&]?([0-9]{1,19})>")
+_INVITE = re.compile(r"(?:/invite|discord\.gg)/([A-Za-z0-9-]{2,40})")
+
+
+class Post(Struct, frozen=True, gc=False, kw_only=True):
+    """A text that a member writes. An `edit` repeats nothing."""
+
+    text: str
+    author_id: int
+    joined_at_ms: int
+    channel_id: int
+    wall_ms: int
+    edit: bool = False
+    invites_elsewhere: bool = False
+
+
+def invite_codes(text: str) -> list[str]:
+    """Return the codes of the first invite links in a text."""
+    return _INVITE.findall(text)[:3] if "/" in text else []
+
+
+def score(signs: Iterable[str]) -> int:
+    """Return the sum of the points of some signs."""
+    return sum(POINTS.get(each, 0) for each in signs)
+
+
+class Recent:
+    """The last messages of one guild: hashes and counts only, never texts."""
+
+    def __init__(self) -> None:
+        self._order: deque[tuple[int, int]] = deque()
+        """The time of each message, and the hash of its author and text."""
+        self._channels: dict[int, deque[int]] = {}
+        """The channels of the messages with each hash."""
+        self._mentions: deque[tuple[int, int, int]] = deque(maxlen=100)
+        """Time, author and number of mentions, for messages of new members."""
+
+    def spam(self, post: Post, folded: str) -> tuple[str, ...]:
+        """Remember a post; return its signs of spam if they reach the threshold."""
+        channels = deque[int]() if post.edit else self._note(post, folded)
+        linked = "http://" in folded or "https://" in folded
+        signs = {
+            "repeated": len(channels) >= 5,
+            "many_channels": len(folded) > SHORT and len(set(channels)) >= 3,
+            "new_link": linked and post.wall_ms - created_ms(post.author_id) < NEW_MS,
+            "invite": post.invites_elsewhere,
+            "everyone": "@" in folded and ("@everyone" in folded or "@here" in folded),
+        }
+        found = tuple(name for name, present in signs.items() if present)
+        return found if score(found) >= THRESHOLD else ()
+
+    def _note(self, post: Post, folded: str) -> deque[int]:
+        """Return the channels in which the author has just sent this text, this one included."""
+        order = self._order
+        while order and (order[0][0] <= post.wall_ms - RECENT_MS or len(order) >= MOST_KEPT):
+            _, old = order.popleft()
+            self._channels[old].popleft()
+            if not self._channels[old]:
+                del self._channels[old]
+        key = hash((post.author_id, folded))
+        order.append((post.wall_ms, key))
+        channels = self._channels.setdefault(key, deque())
+        channels.append(post.channel_id)
+        return channels
+
+    def mentions(self, post: Post, limit: int, *, raids: bool) -> tuple[str, ...]:
+        """Remember a post; return a sign if it has too many mentions or is part of a raid."""
+        count = len(set(_MENTION.findall(post.text))) if "<@" in post.text else 0
+        if count > limit:
+            return ("mentions",)
+        if not (count and raids) or post.wall_ms - post.joined_at_ms >= NEW_MS:
+            return ()
+        self._mentions.append((post.wall_ms, post.author_id, count))
+        recent = [each for each in self._mentions if each[0] > post.wall_ms - RECENT_MS]
+        authors, total = {each[1] for each in recent}, sum(each[2] for each in recent)
+        return ("mention_raid",) if len(authors) >= RAID_AUTHORS and total >= RAID_MENTIONS else ()
