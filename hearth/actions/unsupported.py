@@ -73,8 +73,6 @@ def _refuse(error: Error, scope: type[Scope], lines: str) -> None:
     REFUSED.update(dict.fromkeys(_declare(refuse, scope, lines, 0, 200), error))
 
 
-_NO_THREADS: dict[str, object] = {"threads": [], "members": [], "has_more": False}
-
 # Empty lists
 
 _give(
@@ -119,7 +117,6 @@ _give(
 _give(
     {"items": []}, InGuild, "list_guild_soundboard_sounds GET /guilds/{guild_id}/soundboard-sounds"
 )
-_give(_NO_THREADS, InGuild, "get_active_guild_threads GET /guilds/{guild_id}/threads/active")
 _give(
     [],
     InGuild,
@@ -133,28 +130,6 @@ _give(
     InGuild,
     "get_guild_widget_settings GET /guilds/{guild_id}/widget",
     P.MANAGE_GUILD,
-)
-_give(
-    _NO_THREADS,
-    InChannel,
-    """
-    list_public_archived_threads GET /channels/{channel_id}/threads/archived/public
-    list_my_private_archived_threads GET \
-    /channels/{channel_id}/users/@me/threads/archived/private
-    """,
-    P.READ_MESSAGE_HISTORY,
-)
-_give(
-    _NO_THREADS,
-    InChannel,
-    "list_private_archived_threads GET /channels/{channel_id}/threads/archived/private",
-    P.READ_MESSAGE_HISTORY | P.MANAGE_THREADS,
-)
-_give(
-    {**_NO_THREADS, "total_results": 0},
-    InChannel,
-    "thread_search GET /channels/{channel_id}/threads/search",
-    P.READ_MESSAGE_HISTORY,
 )
 _give(
     {"users": []},
@@ -216,18 +191,6 @@ _refuse(
     sync_guild_template PUT /guilds/{guild_id}/templates/{code}
     update_guild_template PATCH /guilds/{guild_id}/templates/{code}
     delete_guild_template DELETE /guilds/{guild_id}/templates/{code}
-    """,
-)
-_refuse(
-    errors.WRONG_CHANNEL_TYPE,
-    InChannel,
-    """
-    list_thread_members GET /channels/{channel_id}/thread-members
-    join_thread PUT /channels/{channel_id}/thread-members/@me
-    leave_thread DELETE /channels/{channel_id}/thread-members/@me
-    get_thread_member GET /channels/{channel_id}/thread-members/{user_id}
-    add_thread_member PUT /channels/{channel_id}/thread-members/{user_id}
-    delete_thread_member DELETE /channels/{channel_id}/thread-members/{user_id}
     """,
 )
 _refuse(
@@ -320,8 +283,6 @@ _refuse(
     """
     follow_channel POST /channels/{channel_id}/followers
     crosspost_message POST /channels/{channel_id}/messages/{message_id}/crosspost
-    create_thread_from_message POST /channels/{channel_id}/messages/{message_id}/threads
-    create_thread POST /channels/{channel_id}/threads
     poll_expire POST /channels/{channel_id}/polls/{message_id}/expire
     send_soundboard_sound POST /channels/{channel_id}/send-soundboard-sound
     """,

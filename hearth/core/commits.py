@@ -18,6 +18,7 @@ from hearth.core.events.private import (
     PrivateChannelUpdate,
 )
 from hearth.core.events.social import FriendPresence
+from hearth.core.events.threads import ThreadMembersUpdate
 from hearth.core.models.accounts import (
     Account,
     OneTimeLink,
@@ -63,6 +64,7 @@ from hearth.core.models.settings import (
 from hearth.core.models.sign_in import Identity, Passkey, UsedChallenge
 from hearth.core.models.social import Note, Relationship
 from hearth.core.models.stickers import Sticker
+from hearth.core.models.threads import ThreadCount, ThreadMember
 from hearth.core.models.users import Application, Credential, ReadState, Token, User
 from hearth.core.models.voice import Call, StageInstance, VoiceChannel, VoiceState
 from hearth.core.models.webhooks import Webhook, WebhookUse
@@ -73,10 +75,13 @@ from hearth.core.models.welcome import (
     VanityAddress,
     Welcome,
 )
+from hearth.core.threads import CHANGING, memberships_ended, threads_after
 
 Noun = (
     Guild
     | Channel
+    | ThreadMember
+    | ThreadCount
     | Role
     | Member
     | User
@@ -160,6 +165,10 @@ Noun = (
 _SIGHT = frozenset({Guild, Channel, Role, Integration})
 
 
+def _is_thread(noun: Noun) -> bool:
+    return type(noun) is Channel and noun.is_thread
+
+
 class Commit(Struct, gc=False):
     """One change of one home: the stored objects that it saves and deletes, and the events.
 
@@ -179,7 +188,7 @@ class Commit(Struct, gc=False):
         """Return whether the commit may change which channels members see."""
         for nouns in (self.save, self.delete):
             for noun in nouns:
-                if type(noun) in _SIGHT:
+                if type(noun) in _SIGHT and not _is_thread(noun):
                     return True
         return False
 
@@ -233,6 +242,16 @@ def with_capped_bots(
     return [*save, *(each for each in kept if each.user_id in changed)]
 
 
+def with_left_threads(
+    before: Snapshot | None, delete: Sequence[Noun], tell: Sequence[Event]
+) -> Sequence[Event]:
+    """Return `tell`, and an event for each active thread whose members leave the guild."""
+    if before is None or not before.threads:
+        return tell
+    ended = memberships_ended(before.threads.values(), delete)
+    return [*tell, *(ThreadMembersUpdate(id, removed=user_ids) for id, user_ids in ended.items())]
+
+
 def apply(before: Snapshot, commit: Commit) -> Snapshot:
     """Return the snapshot after `commit`. Small tables are copied, large ones change in place."""
     if commit.is_presence and commit.save and isinstance(shown := commit.save[0], Presence):
@@ -252,19 +271,23 @@ def apply(before: Snapshot, commit: Commit) -> Snapshot:
     for noun in commit.save:
         if isinstance(noun, Guild):
             after["guild"] = noun
-        elif (place := IN_SNAPSHOT.get(type(noun))) is not None:
+        elif (place := IN_SNAPSHOT.get(type(noun))) is not None and not _is_thread(noun):
             table(place[0])[getattr(noun, place[1])] = noun
             if isinstance(noun, Recipient):
                 table("members")[noun.user_id] = as_member(noun)
     for noun in commit.delete:
         place = IN_SNAPSHOT.get(type(noun))
         # A deleted user may still be the author of messages, so their object stays.
-        if place is not None and not isinstance(noun, User):
+        if place is not None and not isinstance(noun, User) and not _is_thread(noun):
             table(place[0]).pop(getattr(noun, place[1]), None)
             if isinstance(noun, Member):
                 table("presences").pop(noun.user_id, None)
             elif isinstance(noun, Recipient):
                 table("members").pop(noun.user_id, None)
+    if any(type(noun) in CHANGING for noun in commit.save) or any(
+        type(noun) in CHANGING or type(noun) is Member for noun in commit.delete
+    ):
+        after |= threads_after(before, commit.save, commit.delete)
     return msgspec.structs.replace(before, **after)
 
 

@@ -55,10 +55,6 @@ ROWS: tuple[Deferred, ...] = (
         "forwards come with message snapshots",
         values=(1,),
     ),
-    Deferred("update_channel", "archived", "community", "there are no threads yet"),
-    Deferred("update_channel", "locked", "community", "there are no threads yet"),
-    Deferred("update_channel", "invitable", "community", "there are no threads yet"),
-    Deferred("update_channel", "auto_archive_duration", "community", "there are no threads yet"),
     Deferred("update_channel", "applied_tags", "community", _FORUMS),
     *(
         row

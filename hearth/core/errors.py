@@ -227,6 +227,9 @@ MAX_COMMANDS = Error(
     "Maximum number of application commands reached",
     "Keep to 100 slash, 15 user and 15 message commands. Subcommands do not count.",
 )
+MAX_THREAD_MEMBERS = Error(
+    30033, 400, "Maximum number of thread participants reached (1000)", "Remove a member first."
+)
 MAX_DAILY_COMMANDS = Error(
     30034,
     400,

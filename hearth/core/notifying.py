@@ -86,6 +86,8 @@ class Reader(Struct, kw_only=True):
     active_ms: int = 0
     read_id: int = 0
     """The last message that the person has read in the channel."""
+    follows: bool = True
+    """False in a thread that the person has not joined."""
 
 
 def decide(post: Post, reader: Reader, now_ms: int) -> Verdict:
@@ -159,6 +161,8 @@ def _reason(post: Post, reader: Reader, *, mentions_only: bool) -> Verdict:
     keywords = reader.preferences.keywords
     if keywords and any(_has(post.text, keyword) for keyword in keywords):
         return _KEYWORD
+    if not reader.follows:
+        return _NOT_JOINED
     if post.everyone:
         if settings is None or not settings.suppress_everyone:
             return _EVERYONE
@@ -237,6 +241,7 @@ _ACTIVE: Final = Verdict("never", "active")
 _DO_NOT_DISTURB: Final = Verdict("digest", "do_not_disturb")
 _LEVEL_NOTHING: Final = Verdict("never", "level_nothing")
 _LEVEL_MENTIONS: Final = Verdict("never", "level_mentions")
+_NOT_JOINED: Final = Verdict("never", "thread_not_joined")
 _ROLES_SUPPRESSED: Final = Verdict("never", "roles_suppressed")
 _EVERYONE_SUPPRESSED: Final = Verdict("never", "everyone_suppressed")
 _CALL: Final = Verdict("now", "call")

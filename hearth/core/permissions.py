@@ -393,7 +393,8 @@ def resolve(
             bits = bits & CHANNEL | base & GUILD_ONLY
 
         # Checked before the timeout, so that moderators who are timed out still see the thread.
-        if kind == _PRIVATE_THREAD and channel.owner_id != user_id and not bits & _MANAGE_THREADS:
+        private = kind == _PRIVATE_THREAD and not bits & _MANAGE_THREADS
+        if private and not snapshot.has_joined(user_id, channel.id):
             if trace is not None:
                 trace.append(Step(Rule.PRIVATE_THREAD, channel.id, 0, ALL, _MANAGE_THREADS))
             return 0
@@ -509,7 +510,7 @@ def _sentence(snapshot: Snapshot, name: str, step: Step, touched: int) -> str:
         case Rule.ORPHAN:
             return "the thread's channel is deleted, so nobody has permissions here"
         case Rule.PRIVATE_THREAD:
-            return f"the thread is private, and {name} neither started it nor has MANAGE_THREADS"
+            return f"the thread is private, and {name} neither is a member nor has MANAGE_THREADS"
         case Rule.HIDDEN:
             return f"{name} lacks VIEW_CHANNEL, so no other permission counts here"
         case Rule.THREAD if step.allow:

@@ -1,7 +1,8 @@
 """The channels that people see, and those that a change gives or takes.
 
 Sets of channels are ints: bit i stands for channel i of the views. The result equals VIEW_CHANNEL
-of `permissions.resolve`, but is much faster for many channels.
+of `permissions.resolve`, but is much faster for many channels. Threads have no bits: see
+`thread_access.py`.
 """
 
 from msgspec import Struct
@@ -9,7 +10,7 @@ from msgspec import Struct
 from hearth.core.models.channels import Channel, ChannelType, OverwriteType
 from hearth.core.models.guilds import Guild, Snapshot
 from hearth.core.models.members import Member
-from hearth.core.permissions import P, overwrites_of
+from hearth.core.permissions import P
 
 
 class Table(Struct, frozen=True):
@@ -28,9 +29,9 @@ class Views(Struct, frozen=True):
     """Tables computed in advance from the channels and roles of a guild. They never change.
 
     `channel_ids` are ascending, so a new channel keeps the bits of older ones. `voice` are the
-    voice and stage channels, whose messages need CONNECT as well. `private` are the private
-    threads, and `started` those that a user started. `alone` are users whose view depends on more
-    than their roles. `sponsors` has for each capped bot the member who added it, if there is one.
+    voice and stage channels, whose messages need CONNECT as well. `alone` are users whose view
+    depends on more than their roles. `sponsors` has for each capped bot the member who added it, if
+    there is one.
     """
 
     channel_ids: tuple[int, ...]
@@ -42,9 +43,6 @@ class Views(Struct, frozen=True):
     view: Table
     connect: Table
     voice: int
-    manage_threads: Table
-    private: int
-    started: dict[int, int]
     alone: frozenset[int]
     sponsors: dict[int, Member | None] = {}
 
@@ -72,16 +70,11 @@ def tables(snapshot: Snapshot) -> Views:
     """
     channels = snapshot.channels
     channel_ids = tuple(sorted(channels))
-    private = voice = 0
-    started: dict[int, int] = {}
+    voice = 0
     alone: set[int] = set()
     for i, channel_id in enumerate(channel_ids):
         channel = channels[channel_id]
-        if channel.type == ChannelType.PRIVATE_THREAD:
-            private |= 1 << i
-            if channel.owner_id is not None:
-                started[channel.owner_id] = started.get(channel.owner_id, 0) | 1 << i
-        elif channel.type in (ChannelType.GUILD_VOICE, ChannelType.GUILD_STAGE_VOICE):
+        if channel.type in (ChannelType.GUILD_VOICE, ChannelType.GUILD_STAGE_VOICE):
             voice |= 1 << i
         for overwrite in channel.overwrites:
             if overwrite.type == OverwriteType.MEMBER:
@@ -99,10 +92,7 @@ def tables(snapshot: Snapshot) -> Views:
         view=_table(snapshot, channel_ids, P.VIEW_CHANNEL, -1),
         connect=_table(snapshot, channel_ids, P.CONNECT, voice),
         voice=voice,
-        manage_threads=_table(snapshot, channel_ids, P.MANAGE_THREADS, private),
-        private=private,
-        started=started,
-        alone=frozenset(alone | started.keys() | sponsors.keys()),
+        alone=frozenset(alone | sponsors.keys()),
         sponsors=sponsors,
     )
 
@@ -121,12 +111,7 @@ def _table(snapshot: Snapshot, channel_ids: tuple[int, ...], permission: int, wa
         bit = 1 << i
         if not wanted & bit:
             continue
-        overwrites = overwrites_of(channels, channels[channel_id])
-        if overwrites is None:
-            # The thread's channel is gone. Nothing allows it, so one denial hides it.
-            everyone_deny |= bit
-            continue
-        for overwrite in overwrites:
+        for overwrite in channels[channel_id].overwrites:
             target = overwrite.id
             if overwrite.type == OverwriteType.MEMBER:
                 allow, deny = member_allow, member_deny
@@ -195,12 +180,7 @@ def sight(views: Views, roles: frozenset[int] | tuple[int, ...], user_id: int) -
 def _own_sight(views: Views, roles: frozenset[int] | tuple[int, ...], user_id: int) -> int:
     if _has_everything(views, roles, user_id):
         return views.everything
-    seen = _where(views.view, roles, user_id)
-    hidden = seen & views.private
-    if hidden:
-        hidden &= ~views.started.get(user_id, 0)
-        seen ^= hidden & ~_where(views.manage_threads, roles, user_id)
-    return seen
+    return _where(views.view, roles, user_id)
 
 
 def message_access(
@@ -232,8 +212,8 @@ def cohort_key(
 ) -> tuple[int, ...] | tuple[int, tuple[int, ...]]:
     """Return a key that is equal for members who see the same channels.
 
-    Usually the key is the set of roles. The owner, users with overwrites of their own and users who
-    started a private thread have keys of their own.
+    Usually the key is the set of roles. The owner, users with overwrites of their own and capped
+    bots have keys of their own.
     """
     user_id = member.user_id
     if user_id == guild.owner_id or user_id in views.alone:

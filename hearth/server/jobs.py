@@ -21,6 +21,7 @@ from hearth.actions.people.gateway import end_stays
 from hearth.actions.people.letters import run_queue
 from hearth.actions.people.mentions import trim_mentions
 from hearth.actions.people.sessions import USES_S, write_uses
+from hearth.actions.threads.archiving import keep_archiving
 from hearth.core.errors import Refused
 from hearth.core.ports.failures import StorageFull
 from hearth.edge.memory import calm, settle, settle_early, trimmer
@@ -67,6 +68,7 @@ def start_jobs(
     start(_end_stays(world), name="stays")
     start(remind(world), name="reminders")
     start(send_scheduled(world), name="scheduled-messages")
+    start(keep_archiving(world), name="threads")
     start(keep_alerts(world), name="alerts")
     if world.mail.on:
         start(run_queue(world), name="letters")

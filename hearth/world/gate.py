@@ -84,11 +84,15 @@ async def call(
     limit = _count(world, operation, home, who, params)
     try:
         here: Scope | None = None
+        if thread_id := _thread_named(scope, home, params):
+            await world.threads.load(home, thread_id)
         if read is not None:
             here = _enter(world, operation, home, who, params)
             sent = await read(partial(_check, here))
             # A home can leave memory during a long upload.
             home = await _home(world, operation, key)
+            if thread_id:
+                await world.threads.load(home, thread_id)
         if operation.commits and key:
             value = await _run_locked(world, operation, home, who, params, sent, here)
         else:
@@ -137,6 +141,15 @@ async def _home(world: World, operation: Operation, key: int) -> Home:
     return home
 
 
+def _thread_named(scope: type[Scope], home: Home, params: Params) -> int:
+    """Return the ID of a call's channel if it may be a thread, or else 0."""
+    snapshot = home.snapshot
+    if snapshot is None:
+        return 0
+    channel_id = scope.channel_named(params)
+    return 0 if channel_id in snapshot.channels else channel_id
+
+
 async def _check(here: Scope, needs: int) -> None:
     """Check permissions beyond those that the operation always needs."""
     here.require(needs)
@@ -150,6 +163,11 @@ async def _check_copy(
     The owner checks again. This check only avoids storing files for a call without a chance.
     """
     home = await _home(world, operation, key)
+    thread_id = _thread_named(operation.scope, home, params)
+    if thread_id and home.snapshot is not None and home.snapshot.thread(thread_id) is None:
+        # This check must not change the copy, so it looks at a home of its own.
+        snapshot, home = home.snapshot, Home(world, key)
+        home.snapshot = await world.threads.including(snapshot, [thread_id])
     _enter(world, operation, home, who, params).require(needs)
 
 

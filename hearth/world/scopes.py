@@ -13,12 +13,14 @@ from hearth.core.errors import (
     MISSING_ACCESS,
     MISSING_PERMISSIONS,
     NOT_IN_DM,
+    THREAD_ARCHIVED,
     UNAUTHORIZED,
     UNKNOWN_CHANNEL,
     UNKNOWN_GUILD,
     UNKNOWN_MEMBER,
     UNKNOWN_USER,
     USERS_ONLY,
+    WRONG_CHANNEL_TYPE,
     Error,
     Refused,
     lacking,
@@ -28,10 +30,11 @@ from hearth.core.events.guilds import AuditLogEntryCreate
 from hearth.core.limits import Rate
 from hearth.core.models.attachments import Upload
 from hearth.core.models.audit import AuditAction, AuditEntry
-from hearth.core.models.channels import Channel
+from hearth.core.models.channels import Channel, ChannelType
 from hearth.core.models.guilds import Guild, Snapshot
 from hearth.core.models.members import Member
 from hearth.core.models.roles import Role
+from hearth.core.models.threads import Thread
 from hearth.core.operations import Principal
 from hearth.core.patch import Change
 from hearth.core.permissions import ALL, GUARDED, P, has_message_access, resolve
@@ -49,6 +52,8 @@ class Audit(msgspec.Struct, frozen=True, gc=False):
     target_id: int | None
     changes: Sequence[Change] = ()
     options: Mapping[str, str] | None = None
+    thread: Channel | None = None
+    """The thread that the entry is about, unless the snapshot has it as target or `channel_id`."""
 
 
 class Scope:
@@ -90,6 +95,11 @@ class Scope:
     def sender(cls, who: Principal, params: Params) -> int:
         """Return the user or webhook whose limit the files of a call count against."""
         return int(params.get("webhook_id", who.user_id))
+
+    @classmethod
+    def channel_named(cls, params: Params) -> int:
+        """Return the channel of a call, or 0. If it is an archived thread, the gate loads it."""
+        return int(params.get("channel_id", 0))
 
     def admit(self) -> None:
         """Check that the caller has access, and load what the scope holds."""
@@ -332,7 +342,14 @@ class InGuild(Scope):
             else None,
             options=msgspec.json.encode(audit.options) if audit.options else None,
             reason=self.reason,
+            private_parent_id=self._private_parent_id(audit),
         )
+
+    def _private_parent_id(self, audit: Audit) -> int | None:
+        """Return the channel of the private thread that an audit entry is about, or None."""
+        named = (audit.options or {}).get("channel_id") or audit.target_id or 0
+        about = audit.thread or self.snapshot.channel(int(named))
+        return about.parent_id if about and about.type == ChannelType.PRIVATE_THREAD else None
 
 
 class InChannel(InGuild):
@@ -361,12 +378,33 @@ class InChannel(InGuild):
         if self.who.kind == "anonymous":
             raise Refused(UNAUTHORIZED)
         self._enter(snapshot, UNKNOWN_CHANNEL if snapshot.guild is None else MISSING_ACCESS)
-        channel = self.snapshot.channels.get(int(self.params["channel_id"]))
+        channel = self.snapshot.channel(int(self.params["channel_id"]))
         if channel is None:
             raise Refused(UNKNOWN_CHANNEL)
         self.channel = channel
         if not self.permissions & P.VIEW_CHANNEL:
             raise lacking(P.VIEW_CHANNEL, MISSING_ACCESS)
+
+    @property
+    def thread(self) -> Thread:
+        """The channel as a thread, as it is now. Raises 50024 for other channels."""
+        if not self.channel.is_thread:
+            raise Refused(WRONG_CHANNEL_TYPE)
+        snapshot = self.home.snapshot
+        thread = None if snapshot is None else snapshot.thread(self.channel.id)
+        if thread is None:
+            raise Refused(UNKNOWN_CHANNEL)
+        return thread
+
+    def require_unarchived(self) -> None:
+        """Raise 50083 if the channel is an archived thread."""
+        if self.channel.archived:
+            raise Refused(THREAD_ARCHIVED)
+
+    def refuse_thread(self) -> None:
+        """Raise 50024 if the channel is a thread."""
+        if self.channel.is_thread:
+            raise Refused(WRONG_CHANNEL_TYPE)
 
     @property
     def permissions(self) -> int:

@@ -17,8 +17,12 @@ KEEP_ROWS = 100_000
 
 def purge(world: World, channel_ids: Iterable[int]) -> None:
     """Delete the messages of deleted channels in the background."""
+    world.tasks.start(_purge_all(world, list(channel_ids)), name="purge-channels")
+
+
+async def _purge_all(world: World, channel_ids: list[int]) -> None:
     for channel_id in channel_ids:
-        world.tasks.start(_purge(world, channel_id), name=f"purge-{channel_id}")
+        await _purge(world, channel_id)
 
 
 async def _purge(world: World, channel_id: int) -> None:

@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable, Iterable, Sequence
 
 from msgspec import Struct
 
-from hearth.core.commits import Commit, Noun, apply, with_capped_bots
+from hearth.core.commits import Commit, Noun, apply, with_capped_bots, with_left_threads
 from hearth.core.errors import STORAGE_FULL, Refused
 from hearth.core.events.base import Event
 from hearth.core.events.messages import MessageAck
@@ -50,6 +50,7 @@ from hearth.edge.tasks import Tasks
 from hearth.world.activity import Activity
 from hearth.world.alerting import Alerting
 from hearth.world.applications import Applications
+from hearth.world.archived_threads import ArchivedThreads
 from hearth.world.calls import Calls
 from hearth.world.command_lists import CommandLists
 from hearth.world.counters import Counters
@@ -167,6 +168,7 @@ class World:
         self.read_marks = ReadMarks(directory, tasks)
         self.interactions = Interactions(directory, tasks)
         self.webhooks = Webhooks(directory, tasks)
+        self.threads = ArchivedThreads(directory, tasks, clock, self.publish)
         self.activity = Activity(clock)
         self.calls = Calls()
         self.command_lists = CommandLists()
@@ -273,7 +275,7 @@ class World:
 
     def _loaded_home_of(self, channel_id: int) -> int | None:
         for key, home in self.homes.items():
-            if home.snapshot is not None and channel_id in home.snapshot.channels:
+            if home.snapshot is not None and home.snapshot.channel(channel_id) is not None:
                 return key
         return None
 
@@ -366,6 +368,7 @@ class World:
             await self.write([*save, *beside], delete)
         except Refused as refused:
             return refused
+        tell = with_left_threads(home.snapshot, delete, tell)
         self.publish(home, with_capped_bots(home.snapshot, save, delete), delete, tell)
         return None
 

@@ -24,6 +24,7 @@ from hearth.core.models.users import User
 from hearth.core.operations import OPERATIONS, Principal, Reply
 from hearth.core.permissions import EVERYONE, P
 from hearth.core.ports.processes import Alone, Link
+from hearth.core.threads import rows_of
 from hearth.core.wire import decode, decode_query
 from hearth.edge.tasks import Tasks
 from hearth.store.directory import SqlDirectory
@@ -242,6 +243,9 @@ class House:
         voice = ("voice_states", "voice_channels", "stages", "calls")
         for name in (*nouns, *voice):
             assert getattr(own.snapshot, name) == getattr(copy.snapshot, name)
+        for name in ("threads", "archived"):
+            ours, theirs = getattr(own.snapshot, name), getattr(copy.snapshot, name)
+            assert rows_of(ours.values()) == rows_of(theirs.values())
         return copy.snapshot
 
     def told(self) -> list[str]:

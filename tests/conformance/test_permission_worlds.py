@@ -19,6 +19,7 @@ from hearth.core.models.channels import Channel, Overwrite
 from hearth.core.models.guilds import Guild, Snapshot
 from hearth.core.models.members import Member
 from hearth.core.models.roles import Role
+from hearth.core.models.threads import Thread, ThreadCount, ThreadMember
 from hearth.core.permissions import ALL, P, outranks, rank, resolve, top_role
 
 SOAK = os.environ.get("HEARTH_SOAK") == "1"
@@ -136,7 +137,7 @@ def until(hours: int | None) -> datetime | None:
 
 def hearth_world(world: World) -> Snapshot:
     """Return the world in Hearth's types."""
-    return Snapshot(
+    snapshot = Snapshot(
         guild=Guild(id=GUILD_ID, name="g", owner_id=world["owner"]),
         channels={
             x["id"]: Channel(
@@ -166,6 +167,12 @@ def hearth_world(world: World) -> Snapshot:
         users={},
         presences={},
     )
+    # The only member of each thread is its owner.
+    for x in world["threads"]:
+        own = ThreadMember(thread_id=x["id"], user_id=x["owner"], guild_id=GUILD_ID, joined_at_ms=0)
+        count = ThreadCount(thread_id=x["id"])
+        snapshot.threads[x["id"]] = Thread(snapshot.channels[x["id"]], {own.user_id: own}, count)
+    return snapshot
 
 
 def discord_world(world: World) -> discord.Guild:

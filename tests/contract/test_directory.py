@@ -26,6 +26,7 @@ from hearth.store.sql.sqlite import SqliteConnection
 from tests.contract import worlds
 from tests.contract.cases import CHANGED_CASES
 from tests.contract.desks import CHANGED_DESKS, visit
+from tests.contract.threads import CHANGED_THREADS, THREADS
 from tests.contract.welcomes import CHANGED_WELCOMES
 from tests.contract.worlds import (
     ANN,
@@ -95,6 +96,7 @@ async def test_saving_a_record_again_replaces_it(world: SqlDirectory) -> None:
         replace(worlds.invite, uses=2),
         *CHANGED_WELCOMES,
         *CHANGED_CASES,
+        *CHANGED_THREADS,
         replace(worlds.bob_recipient, open=True),
         replace(worlds.look, uid=5),
         replace(worlds.alert, raised_at_ms=None),
@@ -616,7 +618,7 @@ async def test_settings_are_found_by_channel(world: SqlDirectory) -> None:
 
 
 async def test_totals_and_lists(world: SqlDirectory, directory: SqlDirectory) -> None:
-    nouns = [type(each).__name__ for each in WORLD]
+    nouns = [type(each).__name__ for each in WORLD if each not in THREADS]
     totals = await world.totals()
     assert totals.users + totals.bots == nouns.count("User")
     assert totals.bots == len([each for each in WORLD if isinstance(each, User) and each.bot])

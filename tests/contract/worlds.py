@@ -64,6 +64,7 @@ from hearth.store.directory.schema import TABLES
 from hearth.store.sql.database import Connection
 from tests.contract.cases import CASES, stored_cases
 from tests.contract.desks import DESKS, stored_desks
+from tests.contract.threads import THREADS, stored_threads
 from tests.contract.welcomes import WELCOMES, stored_welcomes
 
 GUILD, CATEGORY, CHANNEL, ROLE = 1000, 1001, 1002, 1003
@@ -240,6 +241,7 @@ entry = AuditEntry(
     changes=b'[{"key":"name","old_value":"\xc3\xa4"}]',
     options=b'{"count":"1"}',
     reason="because",
+    private_parent_id=CHANNEL,
 )
 operator_entry = AuditEntry(id=1011, guild_id=GUILD, user_id=None, action_type=20, target_id=None)
 dm = Channel(id=1008, guild_id=None, type=1, name="", pair=f"{ANN}-{BOB}", icon="i2")
@@ -529,6 +531,7 @@ WORLD: list[Struct] = [
     upload,
     *WELCOMES,
     *CASES,
+    *THREADS,
     invite,
     ban,
     emoji_image,
@@ -624,6 +627,7 @@ async def everything(directory: Directory) -> list[Struct]:
     found += await directory.users([BOT, BOB, ANN, 7])
     found += await directory.audit_entries(GUILD, 100)
     found += await directory.read_states(ANN)
+    found += await stored_threads(directory)
     counts = await directory.mention_counts(ANN, [ANN])
     found += await stored_cases(directory)
     found += [await directory.emoji_image(1004), *await directory.bans(GUILD, 10)]

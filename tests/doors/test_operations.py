@@ -241,6 +241,11 @@ async def a_message(house: House) -> dict[str, Any]:
     return {"channel_id": channel, "message_id": await house.message(channel)}
 
 
+async def a_thread(house: House) -> dict[str, Any]:
+    made = await house.do("POST", f"/channels/{await house.channel()}/threads", name="x", type=11)
+    return {"channel_id": made["id"], "user_id": house.owner.id}
+
+
 async def a_text_for_later(house: House) -> dict[str, Any]:
     channel = str(await house.channel())
     text = {"channel_id": channel, "scheduled_at": "2100-01-01T00:00:00Z", "content": "later"}
@@ -645,6 +650,21 @@ REST: dict[str, Row] = {
     "list_pins": Row(in_channel(200, 200), READ, prepare=a_message),
     "create_pin": Row(in_channel(204), P.PIN_MESSAGES, prepare=a_message),
     "delete_pin": Row(in_channel(204), P.PIN_MESSAGES, prepare=a_message),
+    "create_thread": Row(in_channel(201), P.CREATE_PRIVATE_THREADS, {"name": "x"}, a_channel),
+    "create_thread_from_message": Row(
+        in_channel(201), P.CREATE_PUBLIC_THREADS | READ, {"name": "x"}, a_message
+    ),
+    "get_active_guild_threads": Row(in_guild(200, 200)),
+    "list_public_archived_threads": Row(in_channel(200), READ, prepare=a_channel),
+    "list_private_archived_threads": Row(in_channel(200), READ | P.MANAGE_THREADS, None, a_channel),
+    "list_my_private_archived_threads": Row(in_channel(200), READ, prepare=a_channel),
+    "thread_search": Row(in_channel(200), READ, prepare=a_channel),
+    "list_thread_members": Row(in_channel(200, 200), 0, None, a_thread, {"with_member": "true"}),
+    "get_thread_member": Row(in_channel(200, 200), prepare=a_thread),
+    "join_thread": Row(in_channel(204, 204), prepare=a_thread),
+    "leave_thread": Row(in_channel(204, 204), prepare=a_thread),
+    "add_thread_member": Row(in_channel(204), P.SEND_MESSAGES_IN_THREADS, prepare=a_thread),
+    "delete_thread_member": Row(in_channel(204), P.MANAGE_THREADS, prepare=a_thread),
     "deprecated_list_pins": Row(in_channel(200, 200), READ, prepare=a_message),
     "deprecated_create_pin": Row(in_channel(204), P.PIN_MESSAGES, prepare=a_message),
     "deprecated_delete_pin": Row(in_channel(204), P.PIN_MESSAGES, prepare=a_message),
@@ -905,6 +925,8 @@ COMMANDS = {
 """Operations of the gateway with their opcodes."""
 
 INTERNAL = {
+    "archive_idle_threads",
+    "enter_thread",
     "start_interaction",
     "announce_commands",
     "confirm_address",

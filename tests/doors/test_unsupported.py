@@ -27,7 +27,6 @@ ROUTES = Routes([*OPERATIONS.values(), *UNSUPPORTED.values()])
 BEYOND = {"list_skus": "of the reference, and not of its document"}
 
 READS = {
-    "get_active_guild_threads",
     "get_answer_voters",
     "get_application_role_connections_metadata",
     "get_application_user_role_connection",
@@ -40,11 +39,7 @@ READS = {
     "list_guild_soundboard_sounds",
     "list_guild_templates",
     "list_my_connections",
-    "list_my_private_archived_threads",
-    "list_private_archived_threads",
-    "list_public_archived_threads",
     "list_skus",
-    "thread_search",
 }
 """Operations with an empty result. Remove an operation here when it is implemented."""
 
@@ -59,16 +54,6 @@ NO_CODE = {
 
 WIDGETS = {"get_guild_widget", "get_guild_widget_png"}
 """Operations that are refused as disabled, with 403 and code 50004."""
-
-THREADS = {
-    "add_thread_member",
-    "delete_thread_member",
-    "get_thread_member",
-    "join_thread",
-    "leave_thread",
-    "list_thread_members",
-}
-"""Thread operations on a channel that is not a thread, with 400 and code 50024."""
 
 
 class House(Den):
@@ -119,7 +104,7 @@ def test_every_operation_of_discord_has_an_answer() -> None:
     assert {*DISCORD} <= {*OPERATIONS, *UNSUPPORTED}
     assert not {*OPERATIONS} & {*UNSUPPORTED}
     assert {*UNSUPPORTED} - {*DISCORD} == {*BEYOND}
-    assert {*UNSUPPORTED} >= READS | NO_CODE | WIDGETS | THREADS
+    assert {*UNSUPPORTED} >= READS | NO_CODE | WIDGETS
 
 
 @pytest.mark.parametrize("name", DISCORD)
@@ -143,8 +128,6 @@ async def test_unsupported_operations_have_the_right_error(house: House, name: s
         assert reply_faults(name, answer.body) == [] or answer.status == 204
     elif name in WIDGETS:
         assert (answer.status, answer.code) == (403, 50004)
-    elif name in THREADS:
-        assert (answer.status, answer.code) == (400, 50024)
     elif name in NO_CODE:
         assert (answer.status, answer.body) == (404, {"message": ROUTE_NOT_FOUND.text, "code": 0})
     else:

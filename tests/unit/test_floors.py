@@ -34,8 +34,8 @@ FLOORS = {
 }
 
 # Subjects of actions/. Each may import only from those before it.
-SUBJECTS = ("messages", "voice", "guilds", "people", "webhooks", "community", "bots", "oauth",
-            "notifications", "moderation", "operator")  # fmt: skip
+SUBJECTS = ("messages", "voice", "threads", "guilds", "people", "webhooks", "community",
+            "bots", "oauth", "notifications", "moderation", "operator")  # fmt: skip
 
 # Pure files outside core, which follow the rules of core. A file can be listed before it exists.
 PURE = {

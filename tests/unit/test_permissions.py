@@ -7,6 +7,7 @@ from hearth.core.models.guilds import Guild, Snapshot
 from hearth.core.models.members import Member
 from hearth.core.models.private import Recipient, as_member
 from hearth.core.models.roles import Role
+from hearth.core.models.threads import Thread, ThreadCount, ThreadMember
 from hearth.core.models.users import User
 from hearth.core.permissions import (
     ALL,
@@ -59,6 +60,11 @@ def thread(type: int = ChannelType.PUBLIC_THREAD, owner_id: int | None = None) -
     return Channel(
         id=THREAD, guild_id=GUILD, type=type, name="aside", parent_id=PLACE, owner_id=owner_id
     )
+
+
+def joined(place: Channel, user_id: int | None) -> Thread:
+    row = ThreadMember(thread_id=place.id, user_id=user_id or 0, guild_id=GUILD, joined_at_ms=0)
+    return Thread(place, {row.user_id: row}, ThreadCount(thread_id=place.id))
 
 
 def guild(
@@ -274,17 +280,19 @@ def test_threads_have_their_own_permission_to_send(
         (member(OWNER), BOB, 0, ALL),
     ],
 )
-def test_private_threads_are_visible_to_their_creator_and_moderators(
+def test_private_threads_are_visible_to_their_members_and_moderators(
     who: Member, started_by: int | None, moderators: int, expected: int
 ):
     snapshot = guild(VIEW, moderators, channels=(channel(),))
     private = thread(ChannelType.PRIVATE_THREAD, started_by)
+    snapshot = snapshot.with_threads([joined(private, started_by)])
     assert resolve(snapshot, who, private, NOW) == expected
 
 
-def test_creating_a_private_thread_reveals_no_hidden_channel():
-    snapshot = guild(channels=(channel(),))
-    assert resolve(snapshot, member(), thread(ChannelType.PRIVATE_THREAD, ANN), NOW) == 0
+def test_joining_a_private_thread_reveals_no_hidden_channel():
+    private = thread(ChannelType.PRIVATE_THREAD, ANN)
+    snapshot = guild(channels=(channel(),)).with_threads([joined(private, ANN)])
+    assert resolve(snapshot, member(), private, NOW) == 0
 
 
 def test_threads_use_the_overwrites_of_their_channel():
@@ -448,7 +456,7 @@ def test_a_timeout_does_not_restrict_owners_and_administrators(who: tuple[int, .
             VIEW,
             [
                 "role @everyone allows VIEW_CHANNEL",
-                "the thread is private, and ann neither started it nor has MANAGE_THREADS",
+                "the thread is private, and ann neither is a member nor has MANAGE_THREADS",
                 "ann does not have VIEW_CHANNEL in #aside",
             ],
         ),

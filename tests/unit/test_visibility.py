@@ -68,7 +68,7 @@ def some(rng: random.Random) -> int:
 
 
 def random_guild(rng: random.Random) -> Snapshot:
-    """Return a guild with channels of every type, all kinds of threads, and deleted roles."""
+    """Return a guild with channels of every type, and deleted roles."""
     roles = [role(GUILD, some(rng))] if rng.random() < 0.95 else []
     roles += [role(201 + i, some(rng)) for i in range(rng.randint(0, 6))]
     if roles and rng.random() < 0.2:
@@ -83,15 +83,6 @@ def random_guild(rng: random.Random) -> Snapshot:
         ]
         kind = rng.choice([kind for kind in ChannelType if kind not in (1, 3, 10, 11, 12)])
         channels.append(channel(id, *overwrites, type=kind))
-    channels += [
-        channel(
-            id,
-            type=rng.choice((10, 11, 12, 12)),
-            parent_id=rng.choice((None, *range(401, 430), *(x.id for x in channels))),
-            owner_id=rng.choice((None, 302, 303)),
-        )
-        for id in rng.sample(range(430, 440), rng.randint(0, 6))
-    ]
     rng.shuffle(channels)
     return guild(tuple(roles), tuple(channels))
 
@@ -238,22 +229,9 @@ def test_a_hidden_category_does_not_hide_its_channels():
     assert views.ids(sight(views, (), ANN)) == [402]
 
 
-def test_private_threads_are_visible_to_their_creator_and_moderators():
-    place = channel(401, Overwrite(201, 0, MANAGE_THREADS), Overwrite(BOB, 1, MANAGE_THREADS))
-    private = channel(402, type=12, parent_id=401, owner_id=ANN)
-    orphan = channel(403, type=12, parent_id=499, owner_id=ANN)
-    views = tables(guild((role(GUILD, VIEW), role(201)), (place, private, orphan)))
-    assert views.ids(sight(views, (), ANN)) == [401, 402]
-    assert views.ids(sight(views, (), BOB)) == [401, 402]
-    assert views.ids(sight(views, (201,), 399)) == [401, 402]
-    assert views.ids(sight(views, (), 399)) == [401]
-    assert views.ids(sight(views, (), OWNER)) == [401, 402, 403]
-
-
 def test_members_with_equal_roles_share_a_key_with_few_exceptions():
     place = channel(401, Overwrite(BOB, 1, P.SEND_MESSAGES))
-    private = channel(402, type=12, parent_id=401, owner_id=304)
-    snapshot = guild((role(GUILD, VIEW), role(201)), (place, private))
+    snapshot = guild((role(GUILD, VIEW), role(201)), (place,))
     views = tables(snapshot)
 
     def key(*who: int) -> object:
@@ -266,7 +244,6 @@ def test_members_with_equal_roles_share_a_key_with_few_exceptions():
         key(OWNER, 201),
         key(BOB),
         key(BOB, 201),
-        key(304),
         key(ANN),
         key(ANN, 201),
     ]

@@ -99,20 +99,26 @@ class ByInteraction(InChannel, TokenInPath):
         claims = claims_of(str(params[cls.token_name]))
         return Principal(kind="webhook", user_id=claims.interaction_id)
 
+    @classmethod
+    def channel_named(cls, params: Params) -> int:
+        return claims_of(str(params[cls.token_name])).channel_id
+
     def admit(self) -> None:
         self.claims = claims = claims_of(str(self.params[self.token_name]))
         snapshot = self.home.snapshot
-        if snapshot is None or claims.channel_id not in snapshot.channels:
+        channel = None if snapshot is None else snapshot.channel(claims.channel_id)
+        if snapshot is None or channel is None:
             raise Refused(UNKNOWN_CHANNEL)
         if not is_installed(snapshot, claims.application_id):
             raise Refused(self.invalid)
         self.who = Principal(kind="bot", user_id=claims.application_id)
         self.snapshot, self.member = snapshot, None
-        self.channel = snapshot.channels[claims.channel_id]
+        self.channel = channel
         if is_capped_out(self, claims.application_id):
             raise Refused(self.invalid)
         own = app_permissions(self, claims.application_id)
         self._permissions = GRANTED | own & (P.MENTION_EVERYONE | P.SEND_VOICE_MESSAGES)
+        self._permissions |= own & P.MANAGE_THREADS  # for locked threads
 
     def prove(self, interaction: Interaction) -> None:
         """Refuse unless the token is the one that was made for the interaction."""

@@ -16,6 +16,7 @@ from hearth.core.models.members import Member, member_object, partial_member_jso
 from hearth.core.models.messages import Message, MessageObject
 from hearth.core.models.private import private_channel_object
 from hearth.core.models.roles import role_object
+from hearth.core.models.threads import thread_object
 from hearth.core.models.users import user_json
 from hearth.core.permissions import has_message_access, resolve
 from hearth.core.wire import encode
@@ -89,9 +90,7 @@ def resolved_object(here: InChannel, named: Resolved) -> Json:
         },
         "roles": {i: role_object(snapshot.roles[i]) for i in named.roles if i in snapshot.roles},
         "channels": {
-            i: _channel(here, snapshot.channels[i])
-            for i in named.channels
-            if i in snapshot.channels
+            i: _channel(here, channel) for i in named.channels if (channel := snapshot.channel(i))
         },
         "attachments": {each.id: each for each in here.world.files(here.channel.id, named.files)},
         "messages": {} if named.message is None else {named.message.id: named.message},
@@ -140,7 +139,9 @@ def _channel(here: InChannel, channel: Channel) -> object:
     last_id = world.log.last_id(channel.id)
     if here.snapshot.guild is None:
         return private_channel_object(channel, [world.user(here.who.user_id)], last_id)
-    return _with_permissions(channel_object(channel, last_id), here.permissions_in(channel))
+    thread = here.snapshot.thread(channel.id)
+    shown = channel_object(channel, last_id) if thread is None else thread_object(thread, last_id)
+    return _with_permissions(shown, here.permissions_in(channel))
 
 
 def _with_permissions(shown: object, bits: int) -> Raw:

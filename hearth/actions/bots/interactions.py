@@ -22,6 +22,7 @@ from hearth.actions.bots.interaction_objects import (
 from hearth.actions.bots.invocations import check_invocation
 from hearth.actions.messages.attachments import prepare
 from hearth.actions.messages.components import offered_in
+from hearth.actions.messages.in_threads import require_unlocked
 from hearth.actions.messages.messages import require_turn
 from hearth.actions.messages.reach import require_reachable
 from hearth.actions.messages.reading import message_of
@@ -113,6 +114,7 @@ async def create_interaction(here: Interacting, body: InteractionCreate) -> None
 async def start_interaction(here: InMessages, body: InteractionCreate) -> None:
     """Check an interaction in the home of its channel, and send it to the bot."""
     world = here.world
+    require_unlocked(here)
     application = await _reachable(here, body.application_id)
     match body:
         case ComponentRequest():

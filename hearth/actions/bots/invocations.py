@@ -109,7 +109,7 @@ def _resolve(here: InChannel, invocation: Invocation, named: Named) -> str | Non
     if kind == OptionType.ATTACHMENT:
         invocation.files.append(named)
     elif kind == OptionType.CHANNEL:
-        channel = here.snapshot.channels.get(id)
+        channel = here.snapshot.channel(id)
         if channel is None or not here.permissions_in(channel) & P.VIEW_CHANNEL:
             return "Unknown channel."
         if named.option.channel_types and channel.type not in named.option.channel_types:

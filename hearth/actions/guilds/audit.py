@@ -1,5 +1,6 @@
 """Reading of the audit log (Discord reference, "Audit log resource")."""
 
+from hearth.core.events.threads import shown_thread
 from hearth.core.models.audit import (
     TARGETS_USER,
     AuditAction,
@@ -13,7 +14,10 @@ from hearth.core.models.users import user_object
 from hearth.core.models.webhooks import webhook_object
 from hearth.core.operations import operation
 from hearth.core.permissions import P
+from hearth.core.thread_access import moderated_channels, visible_threads
 from hearth.world.scopes import InGuild
+
+_OF_THREADS = (AuditAction.THREAD_CREATE, AuditAction.THREAD_UPDATE)
 
 
 @operation("GET", "/guilds/{guild_id}/audit-logs", needs=P.VIEW_AUDIT_LOG)
@@ -28,6 +32,7 @@ async def list_guild_audit_log_entries(here: InGuild, query: AuditLogQuery) -> A
         user_id=query.user_id,
         action_type=query.action_type,
         target_id=query.target_id,
+        moderated_ids=here.member and moderated_channels(here.snapshot, here.member),
     )
     named = {entry.user_id for entry in entries if entry.user_id is not None}
     named |= {
@@ -43,7 +48,12 @@ async def list_guild_audit_log_entries(here: InGuild, query: AuditLogQuery) -> A
     limited = AuditAction.APPLICATION_COMMAND_PERMISSION_UPDATE
     ids = {entry.target_id or 0 for entry in entries if entry.action_type == limited}
     commands = [await world.directory.command(id) for id in sorted(ids)]
+    ids = {entry.target_id or 0 for entry in entries if entry.action_type in _OF_THREADS}
+    threads = await world.directory.threads(here.guild.id, ids) if ids else []
+    if here.member is not None:
+        threads = visible_threads(here.snapshot.with_threads(threads), here.member, threads)
     return AuditLogObject(
+        threads=tuple(shown_thread(here.home, each) for each in threads),
         application_commands=tuple(command_object(each) for each in commands if each),
         audit_log_entries=[audit_entry_object(entry) for entry in entries],
         auto_moderation_rules=tuple(rule_object(each) for each in rules),

@@ -3,6 +3,7 @@
 from contextlib import suppress
 
 from hearth.actions.guilds.departing_bots import belongings
+from hearth.actions.messages.consumers.unread import catch_up
 from hearth.actions.messages.messages import delete_messages
 from hearth.actions.messages.reading import readable
 from hearth.core.commits import Noun
@@ -233,7 +234,9 @@ async def _sweep(here: InGuild, sweeps: list[BanSweep]) -> None:
     """Delete the messages that the sweeps name, page by page, and then the sweeps."""
     log, of = here.world.log, {each.user_id: each for each in sweeps}
     oldest = min(each.oldest for each in sweeps)
-    for channel_id in list(here.snapshot.channels):
+    await catch_up(here.world)  # The counters of threads tell which of them have new messages.
+    thread_ids = await here.world.directory.thread_ids(here.guild.id, sent_after=oldest - 1)
+    for channel_id in {*here.snapshot.channels, *here.snapshot.threads, *thread_ids}:
         before = log.last_id(channel_id)
         before = None if before is None else before + 1
         while before is not None and before > oldest:

@@ -11,6 +11,7 @@ from hearth.actions.messages import private
 from hearth.actions.messages.assets import PICTURE_BODY_BYTES
 from hearth.actions.messages.channel_settings import forget_settings
 from hearth.actions.messages.reach import require_reachable
+from hearth.actions.threads.changes import current_thread, delete_thread, update_thread
 from hearth.core.commits import Noun
 from hearth.core.errors import (
     CANNOT_DELETE_CHANNEL,
@@ -44,12 +45,15 @@ from hearth.core.models.channels import (
 )
 from hearth.core.models.guilds import Snapshot
 from hearth.core.models.private import PrivateChannelObject
+from hearth.core.models.threads import ThreadObject
 from hearth.core.models.webhooks import in_channel
 from hearth.core.operations import operation
 from hearth.core.patch import Change, changes
 from hearth.core.permissions import ALL, P
 from hearth.world.scopes import Audit, InChannel, InGuild, InMessages
 from hearth.world.upkeep import purge
+
+AnyChannel = ChannelObject | ThreadObject | PrivateChannelObject
 
 MOST_CHANNELS = 500
 MOST_CHANNELS_PER_CATEGORY = 50
@@ -89,15 +93,17 @@ async def list_guild_channels(here: InGuild) -> list[ChannelObject]:
     return [
         _object(here, channel)
         for channel in here.snapshot.channels.values()
-        if not channel.is_thread and here.permissions_in(channel) & P.VIEW_CHANNEL
+        if here.permissions_in(channel) & P.VIEW_CHANNEL
     ]
 
 
 @operation("GET", "/channels/{channel_id}")
-async def get_channel(here: InChannel) -> ChannelObject | PrivateChannelObject:
-    """Return one channel."""
+async def get_channel(here: InChannel) -> AnyChannel:
+    """Return one channel or thread."""
     if here.snapshot.guild is None:
         return private.shown(here, here.channel, here.who.user_id)
+    if here.channel.is_thread:
+        return await current_thread(here)
     return _object(here, here.channel)
 
 
@@ -111,7 +117,7 @@ async def get_channel(here: InChannel) -> ChannelObject | PrivateChannelObject:
 async def create_guild_channel(here: InGuild, body: ChannelCreate) -> ChannelObject:
     """Create a channel. Without overwrites of its own, it copies those of its category."""
     channels = here.snapshot.channels
-    if sum(not channel.is_thread for channel in channels.values()) >= MOST_CHANNELS:
+    if len(channels) >= MOST_CHANNELS:
         raise Refused(MAX_CHANNELS)
     values = body.values()
     kind = values.setdefault("type", ChannelType.GUILD_TEXT)
@@ -138,12 +144,12 @@ async def create_guild_channel(here: InGuild, body: ChannelCreate) -> ChannelObj
 
 
 @operation("PATCH", "/channels/{channel_id}", commits=True, body_bytes=PICTURE_BODY_BYTES)
-async def update_channel(
-    here: InChannel, body: ChannelPatch
-) -> ChannelObject | PrivateChannelObject:
-    """Change a channel with MANAGE_CHANNELS, or change a group DM."""
+async def update_channel(here: InChannel, body: ChannelPatch) -> AnyChannel:
+    """Change a channel with MANAGE_CHANNELS, or change a thread or a group DM."""
     if here.snapshot.guild is None:
         return await private.update_private_channel(here, body)
+    if here.channel.is_thread:
+        return await update_thread(here, body)
     here.require(P.MANAGE_CHANNELS)
     before = here.channel
     values = body.values()
@@ -175,13 +181,15 @@ async def update_channel(
 
 
 @operation("DELETE", "/channels/{channel_id}", commits=True)
-async def delete_channel(here: InChannel) -> ChannelObject | PrivateChannelObject:
-    """Delete a channel with MANAGE_CHANNELS, close a DM, or leave a group DM.
+async def delete_channel(here: InChannel) -> AnyChannel:
+    """Delete a channel with MANAGE_CHANNELS or a thread, close a DM, or leave a group DM.
 
     The channels of a deleted category stay, without a category.
     """
     if here.snapshot.guild is None:
         return await private.leave_private_channel(here)
+    if here.channel.is_thread:
+        return await delete_thread(here)
     here.require(P.MANAGE_CHANNELS)
     channel = here.channel
     if "COMMUNITY" in here.guild.features and channel.id in (
@@ -198,13 +206,11 @@ async def delete_channel(here: InChannel) -> ChannelObject | PrivateChannelObjec
         tell.append(GuildUpdate())
     for child in here.snapshot.channels.values():
         if child.parent_id == channel.id:
-            if child.is_thread:
-                delete.append(child)
-            else:
-                freed = replace(child, parent_id=None)
-                save.append(freed)
-                tell.append(ChannelUpdate(freed))
+            freed = replace(child, parent_id=None)
+            save.append(freed)
+            tell.append(ChannelUpdate(freed))
     delete += in_channel(here.snapshot.webhooks.values(), channel.id)
+    thread_ids = await here.world.directory.thread_ids(here.guild.id, channel.id)
     await here.commit(
         save=save,
         delete=delete,
@@ -212,10 +218,8 @@ async def delete_channel(here: InChannel) -> ChannelObject | PrivateChannelObjec
         tell=tell,
     )
     shown = _object(here, channel)
-    gone = [noun.id for noun in delete if isinstance(noun, Channel)]
-    purge(here.world, gone)
-    for id in gone:
-        forget_settings(here.world, id)
+    purge(here.world, [channel.id, *thread_ids])
+    forget_settings(here.world, None if thread_ids else channel.id)
     return shown
 
 
@@ -229,6 +233,7 @@ async def set_channel_permission_overwrite(
     here: InChannel, overwrite_id: int, body: OverwritePut
 ) -> None:
     """Set an overwrite for a role or member. Callers can change only permissions they have."""
+    here.refuse_thread()
     before = here.channel
     old = next((each for each in before.overwrites if each.id == overwrite_id), None)
     kind = body.type if body.type is not UNSET and body.type is not None else None
@@ -250,6 +255,7 @@ async def set_channel_permission_overwrite(
 )
 async def delete_channel_permission_overwrite(here: InChannel, overwrite_id: int) -> None:
     """Delete an overwrite of a channel."""
+    here.refuse_thread()
     before = here.channel
     kept = tuple(each for each in before.overwrites if each.id != overwrite_id)
     if len(kept) == len(before.overwrites):

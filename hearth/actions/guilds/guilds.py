@@ -239,7 +239,7 @@ async def _delete(here: InGuild) -> None:
     guild = here.guild
     if here.member is not None and here.member.user_id != guild.owner_id:
         raise Refused(MISSING_PERMISSIONS)
-    channels = list(here.snapshot.channels)
+    channels = [*here.snapshot.channels, *await here.world.directory.thread_ids(guild.id)]
     # SQL deletes everything that belongs to the guild. The messages follow in the background; after
     # a crash, the next start continues.
     await here.commit(delete=[guild])

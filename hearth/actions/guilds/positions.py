@@ -91,7 +91,7 @@ async def bulk_update_guild_channels(here: InGuild, body: list[ChannelPosition])
         if each.id is None:
             continue
         before = channels.get(each.id)
-        if before is None or before.is_thread:
+        if before is None:
             raise Refused(UNKNOWN_CHANNEL)
         there = here.permissions_in(before)
         if missing := (P.VIEW_CHANNEL | P.MANAGE_CHANNELS) & ~there:
@@ -134,7 +134,7 @@ def _must_be_few(count: int, most: int) -> None:
 def _must_fit(here: InGuild, moved: dict[int, Channel]) -> None:
     """Refuse if one request moves too many channels into a category."""
     after = [moved.get(each.id, each) for each in here.snapshot.channels.values()]
-    held = Counter(each.parent_id for each in after if not each.is_thread)
+    held = Counter(each.parent_id for each in after)
     for parent_id in {each.parent_id for each in moved.values()} - {None}:
         if held[parent_id] > MOST_CHANNELS_PER_CATEGORY:
             code, text = "CHANNEL_PARENT_MAX_CHANNELS", "Maximum number of channels in category"

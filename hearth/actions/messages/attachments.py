@@ -469,7 +469,8 @@ async def _may_see(here: SignedIn, file: StoredFile) -> bool:
     snapshot = None if key is None else (await world.home(key)).snapshot
     if snapshot is None:
         return False
-    member, channel = snapshot.members.get(me), snapshot.channels.get(file.channel_id)
+    snapshot = await world.threads.including(snapshot, [file.channel_id])
+    member, channel = snapshot.members.get(me), snapshot.channel(file.channel_id)
     if member is None or channel is None:
         return False
     bits = resolve(snapshot, member, channel, world.wall_ms())

@@ -18,8 +18,8 @@ PORTION = 200
 """Settings that are read at once."""
 
 
-def forget_settings(world: World, channel_id: int) -> None:
-    """Delete the settings of a deleted channel in the background.
+def forget_settings(world: World, channel_id: int | None) -> None:
+    """Delete the settings of a deleted channel, or of all deleted ones, in the background.
 
     `forget_all_settings` continues after a crash.
     """

@@ -21,7 +21,7 @@ def offered_in(here: InChannel, files: Mapping[str, int] | None = None) -> Offer
     snapshot = here.snapshot
 
     def channel_type(channel_id: int) -> int | None:
-        channel = snapshot.channels.get(channel_id)
+        channel = snapshot.channel(channel_id)
         seen = channel is not None and here.permissions_in(channel) & P.VIEW_CHANNEL
         return channel.type if channel and seen else None
 

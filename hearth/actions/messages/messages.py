@@ -13,6 +13,7 @@ from msgspec import UNSET, UnsetType
 from hearth.actions.messages.attachments import attach, delete_files
 from hearth.actions.messages.automod import flag_message, screen_message
 from hearth.actions.messages.components import require_bot
+from hearth.actions.messages.in_threads import before_message, require_unlocked
 from hearth.actions.messages.newcomers import count_message
 from hearth.actions.messages.reach import open_for_all, require_reachable
 from hearth.actions.messages.reading import (
@@ -151,6 +152,8 @@ def _check(here: InChannel, body: MessageCreateBody, files: tuple[Attachment, ..
     """Refuse an empty message, and parts that the caller may not send."""
     if here.channel.type not in TEXT_CHANNELS:
         raise Refused(NOT_A_TEXT_CHANNEL)
+    if here.channel.locked:
+        require_unlocked(here)
     given = (trimmed(body.content), body.embeds, body.attachments, here.uploads, body.sticker_ids)
     if not any(given) and not files and not body.components:
         raise Refused(EMPTY_MESSAGE)
@@ -216,6 +219,8 @@ async def store_message(
         count_message(here, joins)
     if here.snapshot.guild is None:
         await open_for_all(here)
+    elif here.channel.id not in here.snapshot.channels:
+        await before_message(here, message)
     entry = Entry(Kind.CREATE, message.channel_id, message.id, encode(message), nonce=key)
     await here.world.post(here.home, entry, MessageCreate(message, referenced, nonce))
     here.world.preview_links(here.home, message)
@@ -288,6 +293,8 @@ async def compose_edit(
     Store the result with `send_edit` before anything else awaits, or another edit could be lost.
     """
     before = current()
+    here.require_unarchived()
+    require_unlocked(here)
     if before.type not in WRITTEN:
         raise Refused(SYSTEM_MESSAGE)
     own = before.author_id == here.who.user_id

@@ -1,5 +1,6 @@
 """Pinned messages (Discord reference, "Message resource", from "Get Channel Pins")."""
 
+from hearth.actions.messages.in_threads import require_unlocked
 from hearth.actions.messages.reach import open_for_all, require_reachable
 from hearth.actions.messages.reading import load_named, message_of, messages_of, page, referenced_by
 from hearth.actions.messages.system_messages import write_system_message
@@ -112,6 +113,8 @@ def _pinnable(here: InChannel, message_id: int) -> Message:
     """Return a message that can be pinned."""
     if here.channel.type not in TEXT_CHANNELS:
         raise Refused(WRONG_CHANNEL_TYPE)
+    here.require_unarchived()
+    require_unlocked(here)
     return message_of(here, message_id)
 
 

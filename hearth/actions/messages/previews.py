@@ -104,8 +104,11 @@ class LinkPreviews:
         if snapshot is None:
             return False
         author = snapshot.members.get(message.author_id)
-        channel = snapshot.channels.get(message.channel_id)
-        if channel is None or not channel.link_previews:
+        channel = snapshot.channel(message.channel_id)
+        if channel is None:
+            return False
+        setting = snapshot.channels[channel.parent_id or 0] if channel.is_thread else channel
+        if not setting.link_previews:
             return False
         if author is None:
             return message.by_webhook

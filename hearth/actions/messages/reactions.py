@@ -1,5 +1,6 @@
 """Reactions to messages (Discord reference, "Message resource", from "Create Reaction")."""
 
+from hearth.actions.messages.in_threads import require_unlocked
 from hearth.actions.messages.reading import message_of
 from hearth.core.emoji import CUSTOM, spelled
 from hearth.core.errors import (
@@ -43,6 +44,8 @@ RATE = Rate(1, per=0.25)
 async def add_my_message_reaction(here: InMessages, message_id: int, emoji_name: str) -> None:
     """React to a message. The first reaction with an emoji needs ADD_REACTIONS."""
     assert here.member is not None
+    here.require_unarchived()
+    require_unlocked(here)
     world, member = here.world, here.member
     emoji = _parse_emoji(here, emoji_name)
     message = message_of(here, message_id)

@@ -11,7 +11,9 @@ from msgspec import UNSET, UnsetType
 
 from hearth.core.errors import UNKNOWN_MESSAGE, Refused
 from hearth.core.events.messages import concerns
+from hearth.core.events.threads import shown_thread
 from hearth.core.models.messages import (
+    HAS_THREAD,
     Message,
     MessageObject,
     add_interaction,
@@ -113,7 +115,7 @@ async def page(
             plain = False
             if message.shows_referenced:
                 ids.append(message.reference.message_id)
-        elif message.mentions or message.interaction is not None:
+        elif message.mentions or message.interaction is not None or message.flags & HAS_THREAD:
             plain = False
     attached = await world.log.attached(here.channel.id, ids, here.who.user_id, cold=cold)
     authors = author_ids(messages)
@@ -137,10 +139,21 @@ async def page(
     whole = reads_content(here)
     referenced = [referenced_by(here, message) for message in messages]
     await load_named(world, [*messages, *referenced])
-    return [
+    shown = [
         show(here, message, other, attached, whole=whole)
         for message, other in zip(messages, referenced, strict=True)
     ]
+    await add_threads(here, shown)
+    return shown
+
+
+async def add_threads(here: InGuild, messages: Sequence[MessageObject]) -> None:
+    """Add their threads to those messages that started one. Such a thread is always public."""
+    started = {int(each.id): each for each in messages if each.flags & HAS_THREAD}
+    snapshot = await here.world.threads.including(here.snapshot, started)
+    for thread_id, message in started.items():
+        if (thread := snapshot.thread(thread_id)) is not None:
+            message.thread = shown_thread(here.home, thread, here.who.user_id)
 
 
 def show(

@@ -10,7 +10,9 @@ from msgspec import UNSET
 
 from hearth.actions.messages.reading import load_named, readable, reads_content, referenced_by, show
 from hearth.core.errors import INDEX_NOT_READY, MISSING_ACCESS, Refused
+from hearth.core.events.threads import shown_thread
 from hearth.core.limits import Rate
+from hearth.core.models.channels import Channel
 from hearth.core.models.messages import Message
 from hearth.core.models.search import (
     ChannelSearchQuery,
@@ -19,10 +21,12 @@ from hearth.core.models.search import (
     GuildSearchQuery,
     Hits,
 )
+from hearth.core.models.threads import own_memberships
 from hearth.core.operations import operation
 from hearth.core.permissions import P
 from hearth.core.ports.message_log import Attached
 from hearth.core.search import wanted
+from hearth.core.thread_access import moderates, visible_threads
 from hearth.world.scopes import AsOperator, InGuild, InMessages
 from hearth.world.world import World
 
@@ -34,17 +38,33 @@ BEHIND_S = 10.0
 
 @operation("GET", "/guilds/{guild_id}/messages/search", rate=Rate(10, per=10))
 async def guild_search(here: InGuild, query: GuildSearchQuery) -> FoundObject:
-    """Search the channels that the caller may read; 202 means that the index is not ready."""
-    asked = None if query.channel_id is None else set(query.channel_id)
+    """Search the channels and threads that the caller may read; 202 if the index is not ready."""
     channels = [
-        channel.id
+        channel
         for channel in here.snapshot.channels.values()
-        if (asked is None or channel.id in asked)
-        and (query.include_nsfw or not channel.nsfw)
+        if (query.include_nsfw or not channel.nsfw)
         and here.permissions_in(channel) & P.READ_MESSAGE_HISTORY
         and here.has_message_access(channel)
     ]
-    return await _search(here, query, channels)
+    ids = [each.id for each in channels]
+    asked = None if query.channel_id is None else set(query.channel_id)
+    if asked is None or not asked <= here.snapshot.channels.keys():
+        ids += await _thread_ids(here, channels)
+    return await _search(here, query, ids if asked is None else [i for i in ids if i in asked])
+
+
+async def _thread_ids(here: InGuild, parents: list[Channel]) -> list[int]:
+    """Return the active and archived threads of some channels that the caller sees."""
+    snapshot, member = here.snapshot, here.member
+    parent_ids = {each.id for each in parents}
+    active = [each for each in snapshot.threads.values() if each.channel.parent_id in parent_ids]
+    if member is not None:
+        active = visible_threads(snapshot, member, active)
+    moderated = [each.id for each in parents if not member or moderates(snapshot, member, each)]
+    # A capped bot sees a private thread only together with its sponsor.
+    me = 0 if here.who.user_id in snapshot.sponsors() else here.who.user_id
+    archived = await here.world.directory.archived_thread_ids(parent_ids, moderated, me)
+    return [*(each.channel.id for each in active), *archived]
 
 
 @operation(
@@ -71,7 +91,12 @@ async def _search(here: InGuild, query: ChannelSearchQuery, channels: Sequence[i
         raise Refused(INDEX_NOT_READY, {"documents_indexed": indexed, "retry_after": RETRY_S})
     asked = wanted(query, here.home.key, channels)
     hits = Hits((), 0) if asked is None else await search.find(asked)
+    ids = sorted({channel_id for channel_id, _ in hits.found})
+    snapshot = await world.threads.including(here.snapshot, ids)
+    threads = [thread for thread in map(snapshot.thread, ids) if thread is not None]
     return FoundObject(
+        threads=[shown_thread(here.home, each) for each in threads],
+        members=own_memberships(threads, here.who.user_id),
         messages=await _shown(here, hits),
         total_results=hits.total,
         doing_deep_historical_index=indexing.renewing,

@@ -8,6 +8,7 @@ import asyncio
 import logging
 import time
 from collections.abc import Iterable
+from functools import partial
 
 from msgspec import Struct
 
@@ -31,7 +32,6 @@ from hearth.core.notifying import Post, Verdict
 from hearth.core.ports.failures import StorageFull, reason_of
 from hearth.core.ports.ways import Sent
 from hearth.core.push_faults import FAULTS
-from hearth.core.visibility import Views
 from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
@@ -245,6 +245,7 @@ class Digests:
         world = self._world
         message = readable(world.log.get(channel_id, message_id))
         home = await world.home(await world.home_of(channel_id) or 0)
+        await world.threads.load(home, channel_id)
         snapshot = home.snapshot
         if message is None or snapshot is None or not _was_there(snapshot, user_id, message_id):
             return None
@@ -255,11 +256,7 @@ class Digests:
         if verdict.when == "never" and verdict.rule != "active":
             return None
         await world.load_users([message.author_id])
-        views, access = home.views, judge.access(home, user_id)
-
-        def sees(other: int) -> bool:
-            return isinstance(views, Views) and bool(access & views.bit(other))
-
+        sees = partial(judge.may_read, home, user_id)
         return post, verdict, told_of(home, message, sees, judge.readers.texts(user_id))
 
 

@@ -10,7 +10,7 @@ from msgspec import Struct
 from hearth.actions.messages.consumers.follow import entries_of, next_rows
 from hearth.actions.messages.reading import readable
 from hearth.actions.notifications.explained import Explained
-from hearth.actions.notifications.judge import Judge
+from hearth.actions.notifications.judge import Judge, follows
 from hearth.actions.notifications.moments import Moments
 from hearth.actions.notifications.readers import PLAIN, Readers
 from hearth.core.ids import created_ms
@@ -170,6 +170,8 @@ class FirstLook:
     async def _weigh(self, key: int, messages: Sequence[tuple[Message, int]]) -> None:
         """Decide who waits for new messages of one home."""
         home = await self._world.home(key)
+        for channel_id in {message.channel_id for message, _ in messages}:
+            await self._world.threads.load(home, channel_id)
         snapshot = home.snapshot
         if snapshot is None:
             return
@@ -180,7 +182,8 @@ class FirstLook:
             post = self._judge.post(snapshot, message)
             if post is not None:
                 number = self._moments.add(post, KEEP_LARGE if is_large else KEEP)
-                common = None if post.roles else decide(post, Reader(user_id=0), now_ms)
+                differs = post.roles or post.channel_id not in snapshot.channels
+                common = None if differs else decide(post, Reader(user_id=0), now_ms)
                 explain = not is_large or self._explains(post, now_ms)
                 news.append(News(post, number, n, explain, common))
         # People who are mentioned by name come first, because they may be notified at once.
@@ -188,7 +191,9 @@ class FirstLook:
             await self._sort(home, each, each.post.users & people)
         for each in news:
             post = each.post
-            if is_large and not post.roles and not post.everyone and not self.done:
+            if (thread := snapshot.thread(post.channel_id)) is not None and not post.roles:
+                others = people & (thread.members.keys() | self._readers.listeners)
+            elif is_large and not post.roles and not post.everyone and not self.done:
                 crowd = self._crowd(home, post.channel_id, people, now_ms)
                 # This message says nothing about its author, nor about people whom it mentions.
                 apart = people & {post.author_id, *post.users}
@@ -280,7 +285,10 @@ class FirstLook:
             member = snapshot.members.get(user_id)
             if member is None or post.author_id == user_id:
                 continue
-            if post.guild_id and not self._judge.access(home, user_id) & bit:
+            if bit:
+                if not self._judge.access(home, user_id) & bit:
+                    continue
+            elif post.guild_id and not self._judge.may_read(home, user_id, post.channel_id):
                 continue
             verdict = news.common
             has_device = user_id in self._devices
@@ -295,6 +303,7 @@ class FirstLook:
                 if self.done and post.id in self.done.get(user_id, ()):
                     continue
                 reader = readers.reader(user_id, post.guild_id, member.roles, may_read=True)
+                reader.follows = follows(snapshot, user_id, post.channel_id)
                 verdict = decide(post, reader, now_ms)
             if has_device and verdict.when in ("now", "later"):
                 due_ms = now_ms if verdict.until_ms is None else verdict.until_ms

@@ -8,12 +8,18 @@ from hearth.core.ids import created_ms
 from hearth.core.models.guilds import Snapshot
 from hearth.core.models.messages import Message, MessageFlag, MessageType
 from hearth.core.notifying import Post, Verdict, decide, folded
+from hearth.core.thread_access import may_read
 from hearth.core.visibility import Views, cohort_key, message_access, sight
 from hearth.world.home import Home
 from hearth.world.world import World
 
 EXISTS_S = 0.25
 """Time for which the answer is kept whether a message exists."""
+
+
+def follows(snapshot: Snapshot, user_id: int, channel_id: int) -> bool:
+    """Return False for a thread that a person has not joined, and True for everything else."""
+    return channel_id in snapshot.channels or snapshot.has_joined(user_id, channel_id)
 
 
 class Judge:
@@ -52,12 +58,14 @@ class Judge:
             return False
         if home.snapshot.guild is None:
             return channel_id in home.snapshot.channels
+        if channel_id not in home.snapshot.channels:
+            return may_read(home.snapshot, user_id, channel_id)
         views = home.views
         return views is not None and bool(self.access(home, user_id) & views.bit(channel_id))
 
     def post(self, snapshot: Snapshot, message: Message) -> Post | None:
         """Return a message as decisions need it, or None if its channel is gone."""
-        channel = snapshot.channels.get(message.channel_id)
+        channel = snapshot.channel(message.channel_id)
         if channel is None:
             return None
         places = [channel.id]
@@ -93,16 +101,17 @@ class Judge:
         """Decide about a message again. `read_id` is the last message that the person has read."""
         snapshot = home.snapshot
         member = None if snapshot is None else snapshot.members.get(user_id)
-        may_read = self.may_read(home, user_id, post.channel_id)
-        if may_read and not post.call and not self.exists(post):
+        has_access = self.may_read(home, user_id, post.channel_id)
+        if has_access and not post.call and not self.exists(post):
             return Verdict("never", "deleted")
         reader = self.readers.reader(
             user_id,
             post.guild_id,
             () if member is None else member.roles,
-            may_read=may_read,
+            may_read=has_access,
             read_id=read_id,
         )
+        reader.follows = snapshot is None or follows(snapshot, user_id, post.channel_id)
         return decide(post, reader, self._world.wall_ms())
 
     def exists(self, post: Post) -> bool:

@@ -124,7 +124,7 @@ async def show_saved(here: InMessages, body: Wanted) -> list[Summary]:
 
 
 def _sees(here: InMessages, channel_id: int) -> bool:
-    channel = here.snapshot.channels.get(channel_id)
+    channel = here.snapshot.channel(channel_id)
     return channel is not None and here.has_message_access(channel)
 
 

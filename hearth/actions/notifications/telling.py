@@ -12,7 +12,7 @@ from hearth.world.home import Home
 def place_of(home: Home, channel_id: int) -> Place | None:
     """Return where a channel is, or None if it is gone."""
     snapshot = home.snapshot
-    channel = None if snapshot is None else snapshot.channels.get(channel_id)
+    channel = None if snapshot is None else snapshot.channel(channel_id)
     if snapshot is None or channel is None:
         return None
     guild = snapshot.guild
@@ -46,7 +46,7 @@ def told_of(home: Home, message: Message, sees: Callable[[int], bool], texts: Te
             return name_in(home, id)
         if snapshot is None or (kind == "channel" and not sees(id)):
             return words.unknown
-        found = (snapshot.roles if kind == "role" else snapshot.channels).get(id)
+        found = snapshot.roles.get(id) if kind == "role" else snapshot.channel(id)
         return (found and found.name) or words.unknown
 
     author = author_of(message, home.user(message.author_id))

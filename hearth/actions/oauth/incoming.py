@@ -31,7 +31,6 @@ def webhook_channels(snapshot: Snapshot, member: Member, wall_ms: int) -> list[C
         ChannelChoice(str(channel.id), channel.name)
         for channel in sorted(snapshot.channels.values(), key=lambda c: (c.type, c.position, c.id))
         if channel.type in TEXT_CHANNELS
-        and not channel.is_thread
         and resolve(snapshot, member, channel, wall_ms) & P.MANAGE_WEBHOOKS
     ]
 

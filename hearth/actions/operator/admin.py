@@ -334,11 +334,15 @@ async def _find_channel(world: World, user: User, text: str) -> tuple[Snapshot, 
         keys = await world.directory.guilds_of(user.id)
     wanted = text.removeprefix("#")
     homes = [await world.home(key) for key in keys]
+    ids = [int(text)] if text.isdecimal() and len(text) < 20 else []
+    snapshots = [await world.threads.including(h.snapshot, ids) for h in homes if h.snapshot]
     found = [
-        (home.snapshot, channel)
-        for home in homes
-        if home.snapshot is not None
-        for channel in home.snapshot.channels.values()
+        (snapshot, channel)
+        for snapshot in snapshots
+        for channel in (
+            *snapshot.channels.values(),
+            *(t.channel for t in map(snapshot.thread, ids) if t),
+        )
         if wanted in (channel.name, str(channel.id))
     ]
     if not found:

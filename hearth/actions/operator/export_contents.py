@@ -34,6 +34,7 @@ from hearth.core.models.saved import saved_object
 from hearth.core.models.scheduled import NONCES
 from hearth.core.models.settings import LEGACY
 from hearth.core.models.social import note_object, relationship_object
+from hearth.core.models.threads import thread_member_object
 from hearth.core.models.users import Application, User
 from hearth.core.models.webhooks import webhook_object
 from hearth.core.permissions import P, resolve
@@ -62,6 +63,7 @@ saved.json          the messages that you saved, and their reminders
 scheduled.json      the messages that wait to be sent at a later time
 guilds.json         your communities, and your profile and roles there
 join_requests.json  your requests to join communities, with your answers
+threads.json        the threads that you have joined
 dms.json            your DMs and group DMs, and who is in them
 channels.json       the channels with your messages; without a name if you cannot see them
 pictures/           your avatar and banner, those that you have in guilds, and your groups' icons
@@ -150,6 +152,9 @@ async def _kept(world: World, user_id: int) -> dict[str, Any]:
         "join_requests": [
             join_request_object(each, world.user(user_id))
             for each in await directory.join_requests_of(user_id)
+        ],
+        "threads": [
+            thread_member_object(each) for each in await directory.thread_memberships(user_id)
         ],
         "dms": await _dms(world, user_id),
     }
@@ -278,7 +283,9 @@ async def _channels(world: World, user_id: int, ids: Sequence[int]) -> list[dict
     for channel_id in ids:
         key = await world.home_of(channel_id)
         snapshot = None if key is None else (await world.home(key)).snapshot
-        channel = None if snapshot is None else snapshot.channels.get(channel_id)
+        if snapshot is not None:
+            snapshot = await world.threads.including(snapshot, [channel_id])
+        channel = None if snapshot is None else snapshot.channel(channel_id)
         member = None if snapshot is None else snapshot.members.get(user_id)
         if snapshot is None or channel is None:
             continue

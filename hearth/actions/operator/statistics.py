@@ -315,7 +315,8 @@ async def measure_guild(here: AsOperator, body: GuildNamed) -> Usage:
     line = await _line(world, body.guild)
     snapshot = (await world.home(line.id)).snapshot
     count = size = 0
-    for channel_id in [] if snapshot is None else list(snapshot.channels):
+    thread_ids = await world.directory.thread_ids(line.id)
+    for channel_id in [] if snapshot is None else [*snapshot.channels, *thread_ids]:
         last = world.log.last_id(channel_id)
         before = None if last is None else last + 1
         while before is not None:

@@ -74,12 +74,13 @@ async def ack_pins(here: InMessages) -> None:
 
 @operation("POST", "/guilds/{guild_id}/ack", rate=Rate(10, per=10), status=204)
 async def ack_guild(here: InGuild) -> None:
-    """Mark all visible channels of a guild as read."""
+    """Mark all visible channels of a guild and the joined threads as read."""
     _people_only(here.who)
     world, me = here.world, here.who.user_id
     own = await personal_of(world, me)
     read = {state.channel_id: state.last_message_id for state in own.read_states}
-    for channel in list(here.snapshot.channels.values()):
+    joined = [each.channel for each in here.snapshot.threads.values() if me in each.members]
+    for channel in [*here.snapshot.channels.values(), *joined]:
         last = world.log.last_id(channel.id)
         unread = last is not None and last > read.get(channel.id, 0)
         if last is not None and unread and here.has_message_access(channel):
@@ -169,7 +170,7 @@ def _with_children(snapshot: Snapshot, muted: set[int]) -> set[int]:
         return muted
     channels = snapshot.channels
     found = set(muted)
-    for channel in channels.values():
+    for channel in (*channels.values(), *(each.channel for each in snapshot.threads.values())):
         parent = channels.get(channel.parent_id or 0)
         if parent is not None and not muted.isdisjoint((parent.id, parent.parent_id)):
             found.add(channel.id)

@@ -101,6 +101,9 @@ async def _recent(
             targets.update(member.roles)
         if query.everyone:
             targets.add(guild_id)
+    # `show_mentions` checks the access to each thread.
+    joined = await world.directory.thread_memberships(me)
+    channel_ids += [each.thread_id for each in joined if each.guild_id in guild_ids]
     oldest = first_id(world.wall_ms() - RECENT_DAYS * DAY_MS)
     return await world.directory.recent_mentions(
         me, targets, channel_ids, PAGE, before=before, after=max(oldest - 1, after)

@@ -18,7 +18,7 @@ from hearth.actions.messages.messages import (
 from hearth.actions.messages.reading import message_of, page
 from hearth.actions.webhooks.pictures import picture_at
 from hearth.actions.webhooks.scopes import ByWebhook, TokenInPath
-from hearth.core.errors import NOT_A_FORUM, UNKNOWN_CHANNEL, UNKNOWN_MESSAGE, Refused
+from hearth.core.errors import NOT_A_FORUM, UNKNOWN_MESSAGE, Refused
 from hearth.core.limits import Rate
 from hearth.core.models.messages import Message, MessageFields, MessageObject, Via
 from hearth.core.models.webhooks import (
@@ -72,6 +72,11 @@ class Poster(TokenInPath):
     def counted_as(cls, home: Home, who: Principal, params: Params) -> Principal:
         return _kind(params).counted_as(home, who, params)
 
+    @classmethod
+    def channel_named(cls, params: Params) -> int:
+        kind = _kind(params)
+        return 0 if kind is WebhookPoster else kind.channel_named(params)
+
     async def post(self, body: WebhookExecute, query: ExecuteQuery) -> MessageObject | None:
         """Post a message; return it, or None for a reply without content."""
         raise NotImplementedError
@@ -103,31 +108,33 @@ class WebhookPoster(ByWebhook, Poster):
     """For callers with the token of the webhook."""
 
     async def post(self, body: WebhookExecute, query: ExecuteQuery) -> MessageObject | None:
-        refuse_thread(query)
+        await self.enter_thread(query)
         if body.thread_name:
             raise Refused(NOT_A_FORUM)
         self._drop_components(body, asked=query.with_components)
         return await post_message(self, body, wait=bool(query.wait))
 
     async def get(self, message_id: int | None, query: ThreadQuery) -> MessageObject:
-        return (await page(self, [self._own(message_id, query)]))[0]
+        await self.enter_thread(query)
+        return (await page(self, [self._own(message_id)]))[0]
 
     async def edit(
         self, message_id: int | None, body: WebhookEdit, query: EditQuery
     ) -> MessageObject:
         self._drop_components(body, asked=query.with_components)
-        change = await compose_edit(self, body.as_edit(), lambda: self._own(message_id, query))
+        await self.enter_thread(query)
+        change = await compose_edit(self, body.as_edit(), lambda: self._own(message_id))
         self.world.webhooks.note_use(self.webhook.id, self.world.wall_ms())
         return await send_edit(self, *change)
 
     async def delete(self, message_id: int | None, query: ThreadQuery) -> None:
-        message = self._own(message_id, query)
+        await self.enter_thread(query)
+        message = self._own(message_id)
         self.world.webhooks.note_use(self.webhook.id, self.world.wall_ms())
         await remove_message(self, message)
 
-    def _own(self, message_id: int | None, query: ThreadQuery) -> Message:
+    def _own(self, message_id: int | None) -> Message:
         """Return a message of this webhook. Its token reveals nothing about other messages."""
-        refuse_thread(query)
         message = None if message_id is None else message_of(self, message_id)
         if message is None or message.author_id != self.webhook.id:
             raise Refused(UNKNOWN_MESSAGE)
@@ -137,12 +144,6 @@ class WebhookPoster(ByWebhook, Poster):
         """Ignore components without `with_components`, unless an application owns the webhook."""
         if not asked and self.webhook.application_id is None:
             body.components = UNSET
-
-
-def refuse_thread(query: ThreadQuery) -> None:
-    """Refuse a query that names a thread, because there are none."""
-    if query.thread_id:
-        raise Refused(UNKNOWN_CHANNEL)
 
 
 async def post_message(

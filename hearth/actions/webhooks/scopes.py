@@ -4,10 +4,16 @@ import hashlib
 import hmac
 from functools import lru_cache
 
-from hearth.core.errors import INVALID_WEBHOOK_TOKEN, MISSING_PERMISSIONS, UNKNOWN_WEBHOOK, Refused
+from hearth.core.errors import (
+    INVALID_WEBHOOK_TOKEN,
+    MISSING_PERMISSIONS,
+    UNKNOWN_CHANNEL,
+    UNKNOWN_WEBHOOK,
+    Refused,
+)
 from hearth.core.models.channels import Channel, OverwriteType
 from hearth.core.models.guilds import Snapshot
-from hearth.core.models.webhooks import Webhook
+from hearth.core.models.webhooks import ThreadQuery, Webhook
 from hearth.core.operations import Principal
 from hearth.core.permissions import P, resolve
 from hearth.world.home import Home
@@ -74,6 +80,8 @@ class TokenInPath(Open):
 class ByWebhook(OfWebhook, TokenInPath):
     """For callers with the token of the webhook. The caller is the webhook itself."""
 
+    _thread_id = 0
+
     @classmethod
     def counted_as(cls, home: Home, who: Principal, params: Params) -> Principal:
         # The ID of a webhook is in each of its messages. Wrong tokens must not use up its limit.
@@ -89,11 +97,23 @@ class ByWebhook(OfWebhook, TokenInPath):
         self.snapshot, self.member = self.home.snapshot, None
         self.channel = self.snapshot.channels[webhook.channel_id]
         self._permissions = permissions_of_webhooks(self.snapshot, self.channel)
+        if self._thread_id:
+            thread = self.snapshot.thread(self._thread_id)
+            if thread is None or thread.channel.parent_id != webhook.channel_id:
+                raise Refused(UNKNOWN_CHANNEL)
+            self.channel = thread.channel
         if webhook.user_id in self.snapshot.integrations and self.snapshot.the_guild.bots_capped:
             # A capped bot must not keep posting through a webhook that it created earlier.
             bot, now = self.snapshot.members.get(webhook.user_id), self.world.wall_ms()
             if not (bot and resolve(self.snapshot, bot, self.channel, now) & P.MANAGE_WEBHOOKS):
                 raise Refused(MISSING_PERMISSIONS)
+
+    async def enter_thread(self, query: ThreadQuery) -> None:
+        """Go on in the thread of the webhook's channel that a query names, if it names one."""
+        if query.thread_id:
+            await self.world.threads.load(self.home, query.thread_id)
+            self._thread_id = query.thread_id
+            self.admit()
 
 
 def _named(home: Home, params: Params) -> Webhook:

@@ -1,6 +1,6 @@
 """Posts for senders that speak Slack's or GitHub's form."""
 
-from hearth.actions.webhooks.posting import PATH, RATE, post_message, refuse_thread
+from hearth.actions.webhooks.posting import PATH, RATE, post_message
 from hearth.actions.webhooks.scopes import ByWebhook
 from hearth.core.errors import invalid_form
 from hearth.core.limits import Rate
@@ -18,7 +18,7 @@ async def execute_slack_compatible_webhook(
     here: ByWebhook, body: SlackMessage, query: WaitQuery
 ) -> str:
     """Post a message in the form of Slack's incoming webhooks. The reply is the text "ok"."""
-    refuse_thread(query)
+    await here.enter_thread(query)
     await post_message(here, from_slack(body))
     return "ok"
 
@@ -29,7 +29,7 @@ async def execute_github_compatible_webhook(
     here: ByWebhook, body: GithubDelivery, query: WaitQuery
 ) -> None:
     """Post what a delivery from GitHub reports. The header X-GitHub-Event names the event."""
-    refuse_thread(query)
+    await here.enter_thread(query)
     event = str(here.params.get("event", ""))
     if not event:
         raise invalid_form((("X-GitHub-Event",), "BASE_TYPE_REQUIRED", "This header is required"))

@@ -5,8 +5,10 @@ from typing import Any
 from msgspec import UNSET, UnsetType
 
 from hearth.core.events.base import Context, Event, Intent, event, of_guild
+from hearth.core.events.threads import shown_thread
 from hearth.core.models.members import Member, member_object
 from hearth.core.models.messages import (
+    HAS_THREAD,
     Message,
     MessageObject,
     add_interaction,
@@ -86,6 +88,8 @@ class MessageCreate(Event):
             for channel in snapshot.channels.values():
                 shown.channel_type = channel.type
             return shown
+        if message.flags & HAS_THREAD and (thread := snapshot.thread(message.id)) is not None:
+            shown.thread = shown_thread(at, thread)
         return in_event(shown, guild.id, members.get(message.author_id))
 
 

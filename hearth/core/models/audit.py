@@ -7,6 +7,7 @@ from msgspec import UNSET, Meta, Raw, Struct, UnsetType
 
 from hearth.core.models.automod import RuleObject
 from hearth.core.models.commands import CommandObject
+from hearth.core.models.threads import ThreadObject
 from hearth.core.models.users import UserObject
 from hearth.core.models.webhooks import WebhookObject
 from hearth.core.wire import Snowflake
@@ -55,6 +56,9 @@ class AuditAction(IntEnum):
     STICKER_CREATE = 90
     STICKER_UPDATE = 91
     STICKER_DELETE = 92
+    THREAD_CREATE = 110
+    THREAD_UPDATE = 111
+    THREAD_DELETE = 112
     APPLICATION_COMMAND_PERMISSION_UPDATE = 121
     AUTO_MODERATION_RULE_CREATE = 140
     AUTO_MODERATION_RULE_UPDATE = 141
@@ -99,6 +103,8 @@ class AuditEntry(Struct, frozen=True, gc=False, kw_only=True):
     changes: bytes | None = None
     options: bytes | None = None
     reason: str | None = None
+    private_parent_id: int | None = None
+    """The channel of a private thread that the entry is about. Only its moderators see it."""
 
 
 class AuditEntryObject(Struct, gc=False, kw_only=True):
@@ -136,7 +142,7 @@ class AuditLogObject(Struct, gc=False, kw_only=True):
     integrations: tuple[Any, ...] = ()
     webhooks: tuple[WebhookObject, ...] = ()
     guild_scheduled_events: tuple[Any, ...] = ()
-    threads: tuple[Any, ...] = ()
+    threads: tuple[ThreadObject, ...] = ()
     application_commands: tuple[CommandObject, ...] = ()
     auto_moderation_rules: tuple[RuleObject, ...] = ()
 

@@ -110,6 +110,17 @@ class Channel(Struct, frozen=True, gc=False, kw_only=True):
     default_sort_order: int | None = None
     default_forum_layout: int | None = None
     default_tag_setting: str | None = None
+    archived: bool = False
+    locked: bool = False
+    invitable: bool = True
+    auto_archive_duration: int | None = None
+    archive_changed_ms: int | None = None
+    """The last time at which a thread was created, archived, unarchived or got a new duration."""
+    created_at_ms: int | None = None
+    """A thread from a message is younger than its ID."""
+    name_words: str | None = None
+    """The name of a thread as `threads.searchable` returns it."""
+    applied_tags: tuple[int, ...] = ()
 
     @property
     def is_thread(self) -> bool:
@@ -183,8 +194,7 @@ def channel_object(
     """Return a guild channel for a reply or an event.
 
     The caller gives the ID of the newest message and the time of the newest pin. Events
-    (`in_event`) also have the ID of the member list. No operation creates threads yet; a stored
-    thread is shown as a text channel.
+    (`in_event`) also have the ID of the member list.
     """
     shown = ChannelObject(
         id=str(channel.id),
@@ -205,7 +215,7 @@ def channel_object(
     shown.rate_limit_per_user = channel.rate_limit_per_user
     if not channel.link_previews:
         shown.link_previews = False
-    if in_event and not channel.is_thread:
+    if in_event:
         shown.member_list_id = member_list_id(viewers(channel.overwrites))
     if kind != ChannelType.GUILD_VOICE:
         shown.topic = channel.topic
@@ -370,10 +380,10 @@ class ChannelPatch(ChannelFields, kw_only=True):
     owner: Snowflake | UnsetType = UNSET
     icon: str | UnsetType | None = UNSET
     flags: Bits | UnsetType | None = UNSET
-    archived: Any = UNSET
-    locked: Any = UNSET
-    invitable: Any = UNSET
-    auto_archive_duration: Any = UNSET
+    archived: bool | UnsetType | None = UNSET
+    locked: bool | UnsetType | None = UNSET
+    invitable: bool | UnsetType | None = UNSET
+    auto_archive_duration: ArchiveMinutes | UnsetType | None = UNSET
     applied_tags: Any = UNSET
 
     def values(self) -> dict[str, Any]:

@@ -1,8 +1,10 @@
 """Guilds, and snapshots with everything that a permission check needs."""
 
+from collections.abc import Iterable
 from typing import Annotated
 
 from msgspec import UNSET, Meta, Struct, UnsetType
+from msgspec.structs import replace
 
 from hearth.core.models.automod import AutomodRule
 from hearth.core.models.channels import Channel
@@ -14,6 +16,7 @@ from hearth.core.models.private import Recipient
 from hearth.core.models.raids import IncidentsObject
 from hearth.core.models.roles import Role, RoleObject, role_object
 from hearth.core.models.stickers import Sticker, StickerObject, sticker_object
+from hearth.core.models.threads import Thread
 from hearth.core.models.users import User
 from hearth.core.models.voice import Call, StageInstance, VoiceChannel, VoiceState
 from hearth.core.models.webhooks import Webhook
@@ -90,6 +93,10 @@ class Snapshot(Struct, kw_only=True):
     voice_channels: dict[int, VoiceChannel] = {}
     stages: dict[int, StageInstance] = {}
     calls: dict[int, Call] = {}
+    threads: dict[int, Thread] = {}
+    """The active threads. `channels` has no threads."""
+    archived: dict[int, Thread] = {}
+    """Those archived threads that calls have used in the last minutes."""
     n: int = 0
 
     @property
@@ -97,6 +104,27 @@ class Snapshot(Struct, kw_only=True):
         """The guild, for code that never runs in a private channel."""
         assert self.guild is not None
         return self.guild
+
+    def thread(self, thread_id: int) -> Thread | None:
+        """Return an active thread, or an archived one that is in use."""
+        return self.threads.get(thread_id) or self.archived.get(thread_id)
+
+    def channel(self, channel_id: int) -> Channel | None:
+        """Return a channel, an active thread, or an archived thread that is in use."""
+        found = self.channels.get(channel_id)
+        if found is None and (thread := self.thread(channel_id)) is not None:
+            return thread.channel
+        return found
+
+    def has_joined(self, user_id: int, thread_id: int) -> bool:
+        """Return whether a user is a member of a thread that this snapshot has."""
+        thread = self.thread(thread_id)
+        return thread is not None and user_id in thread.members
+
+    def with_threads(self, threads: Iterable[Thread]) -> "Snapshot":
+        """Return a copy for one read that also has these threads, if their channels exist."""
+        added = {t.channel.id: t for t in threads if t.channel.parent_id in self.channels}
+        return replace(self, archived=added | self.archived)
 
     def sponsors(self) -> dict[int, int]:
         """Return the people at whose rights bots are capped, by the ID of the bot."""

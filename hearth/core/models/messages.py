@@ -35,6 +35,7 @@ from hearth.core.models.interaction_metadata import (
 from hearth.core.models.members import Member, PartialMemberObject, partial_member_json
 from hearth.core.models.reactions import ReactionObject
 from hearth.core.models.stickers import StickerItem, StickerItemObject, sticker_item
+from hearth.core.models.threads import ThreadObject
 from hearth.core.models.users import User, UserObject, user_json, user_object
 from hearth.core.wire import Bits, Form, Nonce, Problem, Snowflake, raw, timestamp
 
@@ -50,8 +51,10 @@ class MessageType(IntEnum):
     CHANNEL_ICON_CHANGE = 5
     CHANNEL_PINNED_MESSAGE = 6
     USER_JOIN = 7
+    THREAD_CREATED = 18
     REPLY = 19
     CHAT_INPUT_COMMAND = 20
+    THREAD_STARTER_MESSAGE = 21
     CONTEXT_MENU_COMMAND = 23
     AUTO_MODERATION_ACTION = 24
     STAGE_START = 27
@@ -74,19 +77,26 @@ WRITTEN = frozenset(
 )
 """Types that people and bots write. All others are system messages, which cannot be edited."""
 
-LASTING = frozenset(range(1, 6))
+LASTING = frozenset({*range(1, 6), MessageType.THREAD_STARTER_MESSAGE})
 """System messages that cannot be deleted (reference, "Message types")."""
+
+_ONLY_POINTING = frozenset({MessageType.CHANNEL_PINNED_MESSAGE, MessageType.THREAD_CREATED})
 
 
 class MessageFlag(IntEnum):
     """Bits of a message's `flags`."""
 
     SUPPRESS_EMBEDS = 1 << 2
+    HAS_THREAD = 1 << 5
     EPHEMERAL = 1 << 6
     LOADING = 1 << 7
     SUPPRESS_NOTIFICATIONS = 1 << 12
     IS_VOICE_MESSAGE = 1 << 13
     IS_COMPONENTS_V2 = 1 << 15
+
+
+HAS_THREAD = int(MessageFlag.HAS_THREAD)
+"""The flag as a plain int, for the paths that every message takes."""
 
 
 class MessageReference(Struct, frozen=True, gc=False, array_like=True):
@@ -156,8 +166,8 @@ class Message(Struct, frozen=True, gc=False, cache_hash=True, array_like=True, k
 
     @property
     def shows_referenced(self) -> bool:
-        """Return whether readers also get the message that this one refers to. Only replies do."""
-        return self.reference is not None and self.type != MessageType.CHANNEL_PINNED_MESSAGE
+        """Return whether readers also get the message that this one refers to."""
+        return self.reference is not None and self.type not in _ONLY_POINTING
 
 
 # Replies
@@ -168,7 +178,7 @@ class MessageReferenceObject(Struct, gc=False, kw_only=True):
 
     type: int
     channel_id: str
-    message_id: str
+    message_id: str | UnsetType
     guild_id: str | UnsetType = UNSET
 
 
@@ -216,6 +226,7 @@ class MessageObject(Struct, gc=False, kw_only=True):
     guild_id: str | UnsetType = UNSET
     member: PartialMemberObject | UnsetType = UNSET
     channel_type: int | UnsetType = UNSET
+    thread: ThreadObject | UnsetType = UNSET
     call: CallRecordObject | UnsetType = UNSET
     webhook_id: str | UnsetType = UNSET
     application_id: str | UnsetType = UNSET
@@ -352,7 +363,7 @@ def _reference_object(reference: MessageReference) -> MessageReferenceObject:
     return MessageReferenceObject(
         type=reference.type,
         channel_id=str(reference.channel_id),
-        message_id=str(reference.message_id),
+        message_id=str(reference.message_id) if reference.message_id else UNSET,
         guild_id=UNSET if reference.guild_id is None else str(reference.guild_id),
     )
 

@@ -122,6 +122,7 @@ LASTING = frozenset(
         "dms_muted",
         "level_mentions",
         "level_nothing",
+        "thread_not_joined",
     }
 )
 """Rules that hold for message after message. Only the last decision of each channel is kept."""

@@ -6,6 +6,7 @@ from typing import Annotated, Literal
 from msgspec import Meta, Struct
 
 from hearth.core.models.messages import MessageObject
+from hearth.core.models.threads import ThreadMemberObject, ThreadObject
 from hearth.core.wire import Form, Problem, Snowflake
 
 Ids = Annotated[list[Snowflake], Meta(max_length=100)]
@@ -80,11 +81,12 @@ class FoundObject(Struct, gc=False, kw_only=True):
     """A page of results, each message in a list of its own. At most 10,000 results are counted.
 
     `doing_deep_historical_index` is true while an upgrade renews the index: some messages are still
-    found by the rules of the earlier version. `threads` and `members` are always empty.
+    found by the rules of the earlier version. `threads` are the threads of the messages, and
+    `members` the caller's memberships in them.
     """
 
     messages: list[tuple[FoundMessageObject]]
     total_results: int
     doing_deep_historical_index: bool = False
-    threads: tuple[()] = ()
-    members: tuple[()] = ()
+    threads: list[ThreadObject] = []
+    members: list[ThreadMemberObject] = []

@@ -47,13 +47,15 @@ class Subscription(Struct, frozen=True, kw_only=True):
     """A change of what is followed. Fields that are left out keep their old value.
 
     `channels` has the ranges of the member list beside each channel. `members` are followed for
-    their presence. `typing` asks for typing events in a large guild. Clients send further keys
-    (activities, threads, member_updates), which have no effect.
+    their presence. `typing` asks for typing events in a large guild. `threads` asks once for
+    THREAD_LIST_SYNC with all active threads. Clients send further keys (activities,
+    member_updates), which have no effect.
     """
 
     channels: Annotated[dict[Snowflake, Ranges], Meta(max_length=MOST_CHANNELS)] | UnsetType = UNSET
     members: Annotated[tuple[Snowflake, ...], Meta(max_length=MOST_MEMBERS)] | UnsetType = UNSET
     typing: bool | UnsetType = UNSET
+    threads: bool | None = None
 
 
 class SubscribeGuild(Subscription, frozen=True, kw_only=True):

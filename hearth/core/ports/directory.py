@@ -26,6 +26,7 @@ from hearth.core.ports.reports import Reports
 from hearth.core.ports.saved import Saved
 from hearth.core.ports.scheduled import Scheduled
 from hearth.core.ports.sign_in import SignIn
+from hearth.core.ports.threads import Threads
 from hearth.core.ports.unread import Unread
 from hearth.core.ports.webhooks import Webhooks
 from hearth.core.ports.welcome import Welcomes
@@ -49,6 +50,7 @@ class Directory(
     Saved,
     Scheduled,
     SignIn,
+    Threads,
     Unread,
     Webhooks,
     Welcomes,
@@ -67,11 +69,12 @@ class Directory(
         - with a guild: everything that belongs to it
         - with a user: tokens, password, memberships, read states and application
         - with a token: the devices that it registered
-        - with a channel: its read states and mentions
+        - with a channel: its threads, read states and mentions
+        - with a member or a thread: the memberships in threads
         - with a `Mention`: every mention of the same message, whatever the target
 
         The caller saves or deletes whatever clients must be told about: roles in members and
-        overwrites, threads of a channel, channels of a category.
+        overwrites, channels of a category.
 
         A `Mention` or `ReadState` is skipped without an error if its channel or user is gone,
         because such rows are written some time after the event.

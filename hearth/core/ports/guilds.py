@@ -96,10 +96,12 @@ class Guilds(Protocol):
         user_id: int | None = None,
         action_type: int | None = None,
         target_id: int | None = None,
+        moderated_ids: Iterable[int] | None = None,
     ) -> list[AuditEntry]:
         """Return up to `limit` entries of a guild's audit log below `before`, the newest first.
 
         With `after` they are the oldest above it, the oldest first. `user_id`, `action_type` and
-        `target_id` select the entries of one actor, one action and one target.
+        `target_id` select the entries of one actor, one action and one target. With
+        `moderated_ids`, entries about private threads count only in these channels.
         """
         ...

@@ -49,5 +49,5 @@ def _event(log: MessageLog, kind: int, channel_id: int, message_id: int) -> Even
         return None
     referenced = None
     if message.reference is not None and message.shows_referenced:
-        referenced = readable(log.get(channel_id, message.reference.message_id))
+        referenced = readable(log.get(message.reference.channel_id, message.reference.message_id))
     return (MessageCreate if kind == Kind.CREATE else MessageUpdate)(message, referenced)

@@ -165,7 +165,8 @@ class ClusterOwner(Owner):
 
     def _follow(self, wire: Wire, key: int, snapshot: Snapshot) -> None:
         super()._follow(wire, key, snapshot)
-        wire.say(Kind.HEADS, _encode([head_of(self._world.log, i) for i in snapshot.channels]))
+        ids = (*snapshot.channels, *snapshot.threads, *snapshot.archived)
+        wire.say(Kind.HEADS, _encode([head_of(self._world.log, i) for i in ids]))
 
     def _gone(self, wire: Wire) -> None:
         self.workers.pop(wire, None)

@@ -5,10 +5,12 @@ from collections.abc import Iterable, Mapping, Sequence
 import msgspec
 
 from hearth.core.events.base import CONTENT, EVERYTHING, Event
+from hearth.core.events.guilds import AuditLogEntryCreate
 from hearth.core.events.presence import TypingStart
 from hearth.core.events.social import FriendPresence
 from hearth.core.models.guilds import Snapshot
 from hearth.core.permissions import resolve
+from hearth.core.thread_access import moderates
 from hearth.net.gateway.arrivals import Arrivals
 from hearth.net.gateway.codec import Payload
 from hearth.net.gateway.cohorts import GuildSessions
@@ -16,6 +18,7 @@ from hearth.net.gateway.followed import LARGE
 from hearth.net.gateway.pump import Pump
 from hearth.net.gateway.session import Session
 from hearth.net.gateway.subscriptions import Subscriptions
+from hearth.net.gateway.threads import ThreadAudience
 from hearth.world.world import Home, World
 
 _encode = msgspec.json.Encoder().encode
@@ -45,6 +48,7 @@ class Audience:
         self._of_user = of_user
         self._arrivals = arrivals
         self._subscriptions = subscriptions
+        self.threads = ThreadAudience(pump.tell, of_user)
 
     def tell_user(
         self, event: Event, home: Home | None, sessions: Sequence[Session] | None = None
@@ -84,7 +88,7 @@ class Audience:
         if event.needs or event.small:
             self._tell_some(event, home, guild, snapshot)
             return
-        cohorts = guild.hearing(event)
+        cohorts = guild.hearing(event) or self.threads.hearing(event, snapshot, guild)
         full: Payload | None = None
         dirty = self._pump.dirty
         if not event.content:
@@ -127,7 +131,7 @@ class Audience:
         """Tell the sessions with a permission; or in a large guild, bots and the event's user."""
         large = len(snapshot.members) > LARGE
         typing = self._subscriptions.typing(home.key) if isinstance(event, TypingStart) else ()
-        cohorts = guild.hearing(event)
+        cohorts = guild.hearing(event) or self.threads.hearing(event, snapshot, guild)
         if event.needs or not large:
             sessions = [session for cohort in cohorts for session in cohort.sessions]
         else:
@@ -135,13 +139,14 @@ class Audience:
             sessions = [session for cohort in cohorts for session in cohort.bots]
             own = () if event.to_others else self._of_user.get(event.user_id, ())
             for session in dict.fromkeys((*own, *typing)) if typing else own:
-                if session.wants_all and session.cohort(home.key) in cohorts:
+                if session.wants_all and any(session in each.sessions for each in cohorts):
                     sessions.append(session)
         if not sessions:
             return
         payload: Payload | None = None
         wall_ms = self._world.wall_ms()
-        channel = None if event.to == "guild" else snapshot.channels.get(event.channel_id)
+        channel = None if event.to == "guild" else snapshot.channel(event.channel_id)
+        private = event.entry.private_parent_id if isinstance(event, AuditLogEntryCreate) else None
         for session in sessions:
             if not session.intents & event.intent and not (
                 event.own and session.user_id == event.user_id
@@ -152,6 +157,8 @@ class Audience:
                 if member is None:
                     continue
                 if not resolve(snapshot, member, channel, wall_ms) & event.needs:
+                    continue
+                if private and not moderates(snapshot, member, snapshot.channels.get(private)):
                     continue
             elif event.to_others and session.user_id == event.user_id and not session.wants_all:
                 continue

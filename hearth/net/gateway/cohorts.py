@@ -103,7 +103,8 @@ class GuildSessions:
         """Return the cohorts that see a channel. The answer is kept until something changes."""
         cohorts = self._by_channel.get(channel_id)
         if cohorts is None:
-            bit = self.views.bit(channel_id)
+            if not (bit := self.views.bit(channel_id)):
+                return []  # Perhaps a thread, which `threads.py` knows.
             cohorts = [cohort for cohort in self.cohorts.values() if cohort.sight & bit]
             self._by_channel[channel_id] = cohorts
         return cohorts
@@ -112,7 +113,8 @@ class GuildSessions:
         """Return the cohorts with access to the messages of a channel, kept like `seeing`."""
         cohorts = self._by_messages.get(channel_id)
         if cohorts is None:
-            bit = self.views.bit(channel_id)
+            if not (bit := self.views.bit(channel_id)):
+                return []  # Perhaps a thread, which `threads.py` knows.
             cohorts = [cohort for cohort in self.cohorts.values() if cohort.messages & bit]
             self._by_messages[channel_id] = cohorts
         return cohorts

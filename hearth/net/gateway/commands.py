@@ -159,7 +159,10 @@ async def _ask(
         for chunk in ready.chunks(session, home, value):
             hub.tell(session, chunk)
     elif isinstance(value, Subscription):
-        hub.subscriptions.follow(session, int(params["guild_id"]), value)
+        guild_id = int(params["guild_id"])
+        hub.subscriptions.follow(session, guild_id, value)
+        if value.threads and session.cohort(guild_id) is not None:
+            hub.audience.threads.sync([session], hub.world.homes[guild_id], None)
     elif op == CALL_CONNECT:
         if value is not None:
             hub.tell(session, Payload("CALL_CREATE", _encode(value)))

@@ -52,10 +52,7 @@ def common_parts(home: Home, visible: Sequence[int]) -> dict[str, Any]:
     seen = set(visible)
     parts: dict[str, Any] = {
         **msgspec.to_builtins(guild_object(snapshot)),
-        "channels": [
-            channel_object(*each, in_event=True) for each in channels if not each[0].is_thread
-        ],
-        "threads": [channel_object(*each) for each in channels if each[0].is_thread],
+        "channels": [channel_object(*each, in_event=True) for each in channels],
         "stage_instances": [
             stage_object(stage) for stage in snapshot.stages.values() if stage.channel_id in seen
         ],

@@ -289,8 +289,7 @@ class Followed:
             sees = sight(views, member.roles, member.user_id)
             lists: dict[str, list[Window]] = {}
             for channel_id, windows in wish.channels.items():
-                # Threads have no member lists.
-                if sees & views.bit(channel_id) and not snapshot.channels[channel_id].is_thread:
+                if sees & views.bit(channel_id):
                     key = keys.get(channel_id)
                     if key is None:
                         key = viewers(snapshot.channels[channel_id].overwrites)

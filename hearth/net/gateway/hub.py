@@ -15,6 +15,7 @@ from hearth.core.events.guilds import (
     GuildMemberRemove,
     Removal,
 )
+from hearth.core.events.threads import ThreadEvent
 from hearth.core.events.users import AuthSessionChange
 from hearth.core.events.voice import VoiceServerUpdate, VoiceStateUpdate
 from hearth.core.models.guilds import Snapshot
@@ -213,6 +214,8 @@ class Hub:
                 self.audience.tell_recipients(event, home, home.snapshot)
             elif guild is not None and isinstance(event, VoiceStateUpdate):
                 self.voices.tell_guild(event, home, guild)
+            elif guild is not None and isinstance(event, ThreadEvent):
+                self.audience.threads.tell(event, home, guild)
             elif guild is not None:
                 self.audience.tell_guild(event, home, guild)
         self.subscriptions.note(commit)
@@ -250,6 +253,8 @@ class Hub:
             if snapshot.voice_states:
                 self.audience.send_all(sessions, voices_in(snapshot, lost, gone=True), home)
             self.audience.send_all(sessions, events, home)
+            if gained and snapshot.threads:
+                self.audience.threads.sync(sessions, home, gained)
             if snapshot.voice_states:
                 self.audience.send_all(sessions, voices_in(snapshot, gained, gone=False), home)
 

@@ -11,6 +11,7 @@ from typing import Any
 
 import msgspec
 from msgspec import Struct
+from msgspec.structs import replace
 
 from hearth.actions.people.acks import unread
 from hearth.actions.people.gateway import presence_of
@@ -24,6 +25,7 @@ from hearth.core.models.settings import NotificationSettingsObject, Personal, Re
 from hearth.core.models.social import relationship_object
 from hearth.core.models.users import PrivateUserObject, user_object
 from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.thread_access import visible_threads
 from hearth.net.gateway.codec import Payload
 from hearth.net.gateway.session import Deferred, Session
 from hearth.world.gate import call
@@ -158,14 +160,26 @@ def _in_sight(
 ) -> list[ReadStateObject]:
     """Return the read markers of channels whose messages the person can read.
 
-    A mention of everyone also counts for members who cannot read it.
+    A mention of everyone also counts for members who cannot read it. In a thread, mentions
+    count for its members only. Archived threads have no markers here.
     """
     seen = {each.id for each in private}
     for home in homes:
         cohort = session.cohort(home.key)
         if home.views is not None and cohort is not None:
             seen.update(map(str, home.views.ids(cohort.messages)))
-    return [each for each in mine.read_states if each.id in seen]
+    found = [each for each in mine.read_states if each.id in seen]
+    others = {int(each.id): each for each in mine.read_states if each.id not in seen}
+    for snapshot in (home.snapshot for home in homes if others):
+        member = None if snapshot is None else snapshot.members.get(session.user_id)
+        if snapshot is None or member is None:
+            continue
+        threads = [snapshot.threads[id] for id in others if id in snapshot.threads]
+        for thread in visible_threads(snapshot, member, threads):
+            state = others[thread.channel.id]
+            joined = session.user_id in thread.members
+            found.append(state if joined else replace(state, mention_count=0))
+    return found
 
 
 def _versioned(entries: list[Any], version: int, versioned: bool) -> Any:

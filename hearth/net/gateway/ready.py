@@ -26,6 +26,7 @@ from hearth.net.gateway.conversation import Identify
 from hearth.net.gateway.followed import LARGE
 from hearth.net.gateway.mine import Mine
 from hearth.net.gateway.session import Deferred, Session
+from hearth.net.gateway.threads import first_threads
 from hearth.world.home import Home
 from hearth.world.world import World
 
@@ -175,6 +176,7 @@ def guild_object_for(session: Session, home: Home) -> dict[str, Any]:
         ],
         members=[member_object(member, home.user(member.user_id)) for member in members],
         presences=presences,
+        threads=first_threads(session, home),
         guild_scheduled_events=[],
         soundboard_sounds=[],
     )

@@ -100,6 +100,9 @@ class Copies:
         ours = _after(home.snapshot, held)
         if any(getattr(ours, name) != getattr(theirs, name) for name in _STORED):
             return None
+        if _stored_threads(ours) != _stored_threads(theirs):
+            return None
+        home.snapshot.archived = theirs.archived  # Each owner loads its own.
         return held[0].n - 1 if held else theirs.n
 
     def _go_on(self, home: Home, n: int | None) -> None:
@@ -112,6 +115,11 @@ class Copies:
         else:
             home.n = n
             home.doubt()  # The old owner may have stored messages without telling them.
+
+
+def _stored_threads(snapshot: Snapshot) -> dict[int, object]:
+    """Return the active threads without their counters, which the next message corrects."""
+    return {id: (each.channel, each.members) for id, each in snapshot.threads.items()}
 
 
 def _after(snapshot: Snapshot, commits: Iterable[Commit]) -> Snapshot:

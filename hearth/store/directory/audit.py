@@ -1,10 +1,12 @@
 """Audit log entries in SQL."""
 
+from collections.abc import Iterable
+
 from hearth.core.ids import MAX_ID
 from hearth.core.models.audit import AuditEntry
 from hearth.store.directory.queries import Queries
 from hearth.store.directory.tables import Table
-from hearth.store.sql.database import Value
+from hearth.store.sql.database import Connection, Value
 
 AUDIT_LOG = Table(AuditEntry, "audit_log", ids=["id"], json=["changes", "options"])
 
@@ -22,6 +24,7 @@ class AuditQueries(Queries):
         user_id: int | None = None,
         action_type: int | None = None,
         target_id: int | None = None,
+        moderated_ids: Iterable[int] | None = None,
     ) -> list[AuditEntry]:
         where = "WHERE guild_id = ? AND id < ? AND id > ?"
         parameters: list[Value] = [
@@ -35,5 +38,14 @@ class AuditQueries(Queries):
                 where += f" AND {column} = ?"
                 parameters.append(value)
         order = "DESC" if after is None else "ASC"
-        rest = f"{where} ORDER BY id {order} LIMIT ?"
-        return await self._many(AUDIT_LOG, rest, *parameters, limit)
+
+        def read(connection: Connection) -> list[AuditEntry]:
+            condition, values = where, parameters
+            if moderated_ids is not None:
+                is_moderated, ids = connection.among("private_parent_id", moderated_ids)
+                condition += f" AND (private_parent_id IS NULL OR {is_moderated})"
+                values = [*parameters, ids]
+            rest = f"{condition} ORDER BY id {order} LIMIT ?"
+            return AUDIT_LOG.many(connection, rest, [*values, limit])
+
+        return await self._database.read(read)

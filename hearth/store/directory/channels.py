@@ -1,10 +1,28 @@
 """Channels and threads in SQL."""
 
+from collections.abc import Sequence
+
+from msgspec import Struct
+
 from hearth.core.models.channels import Channel
 from hearth.store.directory.queries import Queries
 from hearth.store.directory.tables import Table
+from hearth.store.sql.database import Connection
 
-CHANNELS = Table(Channel, "channels", ids=["id"])
+IS_THREAD = "type BETWEEN 10 AND 12"
+
+
+class _Channels(Table[Channel]):
+    """The table of channels. A deleted channel takes its threads along."""
+
+    def delete(self, connection: Connection, structs: Sequence[Struct]) -> None:
+        super().delete(connection, structs)
+        ids = [each.id for each in structs if isinstance(each, Channel)]
+        condition, parents = connection.among("parent_id", ids)
+        connection.execute(f"DELETE FROM channels WHERE {condition} AND {IS_THREAD}", (parents,))  # noqa: S608
+
+
+CHANNELS = _Channels(Channel, "channels", ids=["id"])
 
 
 class ChannelQueries(Queries):

@@ -39,6 +39,7 @@ from hearth.store.directory.scheduled import ScheduledQueries
 from hearth.store.directory.sign_in import SignInQueries
 from hearth.store.directory.social import SocialQueries
 from hearth.store.directory.stickers import StickerQueries
+from hearth.store.directory.threads import ThreadQueries
 from hearth.store.directory.users import UserQueries
 from hearth.store.directory.webhooks import WebhookQueries
 from hearth.store.directory.welcome import WelcomeQueries
@@ -78,6 +79,7 @@ class SqlDirectory(
     SignInQueries,
     SocialQueries,
     StickerQueries,
+    ThreadQueries,
     UserQueries,
     WebhookQueries,
     WelcomeQueries,

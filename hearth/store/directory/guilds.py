@@ -3,7 +3,6 @@
 from typing import TypeVar
 
 from hearth.core.models.automod import AutomodRule
-from hearth.core.models.channels import Channel
 from hearth.core.models.emojis import Emoji
 from hearth.core.models.guilds import Guild, Snapshot
 from hearth.core.models.roles import Role
@@ -17,12 +16,13 @@ from hearth.store.directory.queries import Queries
 from hearth.store.directory.roles import ROLES
 from hearth.store.directory.stickers import STICKERS
 from hearth.store.directory.tables import Table
+from hearth.store.directory.threads import with_parts
 from hearth.store.directory.webhooks import WEBHOOKS
 from hearth.store.sql.database import Connection
 
 GUILDS = Table(Guild, "guilds", ids=["id"])
 
-Part = TypeVar("Part", AutomodRule, Channel, Role, Emoji, Sticker)
+Part = TypeVar("Part", AutomodRule, Role, Emoji, Sticker)
 
 
 def snapshot(connection: Connection, guild_id: int) -> Snapshot | None:
@@ -38,9 +38,13 @@ def snapshot(connection: Connection, guild_id: int) -> Snapshot | None:
     members, users = of_guild(connection, guild_id)
     webhooks = WEBHOOKS.few(connection, "WHERE guild_id = ? ORDER BY id", (guild_id,))
     integrations = INTEGRATIONS.few(connection, "WHERE guild_id = ? ORDER BY bot_id", (guild_id,))
+    rows = CHANNELS.many(connection, "WHERE guild_id = ? AND archived = 0 ORDER BY id", (guild_id,))
+    channels = {row.id: row for row in rows if not row.is_thread}
+    active = [row for row in rows if row.is_thread and row.parent_id in channels]
     return Snapshot(
         guild=guild,
-        channels=parts(CHANNELS),
+        channels=channels,
+        threads={each.channel.id: each for each in with_parts(connection, active)},
         roles=parts(ROLES),
         members=members,
         users=users,

@@ -14,7 +14,7 @@ _TOTALS = ", ".join(
         "count(*) FROM users WHERE bot = 0",
         "count(*) FROM users WHERE bot = 1",
         "count(*) FROM guilds",
-        "count(*) FROM channels",
+        "count(*) FROM channels WHERE type NOT BETWEEN 10 AND 12",
         "count(*) FROM members",
         "count(*) FROM invites",
         "count(*) FROM bans",
@@ -51,7 +51,8 @@ class OverviewQueries(Queries):
             "g.name",
             "g.owner_id",
             "(SELECT count(*) FROM members m WHERE m.guild_id = g.id)",
-            "(SELECT count(*) FROM channels c WHERE c.guild_id = g.id)",
+            "(SELECT count(*) FROM channels c WHERE c.guild_id = g.id AND c.archived = 0"
+            " AND c.type NOT BETWEEN 10 AND 12)",
             f"(SELECT count(*) {_FILES})",
             f"(SELECT coalesce(sum(a.size), 0) {_FILES})",
         ]

@@ -57,6 +57,7 @@ from hearth.store.directory.social import (
 )
 from hearth.store.directory.stickers import STICKERS
 from hearth.store.directory.tables import Table
+from hearth.store.directory.threads import THREAD_COUNTS, THREAD_MEMBERS
 from hearth.store.directory.users import USERS
 from hearth.store.directory.webhooks import WEBHOOK_USES, WEBHOOKS
 from hearth.store.directory.welcome import WELCOME_TABLES
@@ -83,6 +84,8 @@ TABLES: tuple[Table[Any], ...] = (
     CHANNELS,
     ROLES,
     MEMBERS,
+    THREAD_MEMBERS,
+    THREAD_COUNTS,
     COMMANDS,
     COMMAND_PERMISSIONS,
     AUDIT_LOG,

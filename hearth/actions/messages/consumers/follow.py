@@ -42,6 +42,13 @@ Derive = Callable[[World, list[JournalRow]], Awaitable[tuple[list[Noun], list[No
 
 async def follow(world: World, name: str, derive: Derive) -> None:
     """Follow the journal until cancelled."""
+    await keep_taking(world, name, lambda: _take(world, name, derive))
+
+
+async def keep_taking(
+    world: World, name: str, take: Callable[[], Awaitable[tuple[int, bool]]]
+) -> None:
+    """Call `take` for new rows until cancelled. It returns their number, and whether more wait."""
     woken = asyncio.Event()
     world.logged_hooks.append(woken.set)
     pause = PAUSE_S
@@ -51,7 +58,7 @@ async def follow(world: World, name: str, derive: Derive) -> None:
             more = True
             while more:
                 begun = time.monotonic()
-                _, more = await _take(world, name, derive)
+                _, more = await take()
                 if more:
                     await rest(begun)
             pause = PAUSE_S

@@ -1,10 +1,11 @@
 """Stores mentions, and marks channels as read for the authors of new messages.
 
-Rows are keyed by message, so processing a message again after a crash changes nothing.
+Rows are keyed by message, so processing a message again after a crash changes nothing. The
+counters of threads are stored along with them.
 """
 
-from hearth.actions.messages.consumers.follow import follow, messages_at, places_of
-from hearth.actions.messages.consumers.follow import step as follow_step
+from hearth.actions.messages.consumers import thread_counts
+from hearth.actions.messages.consumers.follow import keep_taking, messages_at, next_rows, places_of
 from hearth.core.commits import Noun
 from hearth.core.models.mentions import Mention
 from hearth.core.models.messages import WRITTEN, Message
@@ -22,7 +23,7 @@ async def run(world: World) -> None:
         world.counting.due = True
 
     world.logged_hooks.append(note)
-    await follow(world, NAME, derive)
+    await keep_taking(world, NAME, lambda: _in_turn(world))
 
 
 async def catch_up(world: World) -> None:
@@ -35,12 +36,28 @@ async def catch_up(world: World) -> None:
     async with counting.turn:
         if counting.due:
             counting.due = False
-            await step(world)
+            await _count(world)
 
 
 async def step(world: World) -> int:
     """Process the next rows of the journal; return their number."""
-    return await follow_step(world, NAME, derive)
+    return (await _in_turn(world))[0]
+
+
+async def _in_turn(world: World) -> tuple[int, bool]:
+    async with world.counting.turn:
+        return await _count(world)
+
+
+async def _count(world: World) -> tuple[int, bool]:
+    """Process rows; return their number and whether there are more. The caller has the turn."""
+    rows, more = await next_rows(world, await world.directory.cursor(NAME))
+    if rows:
+        save, delete = await derive(world, rows)
+        counts = await thread_counts.counted(world, rows)
+        await world.directory.consume(NAME, rows[-1].n, [*save, *counts], delete)
+        await thread_counts.publish(world, counts)
+    return len(rows), more
 
 
 async def derive(world: World, rows: list[JournalRow]) -> tuple[list[Noun], list[Noun]]:

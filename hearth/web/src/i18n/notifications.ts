@@ -118,6 +118,7 @@ export const notifications = texts("notifications", {
       quiet_hours: "You have quiet hours until {until}.",
       level_nothing: "You turned off notifications for this channel or community.",
       level_mentions: "You only get mentions here.",
+      thread_not_joined: "You haven't joined this thread.",
       roles_suppressed: "You ignore mentions of roles here.",
       everyone_suppressed: "You ignore @everyone and @here in this community.",
       channel_muted: "You muted the channel.",

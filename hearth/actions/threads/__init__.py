@@ -1,0 +1,1 @@
+"""Threads: starting, changing and listing them, and their members."""

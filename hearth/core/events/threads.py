@@ -1,0 +1,141 @@
+"""Events of threads and their members (Discord topics "Gateway events" and "Threads")."""
+
+from typing import Any
+
+from hearth.core.events.base import Context, Event, Intent, event, guild_id_of
+from hearth.core.models.channels import Channel
+from hearth.core.models.members import member_object
+from hearth.core.models.threads import (
+    MOST_COUNTED_MEMBERS,
+    Thread,
+    ThreadMember,
+    ThreadMemberObject,
+    ThreadObject,
+    own_memberships,
+    thread_member_object,
+    thread_object,
+)
+
+
+def shown_thread(at: Context, thread: Thread, reader_id: int = 0) -> ThreadObject:
+    """Return a thread with its newest message and pin, and with the reader's member object."""
+    thread_id = thread.channel.id
+    return thread_object(thread, at.last_id(thread_id), at.last_pin_ms(thread_id), reader_id)
+
+
+class ThreadEvent(Event):
+    """An event for those who see a thread. `net/gateway/threads.py` delivers it."""
+
+    thread_id: int
+
+    @property
+    def channel_id(self) -> int:
+        return self.thread_id
+
+    def thread(self, at: Context) -> Thread:
+        """Return the thread after the commit."""
+        found = None if at.snapshot is None else at.snapshot.thread(self.thread_id)
+        assert found is not None
+        return found
+
+
+@event("THREAD_CREATE", intent=Intent.GUILDS, to="channel")
+class ThreadCreate(ThreadEvent):
+    """A thread was created, or the user was added to a thread. Its members get `member`."""
+
+    newly_created: bool = True
+    reader_id: int = 0
+
+    def data(self, at: Context) -> Any:
+        shown = shown_thread(at, self.thread(at), self.reader_id)
+        if self.newly_created:
+            shown.newly_created = True
+        return shown
+
+
+@event("THREAD_UPDATE", intent=Intent.GUILDS, to="channel")
+class ThreadUpdate(ThreadEvent):
+    """A thread's settings changed, or it was archived or unarchived. Counters send no event."""
+
+    unarchived: bool = False
+
+    def data(self, at: Context) -> Any:
+        return shown_thread(at, self.thread(at))
+
+
+@event("THREAD_DELETE", intent=Intent.GUILDS, to="channel")
+class ThreadDelete(ThreadEvent):
+    """A thread was deleted, or a person was removed from a private thread."""
+
+    channel: Channel
+    members: tuple[ThreadMember, ...] = ()
+
+    def data(self, at: Context) -> Any:
+        channel = self.channel
+        return {
+            "id": str(channel.id),
+            "guild_id": str(channel.guild_id),
+            "parent_id": str(channel.parent_id),
+            "type": channel.type,
+        }
+
+
+@event("THREAD_MEMBERS_UPDATE", intent=Intent.GUILD_MEMBERS, to="channel", own=True)
+class ThreadMembersUpdate(ThreadEvent):
+    """Users joined or left a thread. `founding` ones joined together with its creation."""
+
+    added: tuple[int, ...] = ()
+    removed: tuple[int, ...] = ()
+    founding: bool = False
+
+    def data(self, at: Context) -> Any:
+        members = self.thread(at).members
+        d: dict[str, Any] = {
+            "id": str(self.thread_id),
+            "guild_id": str(guild_id_of(at)),
+            "member_count": min(len(members), MOST_COUNTED_MEMBERS),
+        }
+        if self.added:
+            d["added_members"] = [_added(at, members[user_id]) for user_id in self.added]
+        if self.removed:
+            d["removed_member_ids"] = [str(user_id) for user_id in self.removed]
+        return d
+
+
+def _added(at: Context, joined: ThreadMember) -> ThreadMemberObject:
+    assert at.snapshot is not None
+    shown, user_id = thread_member_object(joined), joined.user_id
+    shown.member = member_object(at.snapshot.members[user_id], at.user(user_id))
+    shown.presence = None
+    return shown
+
+
+@event("THREAD_MEMBER_UPDATE", intent=Intent.GUILDS, to="user")
+class ThreadMemberUpdate(Event):
+    """A thread that the user has joined was unarchived."""
+
+    member: ThreadMember
+
+    def data(self, at: Context) -> Any:
+        shown = thread_member_object(self.member)
+        shown.guild_id = str(self.member.guild_id)
+        return shown
+
+
+@event("THREAD_LIST_SYNC", intent=Intent.GUILDS, to="user")
+class ThreadListSync(Event):
+    """The user has gained channels with active threads, or a person's client asked for all."""
+
+    user: int
+    threads: list[Thread]
+    channel_ids: list[int] | None = None
+
+    def data(self, at: Context) -> Any:
+        d: dict[str, Any] = {
+            "guild_id": str(guild_id_of(at)),
+            "threads": [shown_thread(at, each) for each in self.threads],
+            "members": own_memberships(self.threads, self.user),
+        }
+        if self.channel_ids is not None:
+            d["channel_ids"] = [str(channel_id) for channel_id in self.channel_ids]
+        return d

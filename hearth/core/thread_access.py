@@ -1,0 +1,67 @@
+"""The answer to "may this member read it?" for channels and threads alike.
+
+An archived thread is in a snapshot only while it is in use. `ArchivedThreads.including` returns a
+snapshot that has the archived threads of some IDs.
+"""
+
+from collections.abc import Iterable
+
+from hearth.core.models.channels import Channel, ChannelType
+from hearth.core.models.guilds import Snapshot
+from hearth.core.models.members import Member
+from hearth.core.models.threads import Thread
+from hearth.core.permissions import P, has_message_access, resolve
+
+_NO_TIMEOUT_MS = 1 << 63
+"""A time at which every timeout is over. A timeout hides nothing."""
+
+_PRIVATE = int(ChannelType.PRIVATE_THREAD)
+
+
+def may_read(snapshot: Snapshot, user_id: int, channel_id: int) -> bool:
+    """Return whether a user has access to the messages of a channel or thread of this snapshot."""
+    member, channel = snapshot.members.get(user_id), snapshot.channel(channel_id)
+    if member is None or channel is None:
+        return False
+    bits = resolve(snapshot, member, channel, _NO_TIMEOUT_MS)
+    return has_message_access(snapshot, member, channel, bits)
+
+
+def sees(snapshot: Snapshot, member: Member, channel: Channel) -> bool:
+    """Return whether a member sees a channel or thread."""
+    return bool(resolve(snapshot, member, channel, _NO_TIMEOUT_MS) & P.VIEW_CHANNEL)
+
+
+def moderates(snapshot: Snapshot, member: Member, parent: Channel | None) -> bool:
+    """Return whether a member sees all private threads of a channel.
+
+    Only administrators see what is left of the private threads of a deleted channel (None).
+    """
+    if parent is None:
+        return bool(resolve(snapshot, member, None, _NO_TIMEOUT_MS) & P.ADMINISTRATOR)
+    # A thread without members is visible by MANAGE_THREADS alone.
+    probe = Channel(id=0, guild_id=parent.guild_id, type=_PRIVATE, name="", parent_id=parent.id)
+    return sees(snapshot, member, probe)
+
+
+def moderated_channels(snapshot: Snapshot, member: Member) -> list[int] | None:
+    """Return the channels whose private threads a member sees, or None for an administrator."""
+    if moderates(snapshot, member, None):
+        return None
+    return [each.id for each in snapshot.channels.values() if moderates(snapshot, member, each)]
+
+
+def visible_threads(snapshot: Snapshot, member: Member, threads: Iterable[Thread]) -> list[Thread]:
+    """Return those of the snapshot's `threads` that a member sees."""
+    found: list[Thread] = []
+    # Threads of one channel differ only in whether they are private, and whether the member is in.
+    known: dict[tuple[int | None, bool], bool] = {}
+    capped = member.user_id in snapshot.sponsors()
+    for thread in threads:
+        channel = thread.channel
+        key = channel.parent_id, channel.type == _PRIVATE and member.user_id not in thread.members
+        if capped or key not in known:
+            known[key] = sees(snapshot, member, channel)
+        if known[key]:
+            found.append(thread)
+    return found
