@@ -16,7 +16,7 @@ from hearth.core import errors
 from hearth.core.errors import FEATURE_DISABLED, Error, Refused
 from hearth.core.operations import DEFAULT_RATE, UNSUPPORTED, Operation
 from hearth.core.permissions import P
-from hearth.world.scopes import AsBot, InChannel, InGuild, Open, Scope, SignedIn
+from hearth.world.scopes import AsBot, InGuild, Open, Scope, SignedIn
 
 REFUSED: dict[str, Error] = {}
 """The error of each unsupported operation that has no empty answer."""
@@ -115,9 +115,6 @@ _give(
     """,
 )
 _give(
-    {"items": []}, InGuild, "list_guild_soundboard_sounds GET /guilds/{guild_id}/soundboard-sounds"
-)
-_give(
     [],
     InGuild,
     """
@@ -130,12 +127,6 @@ _give(
     InGuild,
     "get_guild_widget_settings GET /guilds/{guild_id}/widget",
     P.MANAGE_GUILD,
-)
-_give(
-    {"users": []},
-    InChannel,
-    "get_answer_voters GET /channels/{channel_id}/polls/{message_id}/answers/{answer_id}",
-    P.READ_MESSAGE_HISTORY,
 )
 
 # Objects that do not exist: their IDs are unknown
@@ -150,15 +141,6 @@ _refuse(
     """,
 )
 _refuse(errors.UNKNOWN_STICKER_PACK, SignedIn, "get_sticker_pack GET /sticker-packs/{pack_id}")
-_refuse(
-    errors.UNKNOWN_SOUND,
-    InGuild,
-    """
-    get_guild_soundboard_sound GET /guilds/{guild_id}/soundboard-sounds/{sound_id}
-    update_guild_soundboard_sound PATCH /guilds/{guild_id}/soundboard-sounds/{sound_id}
-    delete_guild_soundboard_sound DELETE /guilds/{guild_id}/soundboard-sounds/{sound_id}
-    """,
-)
 _refuse(
     errors.UNKNOWN_SCHEDULED_EVENT,
     InGuild,
@@ -272,18 +254,7 @@ _refuse(
     preview_prune_guild GET /guilds/{guild_id}/prune
     prune_guild POST /guilds/{guild_id}/prune
     create_guild_scheduled_event POST /guilds/{guild_id}/scheduled-events
-    create_guild_soundboard_sound POST /guilds/{guild_id}/soundboard-sounds
     create_guild_template POST /guilds/{guild_id}/templates
     update_guild_widget_settings PATCH /guilds/{guild_id}/widget
-    """,
-)
-_refuse(
-    FEATURE_DISABLED,
-    InChannel,
-    """
-    follow_channel POST /channels/{channel_id}/followers
-    crosspost_message POST /channels/{channel_id}/messages/{message_id}/crosspost
-    poll_expire POST /channels/{channel_id}/polls/{message_id}/expire
-    send_soundboard_sound POST /channels/{channel_id}/send-soundboard-sound
     """,
 )

@@ -26,6 +26,7 @@ from hearth.core.models.accounts import (
     SecondFactor,
     TokenUse,
 )
+from hearth.core.models.announcements import Crosspost
 from hearth.core.models.application_emojis import ApplicationEmoji
 from hearth.core.models.assets import Asset
 from hearth.core.models.attachments import PendingUpload, StoredFile
@@ -48,6 +49,7 @@ from hearth.core.models.mentions import Mention
 from hearth.core.models.notifying import Decisions
 from hearth.core.models.oauth import AccessToken, Authorization, AuthorizationCode, SigningKey
 from hearth.core.models.operators import Alert, OperatorEntry
+from hearth.core.models.polls import OpenPoll
 from hearth.core.models.presence import Presence, frugal
 from hearth.core.models.private import Recipient, as_member
 from hearth.core.models.reports import Appeal, Report
@@ -63,6 +65,7 @@ from hearth.core.models.settings import (
 )
 from hearth.core.models.sign_in import Identity, Passkey, UsedChallenge
 from hearth.core.models.social import Note, Relationship
+from hearth.core.models.sounds import Sound
 from hearth.core.models.stickers import Sticker
 from hearth.core.models.threads import ThreadCount, ThreadMember
 from hearth.core.models.users import Application, Credential, ReadState, Token, User
@@ -110,6 +113,9 @@ Noun = (
     | Emoji
     | EmojiImage
     | Sticker
+    | Sound
+    | OpenPoll
+    | Crosspost
     | Webhook
     | WebhookUse
     | Ban
@@ -214,6 +220,7 @@ IN_SNAPSHOT: dict[type[Any], tuple[str, str]] = {
     Emoji: ("emojis", "id"),
     Sticker: ("stickers", "id"),
     AutomodRule: ("automod_rules", "id"),
+    Sound: ("sounds", "id"),
     Webhook: ("webhooks", "id"),
     VoiceState: ("voice_states", "user_id"),
     VoiceChannel: ("voice_channels", "channel_id"),

@@ -37,24 +37,8 @@ _EVENTS = "events go through the gateway"
 _FORUMS = "forum and media channels come with threads"
 
 ROWS: tuple[Deferred, ...] = (
-    Deferred("create_message", "poll", "community", "there are no polls yet"),
-    *(
-        Deferred(operation, "poll", "community", "there are no polls yet")
-        for operation in (
-            "execute_webhook",
-            "update_webhook_message",
-            "update_original_webhook_message",
-        )
-    ),
     Deferred("execute_webhook", "applied_tags", "community", _FORUMS),
     Deferred("create_message", "shared_client_theme", "client", "themes belong to the client"),
-    Deferred(
-        "create_message",
-        "message_reference.type",
-        "community",
-        "forwards come with message snapshots",
-        values=(1,),
-    ),
     Deferred("update_channel", "applied_tags", "community", _FORUMS),
     *(
         row

@@ -1,4 +1,4 @@
-"""Every error that Hearth answers with, by code.
+"""The errors that Hearth answers with, by code. `ROWS` has all of them.
 
 Codes and texts are those of Discord's reference ("Opcodes and status codes"), because libraries
 act on the codes and show the texts. `remedy` says in `docs/errors.md` what to do.
@@ -6,6 +6,7 @@ act on the codes and show the texts. `remedy` says in `docs/errors.md` what to d
 
 from collections.abc import Mapping
 
+from hearth.core import account_errors
 from hearth.core.refused import Error as Error
 from hearth.core.refused import Refused as Refused
 from hearth.core.refused import form_errors as form_errors
@@ -42,6 +43,9 @@ UNKNOWN_JOIN_REQUEST = Error(
     0, 404, "Unknown Join Request", "It was decided, changed or withdrawn."
 )
 NOT_INVITED = Error(0, 403, "This invite is for other people", "Ask for an invite of your own.")
+WEBHOOK_WITHOUT_TOKEN = Error(
+    0, 400, "This webhook has no token", "Choose a webhook that follows no channel."
+)
 METHOD_NOT_ALLOWED = Error(
     0, 405, "405: Method Not Allowed", "Use another method: the path exists, but not with this one."
 )
@@ -137,7 +141,7 @@ UNKNOWN_STAGE_INSTANCE = Error(
 UNKNOWN_SCHEDULED_EVENT = Error(
     10070, 404, "Unknown Guild Scheduled Event", "Hearth has no scheduled events yet."
 )
-UNKNOWN_SOUND = Error(10097, 404, "Unknown Sound", "Hearth has no soundboard yet.")
+UNKNOWN_SOUND = Error(10097, 404, "Unknown Sound", "Check the ID. The sound may have been deleted.")
 UNKNOWN_INVITE_TARGETS = Error(
     10129, 404, "Unknown Invite Target Users", "Upload a list first: anybody can use this invite."
 )
@@ -239,6 +243,7 @@ MAX_DAILY_COMMANDS = Error(
 MAX_STICKERS = Error(
     30039, 400, "Maximum number of stickers reached (60)", "Delete a sticker first."
 )
+MAX_SOUNDS = Error(30045, 400, "Maximum number of sounds reached (48)", "Delete a sound first.")
 MAX_GUILD_WEBHOOKS = Error(
     30058, 400, "Maximum number of webhooks per guild reached (1000)", "Delete one first."
 )
@@ -282,6 +287,7 @@ NOT_IN_VOICE = Error(
     "Target user is not connected to voice",
     "Try again when the user is in a voice channel.",
 )
+ALREADY_CROSSPOSTED = Error(40033, 400, "This message has already been crossposted", "Do nothing.")
 ALREADY_ACKNOWLEDGED = Error(
     40060, 400, "Interaction has already been acknowledged.", "Send a follow-up, or edit @original."
 )
@@ -391,6 +397,9 @@ FILE_TOO_LARGE = Error(50045, 400, "File uploaded exceeds the maximum size", "Se
 INVALID_GUILD = Error(
     50055, 400, "Invalid Guild", "Transfer the guild to another member before you leave it."
 )
+INVALID_MESSAGE_TYPE = Error(
+    50068, 400, "Invalid message type", "Forwards cannot be edited. Publish no polls or copies."
+)
 CANNOT_DELETE_CHANNEL = Error(
     50074,
     400,
@@ -437,6 +446,12 @@ VOICE_MESSAGE_WITHOUT_DATA = Error(
 VOICE_MESSAGE_STAYS = Error(
     50162, 400, "Voice messages cannot be edited", "Delete the voice message and send a new one."
 )
+EFFECT_WHILE_SILENCED = Error(
+    50167, 400, "Cannot send voice effect when muted, deafened or suppressed", "Turn the sound on."
+)
+EFFECT_OUTSIDE_VOICE = Error(
+    50168, 400, "User must be in voice channel to send voice channel effect", "Join the channel."
+)
 NO_VOICE_MESSAGES = Error(
     50173,
     403,
@@ -444,64 +459,7 @@ NO_VOICE_MESSAGES = Error(
     "Ask for `SEND_VOICE_MESSAGES` in this channel.",
 )
 
-# 60xxx: the second factor
-MFA_ENABLED_ALREADY = Error(
-    60001,
-    400,
-    "This account is already enrolled in two-factor authentication",
-    "Disable the second factor first, with a code of the old authenticator.",
-)
-MFA_NOT_ENABLED = Error(
-    60002,
-    400,
-    "This account is not enrolled in two-factor authentication",
-    "Enable a second factor first.",
-)
-MFA_NEEDED = Error(
-    60003,
-    403,
-    "Two factor is required for this operation",
-    "Enable a second factor for your account: the guild requires one from moderators.",
-)
-INVALID_MFA_CODE = Error(
-    60008,
-    400,
-    "Invalid two-factor code",
-    "Enter the present code. Each code works only once. Check the clock of your device.",
-)
-INVALID_MFA_TICKET = Error(
-    60011,
-    400,
-    "Invalid two-factor auth ticket",
-    "Log in again. A ticket expires after five minutes.",
-)
-
-# 80xxx: friends
-NO_FRIEND_REQUESTS = Error(
-    80000,
-    400,
-    "Incoming friend requests disabled.",
-    "The user does not accept your request. Sharing a friend or a guild may help.",
-)
-BOTS_ASK_NOBODY = Error(
-    80002, 400, "Bots cannot have incoming friend requests.", "Add the bot to a guild instead."
-)
-NOT_WITH_ONESELF = Error(
-    80003, 400, "Cannot send friend request to self.", "Enter somebody else's username."
-)
-NOBODY_NAMED = Error(80004, 400, "No users with DiscordTag exist", "Check the username.")
-NOT_FRIENDS = Error(
-    80006,
-    400,
-    "You need to be friends in order to make this change.",
-    "Add the user as a friend first.",
-)
-FRIENDS_ALREADY = Error(
-    80007,
-    400,
-    "You are already friends with that user.",
-    "Do nothing: the user is already your friend.",
-)
+# 60xxx and 80xxx are in `account_errors.py`.
 
 # 90000 and above: reactions, search, storage, stages and threads
 REACTION_BLOCKED = Error(
@@ -540,6 +498,15 @@ MAX_ACTIVE_THREADS = Error(
 )
 MESSAGE_BLOCKED = Error(200000, 400, "Message was blocked by automatic moderation", "Reword it.")
 TITLE_BLOCKED = Error(200001, 400, "Title was blocked by automatic moderation", "Reword it.")
+FORWARD_WITH_MORE = Error(
+    160011, 400, "Forward messages cannot have additional content", "Send a second message."
+)
+FORWARD_OF_UNREADABLE = Error(
+    160014,
+    400,
+    "You cannot forward a message whose content you cannot read",
+    "Turn on the message content intent for the bot.",
+)
 NOT_A_FORUM = Error(
     220003, 400, "Webhooks can only create threads in forum channels", "Leave out `thread_name`."
 )
@@ -550,9 +517,14 @@ NOBODY_BANNED = Error(
     "Failed to ban users",
     "Check the IDs. All users are unknown, already banned, or have a higher role than you.",
 )
+POLL_EXPIRED = Error(520001, 400, "Poll expired", "Do nothing: the poll has ended.")
+POLL_STAYS = Error(520003, 400, "Cannot edit a poll message", "Delete the poll and send a new one.")
+NOT_A_POLL = Error(520006, 400, "This message is not a poll", "Check the ID of the message.")
 
 ROWS: dict[str, Error] = {
-    name: value for name, value in list(globals().items()) if isinstance(value, Error)
+    name: value
+    for name, value in (globals() | vars(account_errors)).items()
+    if isinstance(value, Error)
 }
 """Every error by the name of its constant."""
 

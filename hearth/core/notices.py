@@ -203,7 +203,9 @@ def plain_text(message: Message, name: Callable[[str, int], str], words: Notices
 
 
 def _headline(message: Message) -> str:
-    """Return the title or the text of the first embed. Most webhooks send nothing else."""
+    """Return a question, or the first embed's title or text. Most webhooks send nothing else."""
+    if message.poll is not None:
+        return message.poll.question
     if message.embeds is None or message.flags & MessageFlag.SUPPRESS_EMBEDS:
         return ""
     first = decode_embeds(message.embeds)[0]

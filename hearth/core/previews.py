@@ -43,7 +43,7 @@ def own_files(message: Message) -> Sequence[Attachment]:
 
 def missing_previews(message: Message) -> list[str]:
     """Return the links of a message that could have a preview, and have none."""
-    links = _links(message)
+    links = _links(message) if message.forward is None else []  # A forward never changes.
     if not links or message.embeds is None:
         return links
     embeds = decode_embeds(message.embeds)

@@ -147,6 +147,8 @@ def document(
     """Return what the index keeps of a message. `replied_to` is the author of the original."""
     embeds = [] if message.embeds is None else _decode(message.embeds)
     texts = [message.text]
+    if message.poll is not None:
+        texts += message.poll.texts
     if message.attachments:
         texts += [file.title or file.filename for file in _shown_files(message)]
     for embed in embeds:
@@ -222,10 +224,10 @@ def _tags(message: Message, home: int, author_type: str, embeds: list[_Embed]) -
         yield from _file_tags(file)
     if message.stickers:
         yield "hsticker"
-    # Later versions of the record may have these fields.
-    for name, field in (("poll", "poll"), ("snapshot", "snapshots")):
-        if getattr(message, field, None):
-            yield f"h{name}"
+    if message.poll is not None:
+        yield "hpoll"
+    if message.forward is not None:
+        yield "hsnapshot"
 
 
 def _link_tags(text: str) -> Iterator[str]:

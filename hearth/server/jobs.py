@@ -10,6 +10,7 @@ from hearth.actions.messages.channel_settings import forget_all_settings
 from hearth.actions.messages.collection import collect_blobs, collect_files
 from hearth.actions.messages.consumers import attachments, search, unread
 from hearth.actions.messages.direct_uploads import collect_direct
+from hearth.actions.messages.polls import end_polls
 from hearth.actions.messages.scheduled import send_scheduled
 from hearth.actions.notifications import running
 from hearth.actions.notifications.digests import run_digests
@@ -22,6 +23,7 @@ from hearth.actions.people.letters import run_queue
 from hearth.actions.people.mentions import trim_mentions
 from hearth.actions.people.sessions import USES_S, write_uses
 from hearth.actions.threads.archiving import keep_archiving
+from hearth.actions.webhooks import crossposts
 from hearth.core.errors import Refused
 from hearth.core.ports.failures import StorageFull
 from hearth.edge.memory import calm, settle, settle_early, trimmer
@@ -49,7 +51,7 @@ def start_consumers(world: World) -> list[asyncio.Task[None]]:
     """Start the consumers of the message log's journal."""
     return [
         world.tasks.start(each.run(world), name=each.__name__)
-        for each in (unread, attachments, search, running)
+        for each in (unread, attachments, search, crossposts, running)
     ]
 
 
@@ -69,6 +71,7 @@ def start_jobs(
     start(remind(world), name="reminders")
     start(send_scheduled(world), name="scheduled-messages")
     start(keep_archiving(world), name="threads")
+    start(end_polls(world), name="polls")
     start(keep_alerts(world), name="alerts")
     if world.mail.on:
         start(run_queue(world), name="letters")

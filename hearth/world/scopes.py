@@ -5,11 +5,11 @@ from typing import ClassVar
 
 import msgspec
 
+from hearth.core.account_errors import MFA_NEEDED
 from hearth.core.automod.rules import Catch
 from hearth.core.commits import Noun
 from hearth.core.errors import (
     BOTS_ONLY,
-    MFA_NEEDED,
     MISSING_ACCESS,
     MISSING_PERMISSIONS,
     NOT_IN_DM,

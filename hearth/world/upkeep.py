@@ -8,7 +8,7 @@ from hearth.core.ports.failures import StorageAway, Unusable
 from hearth.core.record import decode
 from hearth.world.world import World
 
-CONSUMERS = ("unread", "attachments", "notifications")
+CONSUMERS = ("unread", "attachments", "notifications", "crossposts")
 """Consumers of the journal (`hearth.actions.messages.consumers`)."""
 
 KEEP_ROWS = 100_000

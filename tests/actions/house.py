@@ -239,7 +239,7 @@ class House:
         assert copy.snapshot is not None
         assert own.n == copy.n
         nouns = ("guild", "channels", "roles", "members", "emojis", "stickers", "webhooks")
-        nouns += ("automod_rules",)
+        nouns += ("automod_rules", "sounds")
         voice = ("voice_states", "voice_channels", "stages", "calls")
         for name in (*nouns, *voice):
             assert getattr(own.snapshot, name) == getattr(copy.snapshot, name)

@@ -13,10 +13,10 @@ from hearth.actions.operator.departures import finish_deletions
 from hearth.actions.people import auth
 from hearth.actions.people.ended_sessions import KEPT_MS, trim_ended
 from hearth.actions.people.sessions import id_hash, write_uses
+from hearth.core.account_errors import INVALID_MFA_TICKET
 from hearth.core.errors import (
     ACCOUNT_DISABLED,
     INVALID_FORM,
-    INVALID_MFA_TICKET,
     MISSING_ACCESS,
     OWNS_GUILDS,
     RATE_LIMITED,

@@ -8,7 +8,8 @@ import pytest
 
 from hearth.actions.people.emails import CONFIRM_HOURS
 from hearth.actions.people.letters import MOST_TO_ADDRESS, deliver
-from hearth.core.errors import FEATURE_DISABLED, INVALID_FORM, INVALID_LINK, INVALID_MFA_CODE
+from hearth.core.account_errors import INVALID_MFA_CODE
+from hearth.core.errors import FEATURE_DISABLED, INVALID_FORM, INVALID_LINK
 from hearth.net.outside.mail import MailAccount, Smtp
 from tests.actions.accounts import (
     PASSWORD,

@@ -10,10 +10,10 @@ from hearth.actions.people import auth, passkeys
 from hearth.actions.people.auth import FREE_OF_ADDRESS
 from hearth.actions.people.passkey_rules import CHALLENGE_S, site_of
 from hearth.actions.people.tickets import PROOF_S
+from hearth.core.account_errors import INVALID_MFA_TICKET
 from hearth.core.errors import (
     ACCOUNT_DISABLED,
     INVALID_FORM,
-    INVALID_MFA_TICKET,
     RATE_LIMITED,
     ROUTE_NOT_FOUND,
     UNAUTHORIZED,

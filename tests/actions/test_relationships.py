@@ -7,15 +7,17 @@ from typing import Any
 import msgspec
 import pytest
 
-from hearth.core.errors import (
+from hearth.core.account_errors import (
     BOTS_ASK_NOBODY,
-    CANNOT_MESSAGE_USER,
     FRIENDS_ALREADY,
-    MAX_FRIENDS,
     NO_FRIEND_REQUESTS,
     NOBODY_NAMED,
     NOT_FRIENDS,
     NOT_WITH_ONESELF,
+)
+from hearth.core.errors import (
+    CANNOT_MESSAGE_USER,
+    MAX_FRIENDS,
     UNKNOWN_USER,
     USERS_ONLY,
     Error,

@@ -5,16 +5,14 @@ import asyncio
 import pytest
 
 from hearth.actions.people import auth
-from hearth.core.errors import (
-    INVALID_FORM,
+from hearth.core.account_errors import (
     INVALID_MFA_CODE,
     INVALID_MFA_TICKET,
     MFA_ENABLED_ALREADY,
     MFA_NEEDED,
     MFA_NOT_ENABLED,
-    RATE_LIMITED,
-    Refused,
 )
+from hearth.core.errors import INVALID_FORM, RATE_LIMITED, Refused
 from hearth.core.operations import OPERATIONS, Principal
 from hearth.core.totp import PERIOD_S
 from hearth.core.wire import decode

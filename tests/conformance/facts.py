@@ -19,12 +19,16 @@ BEYOND = {
     "GuildIncomingWebhookResponse": {"last_used_at"},  # Hearth's own
     "GuildIncidentsDataResponse": {"raid_detected_at"},
     "GuildMemberResponse": {"holds"},  # Hearth's own
+    "ChannelFollowerWebhookResponse": {"last_used_at"},
     "PrivateApplicationResponse": {"summary"},
     "IntegrationApplicationResponse": {"summary"},
 }
 
-# Values that are in the documentation, but not in the OpenAPI document: media channels.
-MORE_VALUES: dict[tuple[str, str], list[Any]] = {("GuildChannelResponse", "type"): [16]}
+# Values that are in the documentation, but not in the OpenAPI document: media channels, forwards.
+MORE_VALUES: dict[tuple[str, str], list[Any]] = {
+    ("GuildChannelResponse", "type"): [16],
+    ("MessageReferenceResponse", "type"): [1],
+}
 
 # Features that Discord sends, and that its OpenAPI document lacks.
 MORE_FEATURES = ("GUILD_ONBOARDING", "GUILD_SERVER_GUIDE", "MEMBER_VERIFICATION_MANUAL_APPROVAL")

@@ -26,6 +26,7 @@ from hearth.store.sql.sqlite import SqliteConnection
 from tests.contract import worlds
 from tests.contract.cases import CHANGED_CASES
 from tests.contract.desks import CHANGED_DESKS, visit
+from tests.contract.polls import CHANGED_POLLS
 from tests.contract.threads import CHANGED_THREADS, THREADS
 from tests.contract.welcomes import CHANGED_WELCOMES
 from tests.contract.worlds import (
@@ -119,6 +120,7 @@ async def test_saving_a_record_again_replaces_it(world: SqlDirectory) -> None:
         replace(worlds.upload, blob=None),
         replace(worlds.sticker, available=True),
         replace(worlds.webhook, avatar=None),
+        *CHANGED_POLLS,
         replace(worlds.interaction, modal=None),
         replace(worlds.ephemeral_message, record=b"\x02"),
         replace(worlds.webhook_use, used_at_ms=1 << 42),

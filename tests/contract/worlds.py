@@ -64,6 +64,7 @@ from hearth.store.directory.schema import TABLES
 from hearth.store.sql.database import Connection
 from tests.contract.cases import CASES, stored_cases
 from tests.contract.desks import DESKS, stored_desks
+from tests.contract.polls import POLLS, stored_polls
 from tests.contract.threads import THREADS, stored_threads
 from tests.contract.welcomes import WELCOMES, stored_welcomes
 
@@ -318,6 +319,8 @@ emoji = Emoji(
     require_colons=False,
 )
 webhook = Webhook(
+    source_guild_id=GUILD,
+    source_channel_id=CATEGORY,
     id=971,
     guild_id=GUILD,
     channel_id=CHANNEL,
@@ -537,6 +540,7 @@ WORLD: list[Struct] = [
     emoji_image,
     emoji,
     sticker,
+    *POLLS,
     webhook_use,
     webhook,
     interaction,
@@ -628,6 +632,7 @@ async def everything(directory: Directory) -> list[Struct]:
     found += await directory.audit_entries(GUILD, 100)
     found += await directory.read_states(ANN)
     found += await stored_threads(directory)
+    found += await stored_polls(directory)
     counts = await directory.mention_counts(ANN, [ANN])
     found += await stored_cases(directory)
     found += [await directory.emoji_image(1004), *await directory.bans(GUILD, 10)]

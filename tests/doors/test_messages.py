@@ -277,8 +277,7 @@ async def test_allowed_mentions_apply_to_replies(den: Den) -> None:
 @pytest.mark.parametrize(
     ("name", "value"),
     [
-        ("poll", {"question": {"text": "?"}}),
-        ("message_reference", {"type": 1, "message_id": "5", "channel_id": "5"}),
+        ("shared_client_theme", {"colors": ["ff0000"]}),
     ],
 )
 async def test_unsupported_fields_are_refused_by_name(den: Den, name: str, value: Any) -> None:

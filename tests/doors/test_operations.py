@@ -25,6 +25,7 @@ from tests.harness import PASSWORD, Answer, Client, Gateway, Refusal, Server
 from tests.nodes import Node
 from tests.outages import three_nodes
 from tests.pictures import data_uri, still
+from tests.sounds import mp3
 
 assert MODULES
 
@@ -397,10 +398,33 @@ async def a_rule(house: House) -> dict[str, Any]:
     return {"rule_id": known[0]["id"]}
 
 
+async def a_sound(house: House) -> dict[str, Any]:
+    """Return the guild's first sound, which is new if the last call deleted it."""
+    path = f"/guilds/{house.guild}/soundboard-sounds"
+    known = (await house.do("GET", path))["items"] or [await house.do("POST", path, **SOUND)]
+    return {"sound_id": known[0]["sound_id"]}
+
+
+async def a_poll(house: House) -> dict[str, Any]:
+    channel = await house.channel()
+    poll = {"question": {"text": "Tea?"}, "answers": [{"poll_media": {"text": "Yes"}}]}
+    made = await house.do("POST", f"/channels/{channel}/messages", poll=poll)
+    return {"channel_id": channel, "message_id": made["id"], "answer_id": 1}
+
+
+async def some_news(house: House) -> dict[str, Any]:
+    channel = await house.channel(type=5)
+    return {"channel_id": channel, "message_id": await house.message(channel)}
+
+
+async def news_to_follow(house: House) -> dict[str, Any]:
+    return {"channel_id": await house.channel(type=5), "json": {"webhook_channel_id": house.text}}
+
+
 async def a_webhook(house: House) -> dict[str, Any]:
     """Return the guild's first webhook, which is new if the last call deleted it."""
     known = await house.do("GET", f"/guilds/{house.guild}/webhooks")
-    made = known[0] if known else None
+    made = next((each for each in known if "token" in each), None)
     if made is None:
         made = await house.do("POST", f"/channels/{await house.channel()}/webhooks", name="hook")
     token = {"webhook_id": made["id"], "webhook_token": made["token"]}
@@ -473,6 +497,7 @@ NO_MANAGER = {"stranger": 50001} | dict.fromkeys(("member", "below", "above", "b
 NO_PASSKEY = {"ticket": "x", "credential": "{}"}
 NO_VISIT = {"ticket": "x", "provider": "x", "code": "x", "state": "x"}
 IMAGE = data_uri(still())
+SOUND = {"name": "honk", "sound": data_uri(mp3())}
 SEND, READ = P.SEND_MESSAGES, P.READ_MESSAGE_HISTORY
 STAGE = P.MANAGE_CHANNELS | P.MUTE_MEMBERS | P.MOVE_MEMBERS | P.CONNECT
 
@@ -601,6 +626,19 @@ REST: dict[str, Row] = {
     "update_application_emoji": Row(of_bot(200), body={}, prepare=an_application_emoji),
     "delete_application_emoji": Row(of_bot(204), prepare=an_application_emoji),
     "get_soundboard_default_sounds": Row(signed_in(200)),
+    "list_guild_soundboard_sounds": Row(in_guild(200, 200)),
+    "get_guild_soundboard_sound": Row(in_guild(200, 200), prepare=a_sound),
+    "create_guild_soundboard_sound": Row(in_guild(201), P.CREATE_GUILD_EXPRESSIONS, SOUND),
+    "update_guild_soundboard_sound": Row(in_guild(200), P.MANAGE_GUILD_EXPRESSIONS, {}, a_sound),
+    "delete_guild_soundboard_sound": Row(in_guild(204), P.MANAGE_GUILD_EXPRESSIONS, None, a_sound),
+    "send_soundboard_sound": Row(
+        in_channel(50168), P.CONNECT | P.SPEAK | P.USE_SOUNDBOARD, {"sound_id": 1}, a_voice
+    ),
+    "create_poll_vote": Row(in_channel(204), READ, {"answer_ids": [1]}, a_poll),
+    "get_answer_voters": Row(in_channel(200), READ, prepare=a_poll),
+    "poll_expire": Row(in_channel(50005, 50005) | {"owner": 200}, prepare=a_poll),
+    "follow_channel": Row(in_channel(200), P.MANAGE_WEBHOOKS, prepare=news_to_follow),
+    "crosspost_message": Row(in_channel(200), SEND | P.MANAGE_MESSAGES, prepare=some_news),
     "list_sticker_packs": Row(signed_in(200)),
     "list_voice_regions": Row(signed_in(200)),
     "list_guild_voice_regions": Row(in_guild(200, 200)),
@@ -943,6 +981,10 @@ INTERNAL = {
     "show_presence",
     "show_saved",
     "check_scheduled",
+    "end_poll",
+    "read_to_forward",
+    "add_follower",
+    "deliver_crosspost",
     "claim_scheduled",
     "post_scheduled",
     "settle_scheduled",

@@ -27,7 +27,6 @@ ROUTES = Routes([*OPERATIONS.values(), *UNSUPPORTED.values()])
 BEYOND = {"list_skus": "of the reference, and not of its document"}
 
 READS = {
-    "get_answer_voters",
     "get_application_role_connections_metadata",
     "get_application_user_role_connection",
     "get_current_user_application_entitlements",
@@ -36,7 +35,6 @@ READS = {
     "get_sku_subscriptions",
     "list_auto_moderation_rules",
     "list_guild_scheduled_events",
-    "list_guild_soundboard_sounds",
     "list_guild_templates",
     "list_my_connections",
     "list_skus",

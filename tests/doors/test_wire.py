@@ -197,7 +197,6 @@ async def test_the_server_reports_its_health(server: Server) -> None:
 @pytest.mark.parametrize(
     ("path", "wanted"),
     [
-        ("/soundboard-default-sounds", []),
         ("/sticker-packs", {"sticker_packs": []}),
         ("/applications/{bot}/commands", []),
     ],

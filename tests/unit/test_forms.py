@@ -440,11 +440,10 @@ def test_each_deferred_parameter_is_refused_by_name(row: Any) -> None:
 
 
 def test_several_deferred_parameters_are_named_together() -> None:
+    form = OPERATIONS["update_application"].body
     with pytest.raises(Refused) as refused:
-        refuse_deferred(
-            "create_message", make(MessageCreate, poll={"a": 1}, shared_client_theme=[1])
-        )
-    assert refused.value.body["errors"].keys() == {"poll", "shared_client_theme"}
+        refuse_deferred("update_application", make(form, team_id="1", max_participants=2))
+    assert refused.value.body["errors"].keys() == {"team_id", "max_participants"}
 
 
 # Comparison of our own validation with msgspec

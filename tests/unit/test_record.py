@@ -11,8 +11,10 @@ from hypothesis import strategies as st
 from msgspec import structs
 
 from hearth.core.models.attachments import Attachment
+from hearth.core.models.forwards import Forward
 from hearth.core.models.interaction_metadata import InteractionRecord
 from hearth.core.models.messages import CallRecord, Message, MessageReference, Via
+from hearth.core.models.polls import Poll, PollAnswer
 from hearth.core.models.stickers import StickerItem
 from hearth.core.record import BadRecord, decode, encode, protect, verify
 
@@ -108,6 +110,26 @@ ANSWER = structs.replace(
 
 HOOKED = structs.replace(PLAIN, via=Via(3, 1 << 62, "Grüße", "a_0f"))
 
+_ANSWERS = PollAnswer("Tee"), PollAnswer("", "wave", 1 << 62, animated=True)
+POLLED = structs.replace(
+    PLAIN,
+    poll=Poll(
+        question="Grüße?",
+        answers=_ANSWERS,
+        ends_at_ms=1 << 41,
+        multiselect=True,
+        counts=(0, 3),
+        result_id=9,
+    ),
+)
+
+FORWARDED = structs.replace(
+    PLAIN,
+    forward=Forward(
+        type=19, created_at_ms=1 << 40, edited_at_ms=1 << 41, mentions=(4,), mention_roles=(5,)
+    ),
+)
+
 PLAIN_KEY = struct.pack(">QQ", PLAIN.channel_id, PLAIN.id)
 
 # Never remove a row or its file, because stored data of that form exists.
@@ -126,6 +148,8 @@ WRITTEN = {
     "message-v1-components.bin": BUTTONS,
     "message-v1-webhook.bin": HOOKED,
     "message-v1-interaction.bin": ANSWER,
+    "message-v1-poll.bin": POLLED,
+    "message-v1-forward.bin": FORWARDED,
     # The shortest array of version 1. It has only the fields without a default.
     "message-v1-short.bin": PLAIN,
 }
@@ -141,6 +165,8 @@ TODAY = {
     "message-v1-components.bin",
     "message-v1-webhook.bin",
     "message-v1-interaction.bin",
+    "message-v1-poll.bin",
+    "message-v1-forward.bin",
 }
 
 

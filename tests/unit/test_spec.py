@@ -37,6 +37,7 @@ BEYOND = {
     "put_guild_new_member_welcome": "managers write the guide for new members",
     "update_guild_vanity_url": "and choose the vanity address",
     "dry_run_auto_moderation_rule": "moderators see what a rule would catch before they save it",
+    "create_poll_vote": "people vote in polls",
     "replace_webhook_token": "a leaked webhook gets a new address",
     "bulk_delete_webhook_messages": "and its recent messages are deleted",
     "get_guild_command_index": "clients offer the commands of a guild's bots",

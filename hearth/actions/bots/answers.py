@@ -21,6 +21,7 @@ from hearth.actions.messages.messages import (
     send_message,
     use_turn,
 )
+from hearth.actions.messages.new_polls import refuse_ephemeral
 from hearth.actions.messages.reading import message_of, page, readable
 from hearth.actions.webhooks.posting import Poster
 from hearth.actions.webhooks.scopes import GRANTED, TokenInPath
@@ -139,6 +140,8 @@ def is_ephemeral(message: Message) -> bool:
 
 async def compose_answer(here: ByInteraction, body: WebhookExecute) -> Message:
     """Return the message that a request describes, for `send_answer`."""
+    if body.poll is not None:
+        refuse_ephemeral(body.flags or 0)
     message, _ = await compose_message(here, body.as_message(), _via(here))
     return replace(message, flags=message.flags | (body.flags or 0) & MessageFlag.EPHEMERAL)
 

@@ -154,7 +154,6 @@ async def _answer(
             shown = await send_answer(here, interaction, message)
             return replace(interaction, message_id=int(shown.id), loading=True), shown
         case UpdateAnswer():
-            refuse_deferred("update_webhook_message", body.data)
             message = await own_message(here, updating, None)
             return updating, await edit_answer(here, updating, message, body.data or WebhookEdit())
         case DeferredUpdateAnswer():

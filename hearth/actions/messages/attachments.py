@@ -327,6 +327,14 @@ async def delete_files(world: World, attachments: Sequence[Attachment]) -> None:
         await world.write([], [_row(0, each, 0) for each in attachments])
 
 
+async def require_allowed(here: InChannel, files: Sequence[Attachment]) -> None:
+    """Refuse copies of files that the caller could not upload here."""
+    here.require(P.ATTACH_FILES)
+    for file in files:
+        _check_type(here.world, "attachments", file.filename, file.content_type)
+    await _has_room(here, sum(file.size for file in files))
+
+
 async def _has_room(here: InChannel, size: int) -> None:
     """Refuse files beyond the limit of the guild or of the sender."""
     guild, directory = here.snapshot.guild, here.world.directory

@@ -1,4 +1,4 @@
-"""Rules that a guild's emojis and stickers share. Discord calls both expressions."""
+"""Rules that a guild's emojis, stickers and sounds share. Discord calls them expressions."""
 
 from collections.abc import Callable, Mapping, Sequence
 from typing import Generic, TypeVar
@@ -11,27 +11,21 @@ from hearth.core.models.assets import Asset
 from hearth.core.models.audit import AuditAction
 from hearth.core.models.emojis import Emoji
 from hearth.core.models.guilds import Snapshot
+from hearth.core.models.sounds import Sound
 from hearth.core.models.stickers import Sticker
 from hearth.core.models.users import User
 from hearth.core.patch import changes
 from hearth.core.permissions import P
 from hearth.world.scopes import Audit, InGuild
 
-E = TypeVar("E", Emoji, Sticker)
+E = TypeVar("E", Emoji, Sticker, Sound)
 
 
-class Expressions(Struct, Generic[E], frozen=True, kw_only=True):
-    """How to find, change and announce one kind of expression.
-
-    `audited` are the fields in the audit log. `actions` are the audit log's actions for creating,
-    changing and deleting. `event` makes the event that follows each change.
-    """
+class ExpressionRules(Struct, Generic[E], frozen=True, kw_only=True):
+    """How to find one kind of expression, and who may change it."""
 
     all_of: Callable[[Snapshot], Mapping[int, E]]
     unknown: Error
-    audited: Sequence[str]
-    actions: tuple[AuditAction, AuditAction, AuditAction]
-    event: Callable[[int], Event]
 
     def get(self, here: InGuild, id: int) -> E:
         """Return an expression of the guild; refuse an unknown ID."""
@@ -59,6 +53,18 @@ class Expressions(Struct, Generic[E], frozen=True, kw_only=True):
         ids = {each.user_id for each in shown if each.user_id is not None}
         await here.world.load_users(ids)
         return {user_id: here.home.user(user_id) for user_id in ids}
+
+
+class Expressions(ExpressionRules[E], frozen=True, kw_only=True):
+    """A kind of expression whose event lists all of a guild.
+
+    `audited` are the fields in the audit log. `actions` are the audit log's actions for creating,
+    changing and deleting. `event` makes the event that follows each change.
+    """
+
+    audited: Sequence[str]
+    actions: tuple[AuditAction, AuditAction, AuditAction]
+    event: Callable[[int], Event]
 
     async def commit(
         self, here: InGuild, before: E | None, after: E | None, picture: Asset | None = None

@@ -13,7 +13,9 @@ from msgspec import UNSET, UnsetType
 from hearth.actions.messages.attachments import attach, delete_files
 from hearth.actions.messages.automod import flag_message, screen_message
 from hearth.actions.messages.components import require_bot
+from hearth.actions.messages.forwards import compose_forward
 from hearth.actions.messages.in_threads import before_message, require_unlocked
+from hearth.actions.messages.new_polls import compose_poll, edited_poll, note_end
 from hearth.actions.messages.newcomers import count_message
 from hearth.actions.messages.reach import open_for_all, require_reachable
 from hearth.actions.messages.reading import (
@@ -34,10 +36,12 @@ from hearth.core.automod.texts import asked_for
 from hearth.core.components.messages import asked_text, with_components
 from hearth.core.errors import (
     EMPTY_MESSAGE,
+    INVALID_MESSAGE_TYPE,
     MESSAGE_TOO_OLD,
     NO_REPLY_WITHOUT_HISTORY,
     NOT_A_TEXT_CHANNEL,
     NOT_THE_AUTHOR,
+    POLL_STAYS,
     SLOWMODE,
     SYSTEM_MESSAGE,
     UNKNOWN_MESSAGE,
@@ -59,6 +63,7 @@ from hearth.core.models.audit import AuditAction
 from hearth.core.models.channels import TEXT_CHANNELS
 from hearth.core.models.embeds import embedded, embeds_json
 from hearth.core.models.messages import (
+    FORWARD,
     LASTING,
     REFERENCE_ELSEWHERE,
     SYSTEM_REFERENCE,
@@ -74,6 +79,7 @@ from hearth.core.models.messages import (
     MessageReference,
     MessagesQuery,
     MessageType,
+    ReferenceRequest,
     Via,
     message_object,
 )
@@ -155,7 +161,7 @@ def _check(here: InChannel, body: MessageCreateBody, files: tuple[Attachment, ..
     if here.channel.locked:
         require_unlocked(here)
     given = (trimmed(body.content), body.embeds, body.attachments, here.uploads, body.sticker_ids)
-    if not any(given) and not files and not body.components:
+    if not any(given) and not (files or body.components or body.poll or _forwarded(body)):
         raise Refused(EMPTY_MESSAGE)
     require_bot(here, body)
     if files:
@@ -166,9 +172,17 @@ def _check(here: InChannel, body: MessageCreateBody, files: tuple[Attachment, ..
         here.require(P.SEND_TTS_MESSAGES)
 
 
+def _forwarded(body: MessageCreateBody) -> ReferenceRequest | None:
+    """Return the message that a request forwards, if it is a forward."""
+    wanted = body.message_reference
+    return wanted if wanted is not None and wanted.type == FORWARD else None
+
+
 async def _compose(
     here: InChannel, body: MessageCreateBody, files: tuple[Attachment, ...], via: Via | None = None
 ) -> tuple[Message, Message | None]:
+    if (forwarded := _forwarded(body)) is not None:
+        return await compose_forward(here, body, forwarded), None
     voice = voice_message(here, body)
     content = trimmed(body.content)
     reference, referenced = _reply(here, body)
@@ -178,6 +192,7 @@ async def _compose(
     stickers = await stickers_of(here, body.sticker_ids) if body.sticker_ids else ()
     if here.snapshot.automod_rules:
         await screen_message(here, asked_for(body, content))
+    poll = await compose_poll(here, body.poll) if body.poll else None
     attachments = await attach(here, body, files)
     if voice is not None:
         attachments = with_waveform(voice, attachments)
@@ -197,6 +212,7 @@ async def _compose(
         attachments=attachments,
         stickers=stickers,
         via=via,
+        poll=poll,
     )
     return with_components(message, body, interactive=_is_answered(message)), referenced
 
@@ -221,6 +237,8 @@ async def store_message(
         await open_for_all(here)
     elif here.channel.id not in here.snapshot.channels:
         await before_message(here, message)
+    if message.poll is not None:
+        await note_end(here.world, message, message.poll.ends_at_ms)
     entry = Entry(Kind.CREATE, message.channel_id, message.id, encode(message), nonce=key)
     await here.world.post(here.home, entry, MessageCreate(message, referenced, nonce))
     here.world.preview_links(here.home, message)
@@ -286,7 +304,7 @@ async def update_message(here: InMessages, message_id: int, body: MessageEdit) -
 
 
 async def compose_edit(
-    here: InChannel, body: MessageEdit, current: Callable[[], Message]
+    here: InChannel, body: MessageFields, current: Callable[[], Message]
 ) -> tuple[Message, Message]:
     """Return a message before and after an edit. `current` returns it as it is at that moment.
 
@@ -300,18 +318,24 @@ async def compose_edit(
     own = before.author_id == here.who.user_id
     asked = (body.content, body.embeds, body.allowed_mentions, body.attachments, body.sticker_ids)
     edits = any(value is not UNSET for value in (*asked, body.components)) or bool(here.uploads)
+    poll = await edited_poll(here, before, body)
+    edits = edits or poll is not None
+    if before.forward is not None:
+        raise Refused(INVALID_MESSAGE_TYPE)
     if not own:
         if edits:
             raise Refused(NOT_THE_AUTHOR)
         here.require(P.MANAGE_MESSAGES)
     if edits:
         refuse_edit(before)
+        if before.poll is not None:
+            raise Refused(POLL_STAYS)
     require_bot(here, body)
     if body.embeds:
         here.require(P.EMBED_LINKS)
     referenced = referenced_by(here, before)
     await load_named(here.world, [before, referenced])
-    values: dict[str, Any] = {}
+    values: dict[str, Any] = {} if poll is None else {"poll": poll}
     content = before.content if body.content is UNSET else trimmed(body.content)
     content = content or asked_text(body, before)
     if body.content is not UNSET or body.allowed_mentions is not UNSET or content != before.text:
@@ -348,9 +372,8 @@ async def compose_edit(
     after = keep_previews(before, msgspec.structs.replace(before, **values))
     if own:
         after = with_components(after, body, left_out, interactive=_is_answered(after))
-    if not (
-        after.content or after.embeds or after.attachments or after.stickers or after.components
-    ):
+    parts = (after.content, after.embeds, after.attachments, after.stickers, after.components)
+    if not any(parts) and after.poll is None:
         raise Refused(EMPTY_MESSAGE)
     return before, after
 
@@ -359,7 +382,7 @@ async def send_edit(here: InChannel, before: Message, after: Message) -> Message
     """Store and publish an edited message; return it as the caller sees it."""
     if after != before:
         entry = Entry(Kind.UPDATE, after.channel_id, after.id, encode(after))
-        await _post(here, entry, MessageUpdate(after, referenced_by(here, after)))
+        await post_change(here, entry, MessageUpdate(after, referenced_by(here, after)))
         here.world.preview_links(here.home, after)
         if here.caught:
             await flag_message(here, after.channel_id, after.id)
@@ -392,7 +415,7 @@ async def delete_message(here: InMessages, message_id: int) -> None:
 async def remove_message(here: InChannel, message: Message) -> None:
     """Delete a message with its files, and tell its readers."""
     entry = Entry(Kind.DELETE, message.channel_id, message.id, None)
-    await _post(here, entry, MessageDelete(message.channel_id, message.id))
+    await post_change(here, entry, MessageDelete(message.channel_id, message.id))
     await delete_files(here.world, message.attachments)
 
 
@@ -445,9 +468,10 @@ def trimmed(content: str | UnsetType | None) -> str:
     return content.strip() if isinstance(content, str) else ""
 
 
-async def _post(here: InChannel, entry: Entry, event: MessageUpdate | MessageDelete) -> None:
+async def post_change(here: InChannel, entry: Entry, *tell: MessageUpdate | MessageDelete) -> None:
+    """Store a change of a message, and tell its readers; refuse with 10008 if it is gone."""
     try:
-        await here.world.post(here.home, entry, event)
+        await here.world.post(here.home, entry, *tell)
     except Missing as error:
         raise Refused(UNKNOWN_MESSAGE) from error
 

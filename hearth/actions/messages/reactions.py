@@ -54,7 +54,7 @@ async def add_my_message_reaction(here: InMessages, message_id: int, emoji_name:
         raise Refused(REACTION_BLOCKED)
     if emoji.id is not None:
         # Everybody may join an existing reaction, even with the emoji of another guild.
-        emoji = await _existing(here, message_id, emoji) or await _usable_emoji(here, emoji.id)
+        emoji = await _existing(here, message_id, emoji) or await usable_emoji(here, emoji.id)
     may_add = here.may(P.ADD_REACTIONS)
     if not may_add and member.only_reads(world.wall_ms()):
         raise Refused(MISSING_PERMISSIONS)  # also when joining an existing reaction
@@ -161,7 +161,7 @@ def _parse_emoji(here: InChannel, text: str) -> ReactionEmoji:
     return ReactionEmoji(None, spelling)
 
 
-async def _usable_emoji(here: InChannel, emoji_id: int) -> ReactionEmoji:
+async def usable_emoji(here: InChannel, emoji_id: int) -> ReactionEmoji:
     """Return a custom emoji if the caller may use it here; refuse with 10014 otherwise."""
     assert here.member is not None
     emoji = here.snapshot.emojis.get(emoji_id)

@@ -16,10 +16,12 @@ from hearth.core.models.messages import (
     HAS_THREAD,
     Message,
     MessageObject,
+    add_forwarded_mentions,
     add_interaction,
     message_json,
     message_object,
 )
+from hearth.core.models.polls import Poll, results_object, vote_mark
 from hearth.core.models.reactions import FAMILY, emoji_of, reaction_object
 from hearth.core.models.users import User, user_json
 from hearth.core.ports.message_log import Attached
@@ -96,7 +98,8 @@ async def load_named(world: World, messages: Iterable[Message | None]) -> None:
     """Load all users that these messages show into memory."""
     there = [message for message in messages if message is not None]
     asking = (each.interaction.user_ids for each in there if each.interaction is not None)
-    await world.load_users(author_ids(there).union(*(each.mentions for each in there), *asking))
+    named = ((each.forward or each).mentions for each in there)
+    await world.load_users(author_ids(there).union(*named, *asking))
 
 
 async def page(
@@ -127,6 +130,7 @@ async def page(
             if message.id not in attached and not message.attachments
             else _attach(
                 here,
+                message,
                 message_object(
                     message,
                     known.get(message.author_id, WEBHOOK),
@@ -184,20 +188,34 @@ def show(
                 with_content=with_content,
                 files=here.world.files(referenced.channel_id, referenced.attachments),
             )
-            _attach(here, other, attached.get(referenced.id))
+            _attach(here, referenced, other, attached.get(referenced.id))
     named = [user_json(user(i)) for i in message.mentions]
     with_content = whole or concerns(message, me)
     author = user(message.author_id)
     files = here.world.files(message.channel_id, message.attachments)
     shown = message_object(message, author, named, other, with_content=with_content, files=files)
     add_interaction(shown, message, user)
-    return _attach(here, shown, attached.get(message.id))
+    if message.forward is not None:
+        add_forwarded_mentions(shown, map(user, message.forward.mentions))
+    return _attach(here, message, shown, attached.get(message.id))
 
 
-def _attach(here: InGuild, shown: MessageObject, attached: Attached | None) -> MessageObject:
-    """Add the pin and the reactions of a message, if it has any."""
+def votes_in(poll: Poll, attached: Attached | None) -> tuple[list[int], list[int]]:
+    """Return the number of votes for each answer, and the IDs of the reader's answers."""
+    tallies = {each.name: each for each in attached.tallies} if attached else {}
+    found = {id: tallies.get(vote_mark(id)) for id in poll.answer_ids}
+    counts = [0 if each is None else each.count for each in found.values()]
+    return counts, [id for id, each in found.items() if each is not None and each.mine]
+
+
+def _attach(
+    here: InGuild, message: Message, shown: MessageObject, attached: Attached | None
+) -> MessageObject:
+    """Add the pin, the reactions and the votes of a message, if it has any."""
     if attached is None:
         return shown
+    if message.poll is not None and shown.poll:
+        shown.poll.results = results_object(message.poll, *votes_in(message.poll, attached))
     shown.pinned = attached.pinned_at_ms is not None
     emojis = here.snapshot.emojis
     reactions = [

@@ -31,7 +31,7 @@ def voice_message(here: InChannel, body: MessageCreate) -> AttachmentRequest | N
         return None
     if not here.may(P.SEND_VOICE_MESSAGES):
         raise Refused(NO_VOICE_MESSAGES)
-    if body.content or body.embeds or body.sticker_ids or body.components:
+    if body.content or body.embeds or body.sticker_ids or body.components or body.poll:
         raise Refused(VOICE_MESSAGE_WITH_MORE)
     wanted = body.attachments or ()
     sent = len(here.uploads) + sum(bool(each.uploaded_filename) for each in wanted)

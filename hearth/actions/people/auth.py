@@ -17,17 +17,10 @@ from msgspec.structs import replace
 from hearth.actions.people.emails import user_at
 from hearth.actions.people.login_letters import watch_login
 from hearth.actions.people.tickets import check_session, is_proof
+from hearth.core.account_errors import INVALID_MFA_CODE, INVALID_MFA_TICKET
 from hearth.core.clients import client_of
 from hearth.core.counts import Key
-from hearth.core.errors import (
-    ACCOUNT_DISABLED,
-    INVALID_MFA_CODE,
-    INVALID_MFA_TICKET,
-    Refused,
-    invalid_form,
-    invalid_login,
-    rate_limited,
-)
+from hearth.core.errors import ACCOUNT_DISABLED, Refused, invalid_form, invalid_login, rate_limited
 from hearth.core.models.accounts import (
     ACTIVE,
     DISABLED,

@@ -6,12 +6,6 @@ from hearth.core.operations import operation
 from hearth.world.scopes import SignedIn
 
 
-@operation("GET", "/soundboard-default-sounds")
-async def get_soundboard_default_sounds(here: SignedIn) -> list[Any]:
-    """Return an empty list. py-cord needs this route to log in."""
-    return []
-
-
 @operation("GET", "/sticker-packs")
 async def list_sticker_packs(here: SignedIn) -> dict[str, list[Any]]:
     """Return an empty list: Hearth has no sticker packs."""

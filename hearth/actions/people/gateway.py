@@ -14,6 +14,7 @@ from hearth.core.limits import Rate
 from hearth.core.models.gateway import GatewayBotObject, GatewayObject, SessionStartLimit
 from hearth.core.models.messages import MessageObject, MessagesQuery
 from hearth.core.models.presence import Presence, PresencePut, Shown, merge, session_object
+from hearth.core.models.sounds import SoundObject, sound_object
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.permissions import P
 from hearth.core.ports.failures import Unavailable
@@ -144,15 +145,16 @@ class SoundboardSounds(Struct, kw_only=True):
     """The answer to opcode 31 for one guild."""
 
     guild_id: str
-    soundboard_sounds: tuple[()] = ()
+    soundboard_sounds: list[SoundObject]
 
 
 @operation(op=31, rate=Rate(120, per=60))
 async def request_soundboard_sounds(
     here: InGuild, body: RequestSoundboardSounds
 ) -> SoundboardSounds:
-    """Return an empty list: Hearth has no soundboard yet."""
-    return SoundboardSounds(guild_id=str(here.guild.id))
+    """The sounds of a guild's soundboard."""
+    sounds = [sound_object(each) for each in here.snapshot.sounds.values()]
+    return SoundboardSounds(guild_id=str(here.guild.id), soundboard_sounds=sounds)
 
 
 class RequestChannelInfo(Struct, kw_only=True):

@@ -10,15 +10,13 @@ from msgspec.structs import replace
 from hearth.actions.people.auth import attempt, bare_code, hash_of_code, prove, spend_code
 from hearth.actions.people.sessions import renew_token
 from hearth.actions.people.users import my_user
-from hearth.core.errors import (
+from hearth.core.account_errors import (
     INVALID_MFA_CODE,
     MFA_ENABLED_ALREADY,
     MFA_NEEDED,
     MFA_NOT_ENABLED,
-    MISSING_PERMISSIONS,
-    Refused,
-    invalid_form,
 )
+from hearth.core.errors import MISSING_PERMISSIONS, Refused, invalid_form
 from hearth.core.events.guilds import GuildUpdate
 from hearth.core.events.users import UserUpdate
 from hearth.core.letters import one_line

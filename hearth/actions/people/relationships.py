@@ -10,17 +10,16 @@ from msgspec.structs import replace
 
 from hearth.actions.people.gateway import presence_of
 from hearth.actions.people.settings import friend_sources
-from hearth.core.commits import Noun
-from hearth.core.errors import (
+from hearth.core.account_errors import (
     BOTS_ASK_NOBODY,
     FRIENDS_ALREADY,
-    MAX_FRIENDS,
     NO_FRIEND_REQUESTS,
     NOBODY_NAMED,
     NOT_FRIENDS,
     NOT_WITH_ONESELF,
-    Refused,
 )
+from hearth.core.commits import Noun
+from hearth.core.errors import MAX_FRIENDS, Refused
 from hearth.core.events.base import Event
 from hearth.core.events.social import (
     FriendPresence,

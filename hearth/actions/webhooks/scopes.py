@@ -26,6 +26,7 @@ GRANTED = (
     | P.SEND_TTS_MESSAGES
     | P.EMBED_LINKS
     | P.ATTACH_FILES
+    | P.SEND_POLLS
     | P.BYPASS_SLOWMODE
 )
 """The permissions that a webhook has in every channel."""

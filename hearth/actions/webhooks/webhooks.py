@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from hearth.actions.messages.assets import PICTURE_BODY_BYTES
 from hearth.actions.webhooks.pictures import asset_of, own_picture
 from hearth.actions.webhooks.scopes import ByWebhook, OfWebhook, token_hash
+from hearth.actions.webhooks.sources import add_source
 from hearth.core.commits import Noun
 from hearth.core.errors import (
     MAX_GUILD_WEBHOOKS,
@@ -16,6 +17,7 @@ from hearth.core.errors import (
     MISSING_ACCESS,
     MISSING_PERMISSIONS,
     UNKNOWN_CHANNEL,
+    WEBHOOK_WITHOUT_TOKEN,
     WRONG_CHANNEL_TYPE,
     Refused,
     lacking,
@@ -143,6 +145,8 @@ async def update_webhook(here: OfWebhook, body: WebhookPatch) -> WebhookObject:
 @operation("POST", "/webhooks/{webhook_id}/token", needs=P.MANAGE_WEBHOOKS, commits=True)
 async def replace_webhook_token(here: OfWebhook) -> WebhookObject:
     """Give a webhook a new address. The old one stops working at once."""
+    if here.webhook.source_channel_id is not None:
+        raise Refused(WEBHOOK_WITHOUT_TOKEN)
     after = _with_new_token(here.world, here.webhook)
     await here.commit(
         save=[after],
@@ -241,7 +245,7 @@ def webhook_audit(before: Webhook | None, after: Webhook | None) -> Audit:
     found.append(Change("avatar_hash", before and before.avatar, after and after.avatar))
     for each in changes(before, after, ["channel_id", "application_id"]):
         found.append(Change(each.key, each.old and str(each.old), each.new and str(each.new)))
-    found.append(Change("type", before and 1, after and 1))
+    found.append(Change("type", before and before.type, after and after.type))
     action = AuditAction.WEBHOOK_UPDATE
     if before is None or after is None:
         action = AuditAction.WEBHOOK_CREATE if before is None else AuditAction.WEBHOOK_DELETE
@@ -286,5 +290,6 @@ async def _shown(here: InGuild, webhooks: Sequence[Webhook]) -> list[WebhookObje
         if webhook.user_id:
             shown.user = user_object(world.user(webhook.user_id))
         shown.last_used_at = timestamp(uses[webhook.id]) if webhook.id in uses else None
+        await add_source(world, shown, webhook)
         found.append(shown)
     return found

@@ -6,11 +6,14 @@ from typing import Any
 import msgspec
 
 from hearth.core.models.embeds import embeds_json
-from hearth.core.models.messages import Message, MessageFields
+from hearth.core.models.messages import FieldsWithPoll, Message, MessageFields
 
 
 def asked_for(body: MessageFields, content: str) -> str:
-    """Return the text of a request with this content: also embeds and descriptions of files."""
+    """Return the text of a request with this content: also polls, embeds, descriptions of files."""
+    if isinstance(body, FieldsWithPoll) and (poll := body.poll) is not None:
+        answers = (each.poll_media.text for each in poll.answers)
+        content = joined(content, poll.question.text, *answers)
     if not body.embeds and not body.attachments:
         return content
     described = (each.description for each in body.attachments or ())
@@ -20,7 +23,8 @@ def asked_for(body: MessageFields, content: str) -> str:
 def written_in(message: Message) -> str:
     """Return the text of a stored message, like `asked_for`. Link previews are left out."""
     described = (each.description for each in message.attachments)
-    return joined(message.text, *_in_embeds(message.embeds), *described)
+    asked = () if message.poll is None else message.poll.texts
+    return joined(message.text, *asked, *_in_embeds(message.embeds), *described)
 
 
 def joined(*parts: object) -> str:

@@ -52,7 +52,7 @@ def with_components(
 
 def _legacy_fields(message: Message) -> Iterator[Problem]:
     used = {"content": message.content, "embeds": message.embeds, "sticker_ids": message.stickers}
-    for name, value in used.items():
+    for name, value in (used | {"poll": message.poll}).items():
         if value:
             text = f"The '{name}' field cannot be used with the flag IS_COMPONENTS_V2."
             yield (name,), "MESSAGE_CANNOT_USE_LEGACY_FIELDS_WITH_COMPONENTS_V2", text

@@ -112,6 +112,17 @@ def nested(components: Sequence[Json], path: Path = ("components",)) -> Iterator
                 yield (*place, key), each[key]
 
 
+def disabled(components: bytes | None) -> bytes | None:
+    """Return stored components in which nothing with a `custom_id` can be used."""
+    if components is None:
+        return None
+    stored = decode(components)
+    for _, each in nested(stored):
+        if "custom_id" in each:
+            each["disabled"] = True
+    return msgspec.json.encode(stored)
+
+
 def text_of(components: bytes | None) -> str:
     """Return the texts of stored components as paragraphs. Version 1 has none."""
     return paragraphs(decode(components)) if components and b'"content"' in components else ""

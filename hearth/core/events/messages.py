@@ -11,6 +11,7 @@ from hearth.core.models.messages import (
     HAS_THREAD,
     Message,
     MessageObject,
+    add_forwarded_mentions,
     add_interaction,
     in_event,
     mention_json,
@@ -23,6 +24,12 @@ from hearth.core.wire import timestamp
 def concerns(message: Message | None, user_id: int) -> bool:
     """Return whether a user wrote a message or is mentioned in it, and so may always read it."""
     return message is not None and (user_id == message.author_id or user_id in message.mentions)
+
+
+def _without_open_results(shown: MessageObject) -> None:
+    """Leave out the votes of an open poll: an event does not know them."""
+    if shown.poll and shown.poll.results and not shown.poll.results.is_finalized:
+        shown.poll.results = UNSET
 
 
 @event("MESSAGE_CREATE", intent=Intent.GUILD_MESSAGES, to="messages", content=True)
@@ -73,6 +80,7 @@ class MessageCreate(Event):
                     files=at.files(other.channel_id, other.attachments),
                 )
                 referenced.pinned = at.pinned(other.channel_id, other.id)
+                _without_open_results(referenced)
         shown = message_object(
             message,
             at.user(message.author_id),
@@ -84,6 +92,9 @@ class MessageCreate(Event):
         )
         if message.interaction is not None:
             add_interaction(shown, message, at.user)
+        if message.forward is not None:
+            named = (snapshot.users.get(i) for i in message.forward.mentions)
+            add_forwarded_mentions(shown, [user for user in named if user is not None])
         if guild is None:
             for channel in snapshot.channels.values():
                 shown.channel_type = channel.type
@@ -101,6 +112,7 @@ class MessageUpdate(MessageCreate):
         shown = super()._shown(at, with_content=with_content, with_referenced=with_referenced)
         # Read the pin now: it may have been set while the edit was written to the disk.
         shown.pinned = at.pinned(self.message.channel_id, self.message.id)
+        _without_open_results(shown)
         return shown
 
 

@@ -8,7 +8,7 @@ class Asset(Struct, frozen=True, gc=False, kw_only=True):
 
     The address consists of `path`, such as avatars/100, and `hash`. The hash changes with the
     picture and begins with a_ if it is animated. Emojis and stickers have none, because their
-    pictures never change. `type` is a key of `core.images.MIME`.
+    pictures never change. `type` is a key of `core.images.MIME`, or the content type of a sound.
     """
 
     path: str

@@ -15,6 +15,7 @@ from hearth.core.models.presence import Presence
 from hearth.core.models.private import Recipient
 from hearth.core.models.raids import IncidentsObject
 from hearth.core.models.roles import Role, RoleObject, role_object
+from hearth.core.models.sounds import Sound
 from hearth.core.models.stickers import Sticker, StickerObject, sticker_object
 from hearth.core.models.threads import Thread
 from hearth.core.models.users import User
@@ -88,6 +89,7 @@ class Snapshot(Struct, kw_only=True):
     emojis: dict[int, Emoji] = {}
     stickers: dict[int, Sticker] = {}
     automod_rules: dict[int, AutomodRule] = {}
+    sounds: dict[int, Sound] = {}
     webhooks: dict[int, Webhook] = {}
     voice_states: dict[int, VoiceState] = {}
     voice_channels: dict[int, VoiceChannel] = {}

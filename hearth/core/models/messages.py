@@ -25,6 +25,7 @@ from hearth.core.models.embeds import (
     embeds_with_files,
     refers_to_files,
 )
+from hearth.core.models.forwards import Forward, ForwardedObject, SnapshotObject
 from hearth.core.models.interaction_metadata import (
     InteractionRecord,
     InteractionType,
@@ -33,6 +34,7 @@ from hearth.core.models.interaction_metadata import (
     metadata_object,
 )
 from hearth.core.models.members import Member, PartialMemberObject, partial_member_json
+from hearth.core.models.polls import Poll, PollCreate, PollObject, poll_object
 from hearth.core.models.reactions import ReactionObject
 from hearth.core.models.stickers import StickerItem, StickerItemObject, sticker_item
 from hearth.core.models.threads import ThreadObject
@@ -51,6 +53,7 @@ class MessageType(IntEnum):
     CHANNEL_ICON_CHANGE = 5
     CHANNEL_PINNED_MESSAGE = 6
     USER_JOIN = 7
+    CHANNEL_FOLLOW_ADD = 12
     THREAD_CREATED = 18
     REPLY = 19
     CHAT_INPUT_COMMAND = 20
@@ -65,6 +68,7 @@ class MessageType(IntEnum):
     GUILD_INCIDENT_ALERT_MODE_DISABLED = 37
     GUILD_INCIDENT_REPORT_RAID = 38
     GUILD_INCIDENT_REPORT_FALSE_ALARM = 39
+    POLL_RESULT = 46
 
 
 WRITTEN = frozenset(
@@ -80,27 +84,50 @@ WRITTEN = frozenset(
 LASTING = frozenset({*range(1, 6), MessageType.THREAD_STARTER_MESSAGE})
 """System messages that cannot be deleted (reference, "Message types")."""
 
-_ONLY_POINTING = frozenset({MessageType.CHANNEL_PINNED_MESSAGE, MessageType.THREAD_CREATED})
+_ONLY_POINTING = frozenset(
+    {
+        MessageType.CHANNEL_PINNED_MESSAGE,
+        MessageType.CHANNEL_FOLLOW_ADD,
+        MessageType.THREAD_CREATED,
+        MessageType.POLL_RESULT,
+    }
+)
+"""Types whose reference comes without the message that it names."""
+
+FORWARD = 1
+"""The type of a reference to a forwarded message."""
 
 
 class MessageFlag(IntEnum):
     """Bits of a message's `flags`."""
 
+    CROSSPOSTED = 1 << 0
+    IS_CROSSPOST = 1 << 1
     SUPPRESS_EMBEDS = 1 << 2
+    SOURCE_MESSAGE_DELETED = 1 << 3
     HAS_THREAD = 1 << 5
     EPHEMERAL = 1 << 6
     LOADING = 1 << 7
     SUPPRESS_NOTIFICATIONS = 1 << 12
     IS_VOICE_MESSAGE = 1 << 13
+    HAS_SNAPSHOT = 1 << 14
     IS_COMPONENTS_V2 = 1 << 15
 
 
 HAS_THREAD = int(MessageFlag.HAS_THREAD)
 """The flag as a plain int, for the paths that every message takes."""
 
+CONTENT_FLAGS = (
+    MessageFlag.SUPPRESS_EMBEDS | MessageFlag.IS_VOICE_MESSAGE | MessageFlag.IS_COMPONENTS_V2
+)
+"""The flags that say how the content of a message is shown. Copies of the content have them too."""
+
+_COPIED = MessageFlag.IS_CROSSPOST | MessageFlag.HAS_SNAPSHOT
+"""Flags of messages whose reference can lead to another channel."""
+
 
 class MessageReference(Struct, frozen=True, gc=False, array_like=True):
-    """The message that a reply or a system message refers to."""
+    """The message that another one refers to. With the `message_id` 0, it is a whole channel."""
 
     channel_id: int
     message_id: int
@@ -153,6 +180,8 @@ class Message(Struct, frozen=True, gc=False, cache_hash=True, array_like=True, k
     components: bytes | None = None
     via: Via | None = None
     interaction: InteractionRecord | None = None
+    poll: Poll | None = None
+    forward: Forward | None = None
 
     @property
     def by_webhook(self) -> bool:
@@ -167,7 +196,9 @@ class Message(Struct, frozen=True, gc=False, cache_hash=True, array_like=True, k
     @property
     def shows_referenced(self) -> bool:
         """Return whether readers also get the message that this one refers to."""
-        return self.reference is not None and self.type not in _ONLY_POINTING
+        return self.reference is not None and not (
+            self.type in _ONLY_POINTING or self.flags & _COPIED
+        )
 
 
 # Replies
@@ -232,6 +263,8 @@ class MessageObject(Struct, gc=False, kw_only=True):
     application_id: str | UnsetType = UNSET
     interaction_metadata: MetadataObject | UnsetType = UNSET
     interaction: MessageInteractionObject | UnsetType = UNSET
+    poll: PollObject | UnsetType = UNSET
+    message_snapshots: list[SnapshotObject] | UnsetType = UNSET
 
 
 NO_EMBEDS = Raw(b"[]")
@@ -329,6 +362,10 @@ def message_object(
             participants=[str(user_id) for user_id in message.call.participants],
             ended_timestamp=None if ended is None else timestamp(ended),
         )
+    if message.poll is not None and with_content:
+        shown.poll = poll_object(message.poll)
+    if message.forward is not None:
+        _move_to_snapshot(shown, message.forward)
     if nonce is not None:
         shown.nonce = nonce
     reference = message.reference
@@ -337,6 +374,33 @@ def message_object(
         if message.shows_referenced:
             shown.referenced_message = referenced
     return shown
+
+
+def _move_to_snapshot(shown: MessageObject, forward: Forward) -> None:
+    """Move the content of a forward into its snapshot. `add_forwarded_mentions` adds the users."""
+    inner = ForwardedObject(
+        type=forward.type,
+        content=shown.content,
+        timestamp=timestamp(forward.created_at_ms),
+        edited_timestamp=timestamp(forward.edited_at_ms) if forward.edited_at_ms else None,
+        mentions=[],
+        mention_roles=[str(role_id) for role_id in forward.mention_roles],
+        embeds=shown.embeds,
+        flags=shown.flags & CONTENT_FLAGS,
+        attachments=shown.attachments,
+        components=shown.components,
+        sticker_items=shown.sticker_items,
+    )
+    shown.message_snapshots = [SnapshotObject(inner)]
+    shown.flags &= ~CONTENT_FLAGS
+    shown.content, shown.embeds, shown.sticker_items = "", NO_EMBEDS, UNSET
+    shown.attachments = shown.components = ()
+
+
+def add_forwarded_mentions(shown: MessageObject, users: Iterable[User]) -> None:
+    """Add the users that a forwarded message mentions."""
+    for snapshot in shown.message_snapshots or ():
+        snapshot.message.mentions = [user_json(each) for each in users]
 
 
 @lru_cache(4096)
@@ -427,14 +491,25 @@ class MessageFields(Form, kw_only=True):
             yield from _mention_problems(self.allowed_mentions)
 
 
-class MessageCreate(MessageFields, kw_only=True):
+class FieldsWithPoll(MessageFields, kw_only=True):
+    """Fields of requests that can give a message its poll."""
+
+    poll: PollCreate | None = None
+
+    def problems(self) -> Iterable[Problem]:
+        """Yield what is wrong in the other fields and in the poll."""
+        yield from super().problems()
+        if self.poll is not None:
+            yield from self.poll.problems()
+
+
+class MessageCreate(FieldsWithPoll, kw_only=True):
     """Body of create_message."""
 
     nonce: Nonce | UnsetType | None = UNSET
     enforce_nonce: bool | None = None
     tts: bool | None = None
     message_reference: ReferenceRequest | None = None
-    poll: Any = UNSET
     shared_client_theme: Any = UNSET
 
 

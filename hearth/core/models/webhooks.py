@@ -6,7 +6,7 @@ from typing import Annotated, Any, Literal
 from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.display_names import limits
-from hearth.core.models.messages import MessageCreate, MessageEdit, MessageFields
+from hearth.core.models.messages import FieldsWithPoll, MessageCreate
 from hearth.core.models.users import UserObject
 from hearth.core.wire import Snowflake
 
@@ -21,7 +21,8 @@ class Webhook(Struct, frozen=True, gc=False, kw_only=True):
     """A secret address that posts into a channel. `user_id` created it.
 
     `token_hash` is the SHA-256 of the token, which checks callers. `sealed_token` is the token
-    encrypted with the server's key, because the API must return it.
+    encrypted with the server's key, because the API must return it. A webhook with a source has no
+    token: it posts what that announcement channel publishes.
     """
 
     id: int
@@ -33,6 +34,13 @@ class Webhook(Struct, frozen=True, gc=False, kw_only=True):
     avatar: str | None = None
     user_id: int | None = None
     application_id: int | None = None
+    source_guild_id: int | None = None
+    source_channel_id: int | None = None
+
+    @property
+    def type(self) -> int:
+        """Return 1 for a webhook with a token, and 2 for one that follows a channel."""
+        return 1 if self.source_channel_id is None else 2
 
 
 class WebhookUse(Struct, frozen=True, gc=False, kw_only=True):
@@ -40,6 +48,21 @@ class WebhookUse(Struct, frozen=True, gc=False, kw_only=True):
 
     webhook_id: int
     used_at_ms: int
+
+
+class SourceGuildObject(Struct, gc=False):
+    """The guild of a followed channel."""
+
+    id: str
+    name: str
+    icon: str | None
+
+
+class SourceChannelObject(Struct, gc=False):
+    """A followed channel."""
+
+    id: str
+    name: str
 
 
 class WebhookObject(Struct, gc=False, kw_only=True):
@@ -56,6 +79,8 @@ class WebhookObject(Struct, gc=False, kw_only=True):
     token: str | UnsetType = UNSET
     url: str | UnsetType = UNSET
     last_used_at: str | UnsetType | None = UNSET
+    source_guild: SourceGuildObject | UnsetType = UNSET
+    source_channel: SourceChannelObject | UnsetType = UNSET
 
 
 class WebhookCleanupObject(Struct, gc=False, kw_only=True):
@@ -68,7 +93,7 @@ def webhook_object(webhook: Webhook) -> WebhookObject:
     """Return a webhook without its token and its creator."""
     return WebhookObject(
         id=str(webhook.id),
-        type=1,
+        type=webhook.type,
         guild_id=str(webhook.guild_id),
         channel_id=str(webhook.channel_id),
         name=webhook.name,
@@ -137,14 +162,13 @@ class ExecuteQuery(WaitQuery, frozen=True, kw_only=True):
     with_components: bool | None = None
 
 
-class WebhookEdit(MessageFields, kw_only=True):
-    """Body of update_webhook_message. Webhooks send no stickers."""
+class WebhookEdit(FieldsWithPoll, kw_only=True):
+    """Body of update_webhook_message. Webhooks send no stickers. Deferred answers take a poll."""
 
-    poll: Any = UNSET
-
-    def as_edit(self) -> MessageEdit:
-        """Return the same change as a body of update_message."""
-        return MessageEdit(
+    def as_edit(self) -> FieldsWithPoll:
+        """Return the same change without stickers."""
+        return FieldsWithPoll(
+            poll=self.poll,
             content=self.content,
             embeds=self.embeds,
             allowed_mentions=self.allowed_mentions,
@@ -154,7 +178,7 @@ class WebhookEdit(MessageFields, kw_only=True):
         )
 
 
-class WebhookExecute(MessageFields, kw_only=True):
+class WebhookExecute(FieldsWithPoll, kw_only=True):
     """Body of execute_webhook. `username` and `avatar_url` apply to this message only."""
 
     username: Annotated[str, limits(0, NAME_LENGTH)] | None = None
@@ -162,7 +186,6 @@ class WebhookExecute(MessageFields, kw_only=True):
     tts: bool | None = None
     thread_name: Annotated[str, Meta(max_length=100)] | None = None
     applied_tags: Any = UNSET
-    poll: Any = UNSET
 
     def as_message(self) -> MessageCreate:
         """Return the same message as a body of create_message."""
@@ -174,4 +197,5 @@ class WebhookExecute(MessageFields, kw_only=True):
             attachments=self.attachments,
             components=self.components,
             tts=self.tts,
+            poll=self.poll,
         )

@@ -22,6 +22,7 @@ from hearth.core.ports.notifying import Notifying
 from hearth.core.ports.oauth import OAuth
 from hearth.core.ports.overview import Overview
 from hearth.core.ports.people import People
+from hearth.core.ports.polls import Polls
 from hearth.core.ports.reports import Reports
 from hearth.core.ports.saved import Saved
 from hearth.core.ports.scheduled import Scheduled
@@ -47,6 +48,7 @@ class Directory(
     Overview,
     People,
     Reports,
+    Polls,
     Saved,
     Scheduled,
     SignIn,

@@ -1,7 +1,9 @@
 """The directory's reads of webhooks. Snapshots hold the webhooks themselves."""
 
+from collections.abc import Sequence
 from typing import Protocol
 
+from hearth.core.models.announcements import Crosspost
 from hearth.core.models.webhooks import Webhook
 
 
@@ -18,4 +20,12 @@ class Webhooks(Protocol):
 
     async def webhook_uses(self, guild_id: int) -> dict[int, int]:
         """Return the time of the last use of each webhook of a guild that was used."""
+        ...
+
+    async def followers(self, channel_id: int) -> list[Webhook]:
+        """Return the webhooks that follow an announcement channel, oldest first."""
+        ...
+
+    async def crossposts(self, message_ids: Sequence[int]) -> list[Crosspost]:
+        """Return the copies of those messages that were published. The IDs are ascending."""
         ...

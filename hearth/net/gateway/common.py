@@ -11,6 +11,7 @@ from msgspec import Raw
 
 from hearth.core.models.channels import channel_object
 from hearth.core.models.guilds import guild_object
+from hearth.core.models.sounds import sound_object
 from hearth.core.models.voice import stage_object
 from hearth.world.home import Home, Kept
 
@@ -35,6 +36,7 @@ def common_parts(home: Home, visible: Sequence[int]) -> dict[str, Any]:
         snapshot.roles,
         snapshot.emojis,
         snapshot.stickers,
+        snapshot.sounds,
         snapshot.channels,
         snapshot.stages,
     )
@@ -53,6 +55,7 @@ def common_parts(home: Home, visible: Sequence[int]) -> dict[str, Any]:
     parts: dict[str, Any] = {
         **msgspec.to_builtins(guild_object(snapshot)),
         "channels": [channel_object(*each, in_event=True) for each in channels],
+        "soundboard_sounds": [sound_object(each) for each in snapshot.sounds.values()],
         "stage_instances": [
             stage_object(stage) for stage in snapshot.stages.values() if stage.channel_id in seen
         ],

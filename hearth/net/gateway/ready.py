@@ -178,7 +178,6 @@ def guild_object_for(session: Session, home: Home) -> dict[str, Any]:
         presences=presences,
         threads=first_threads(session, home),
         guild_scheduled_events=[],
-        soundboard_sounds=[],
     )
 
 

@@ -1,5 +1,6 @@
 """Serves pictures and attachments, in full or in ranges. No file can run as a web page."""
 
+import asyncio
 import re
 from collections.abc import AsyncIterator, Callable, Mapping
 from functools import partial
@@ -8,6 +9,7 @@ from urllib.parse import quote
 from aiohttp import web
 
 from hearth.core.default_avatars import default_avatar
+from hearth.core.default_sounds import DEFAULT_SOUNDS, default_sound
 from hearth.core.errors import ROUTE_NOT_FOUND, Refused
 from hearth.core.file_names import content_disposition
 from hearth.core.ids import MAX_ID
@@ -55,6 +57,7 @@ _COVER = re.compile(
 )
 """The cover image of an application. Libraries look for it in three places."""
 _EXPRESSION = re.compile(rf"^((?:emojis|stickers)/{_ID})()\.(png|jpe?g|gif|webp)$")
+_SOUND = re.compile(rf"^soundboard-sounds/({_ID})(?:\.mp3|\.ogg)?$")
 _ATTACHMENT = re.compile(rf"^attachments/({_ID})/({_ID})/[^/]+$")
 _DEFAULT = re.compile(r"^embed/avatars/([0-5])\.png$")
 _RANGE = re.compile(r"^bytes=(\d{0,19})-(\d{0,19})$")
@@ -98,6 +101,9 @@ class Files:
         attachment = _ATTACHMENT.match(path)
         if attachment is not None:
             return await self._attachment(request, int(attachment[1]), int(attachment[2]))
+        sound = _SOUND.match(path)
+        if sound is not None:
+            return await self._sound(request, int(sound[1]))
         default = _DEFAULT.match(path)
         if default is not None:
             headers = {**GUARDED, "Content-Type": "image/png", "Cache-Control": FOR_EVER}
@@ -123,6 +129,22 @@ class Files:
             return await self._send(request, size, f'"{id}"', partial(exports.read, id), headers)
         except StorageFull as error:
             raise error.refused() from error
+
+    async def _sound(self, request: web.BaseRequest, id: int) -> web.StreamResponse:
+        """Return a sound of the soundboard."""
+        if id in DEFAULT_SOUNDS:
+            data = await asyncio.to_thread(default_sound, id)
+
+            async def read(start: int, end: int) -> AsyncIterator[bytes]:
+                yield data[start:end]
+
+            headers = {"Content-Type": "audio/wav", "Cache-Control": FOR_A_DAY}
+            return await self._send(request, len(data), f'"{id}-{len(data)}"', read, headers)
+        asset = await self._world.directory.asset(f"soundboard-sounds/{id}")
+        if asset is None:
+            raise Refused(ROUTE_NOT_FOUND)
+        headers = {"Content-Type": asset.type, "Cache-Control": FOR_EVER}
+        return await self._blob(request, self._world.blobs, asset.blob, headers)
 
     async def _attachment(
         self, request: web.BaseRequest, channel_id: int, id: int

@@ -18,7 +18,7 @@ from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
 
-_STORED = ("guild", "channels", "roles", "members", "emojis", "stickers", "recipients")
+_STORED = ("guild", "channels", "roles", "members", "emojis", "stickers", "sounds", "recipients")
 """The parts of a snapshot that the owner had stored before it told anybody."""
 
 BATCH = 100

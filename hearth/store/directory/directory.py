@@ -31,6 +31,7 @@ from hearth.store.directory.members import MemberQueries
 from hearth.store.directory.notifying import NotifyingQueries
 from hearth.store.directory.oauth import OAuthQueries
 from hearth.store.directory.overview import OverviewQueries
+from hearth.store.directory.polls import PollQueries
 from hearth.store.directory.private import PrivateQueries
 from hearth.store.directory.reads import ReadQueries
 from hearth.store.directory.reports import ReportQueries
@@ -71,6 +72,7 @@ class SqlDirectory(
     NotifyingQueries,
     OAuthQueries,
     OverviewQueries,
+    PollQueries,
     PrivateQueries,
     ReadQueries,
     ReportQueries,

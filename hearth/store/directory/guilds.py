@@ -6,6 +6,7 @@ from hearth.core.models.automod import AutomodRule
 from hearth.core.models.emojis import Emoji
 from hearth.core.models.guilds import Guild, Snapshot
 from hearth.core.models.roles import Role
+from hearth.core.models.sounds import Sound
 from hearth.core.models.stickers import Sticker
 from hearth.store.directory.automod import AUTOMOD_RULES
 from hearth.store.directory.channels import CHANNELS
@@ -14,6 +15,7 @@ from hearth.store.directory.members import of_guild
 from hearth.store.directory.oauth import INTEGRATIONS
 from hearth.store.directory.queries import Queries
 from hearth.store.directory.roles import ROLES
+from hearth.store.directory.sounds import SOUNDS
 from hearth.store.directory.stickers import STICKERS
 from hearth.store.directory.tables import Table
 from hearth.store.directory.threads import with_parts
@@ -22,7 +24,7 @@ from hearth.store.sql.database import Connection
 
 GUILDS = Table(Guild, "guilds", ids=["id"])
 
-Part = TypeVar("Part", AutomodRule, Role, Emoji, Sticker)
+Part = TypeVar("Part", AutomodRule, Role, Emoji, Sticker, Sound)
 
 
 def snapshot(connection: Connection, guild_id: int) -> Snapshot | None:
@@ -53,6 +55,7 @@ def snapshot(connection: Connection, guild_id: int) -> Snapshot | None:
         emojis=parts(EMOJIS),
         stickers=parts(STICKERS),
         automod_rules=parts(AUTOMOD_RULES),
+        sounds=parts(SOUNDS),
         webhooks={each.id: each for each in webhooks},
     )
 

@@ -40,6 +40,7 @@ from hearth.store.directory.oauth import (
     SIGNING_KEYS,
 )
 from hearth.store.directory.overview import ALERTS, OPERATOR_LOG
+from hearth.store.directory.polls import OPEN_POLLS
 from hearth.store.directory.private import RECIPIENTS
 from hearth.store.directory.reads import MENTIONS, READ_STATES
 from hearth.store.directory.reports import APPEALS, REPORTS
@@ -55,11 +56,12 @@ from hearth.store.directory.social import (
     RELATIONSHIPS,
     SETTINGS,
 )
+from hearth.store.directory.sounds import SOUNDS
 from hearth.store.directory.stickers import STICKERS
 from hearth.store.directory.tables import Table
 from hearth.store.directory.threads import THREAD_COUNTS, THREAD_MEMBERS
 from hearth.store.directory.users import USERS
-from hearth.store.directory.webhooks import WEBHOOK_USES, WEBHOOKS
+from hearth.store.directory.webhooks import CROSSPOSTS, WEBHOOK_USES, WEBHOOKS
 from hearth.store.directory.welcome import WELCOME_TABLES
 from hearth.store.sql.database import Connection
 
@@ -97,8 +99,11 @@ TABLES: tuple[Table[Any], ...] = (
     EMOJIS,
     EMOJI_IMAGES,
     STICKERS,
+    SOUNDS,
+    OPEN_POLLS,
     WEBHOOKS,
     WEBHOOK_USES,
+    CROSSPOSTS,
     BANS,
     BAN_SWEEPS,
     AUTOMOD_RULES,

@@ -1,5 +1,8 @@
 """Webhooks in SQL."""
 
+from collections.abc import Sequence
+
+from hearth.core.models.announcements import Crosspost
 from hearth.core.models.webhooks import Webhook, WebhookUse
 from hearth.store.directory.queries import Queries
 from hearth.store.directory.tables import Table
@@ -12,6 +15,15 @@ WEBHOOK_USES = Table(
     follows=[("webhooks", "webhook_id")],
     grows="used_at_ms",
 )
+CROSSPOSTS = Table(
+    Crosspost,
+    "crossposts",
+    ["message_id", "webhook_id"],
+    follows=[("channels", "source_channel_id"), ("channels", "channel_id")],
+)
+
+_AT_ONCE = 500
+"""Maximum IDs in one statement."""
 
 
 class WebhookQueries(Queries):
@@ -27,3 +39,14 @@ class WebhookQueries(Queries):
         rest = "WHERE webhook_id IN (SELECT id FROM webhooks WHERE guild_id = ?)"
         uses = await self._few(WEBHOOK_USES, rest, guild_id)
         return {each.webhook_id: each.used_at_ms for each in uses}
+
+    async def followers(self, channel_id: int) -> list[Webhook]:
+        return await self._few(WEBHOOKS, "WHERE source_channel_id = ? ORDER BY id", channel_id)
+
+    async def crossposts(self, message_ids: Sequence[int]) -> list[Crosspost]:
+        found: list[Crosspost] = []
+        for start in range(0, len(message_ids), _AT_ONCE):
+            some = message_ids[start : start + _AT_ONCE]
+            rest = f"WHERE message_id IN ({', '.join('?' * len(some))}) ORDER BY 1, 2"
+            found += await self._few(CROSSPOSTS, rest, *some)
+        return found

@@ -40,6 +40,7 @@ _SUBJECTS = {
     "relationships": "friendships and blocks",
     "emojis": "emojis",
     "stickers": "stickers",
+    "sounds": "sounds",
     "attachments": "files",
     "scheduled_messages": "scheduled messages",
     "webhooks": "webhooks",

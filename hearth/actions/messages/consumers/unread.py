@@ -8,7 +8,7 @@ from hearth.actions.messages.consumers import thread_counts
 from hearth.actions.messages.consumers.follow import keep_taking, messages_at, next_rows, places_of
 from hearth.core.commits import Noun
 from hearth.core.models.mentions import Mention
-from hearth.core.models.messages import WRITTEN, Message
+from hearth.core.models.messages import WRITTEN, Message, MessageType
 from hearth.core.models.users import ReadState
 from hearth.core.ports.message_log import JournalRow, Kind
 from hearth.world.world import World
@@ -73,7 +73,7 @@ async def derive(world: World, rows: list[JournalRow]) -> tuple[list[Noun], list
             channel_id = message.channel_id
             home = world.known_home_of(channel_id) or await world.home_of(channel_id)
             if home is not None:
-                if message.via is None:
+                if message.via is None and message.type != MessageType.POLL_RESULT:
                     read[message.author_id, channel_id] = message.id
                 save += _mentions(message, home)
     await world.load_users({user_id for user_id, _ in read})

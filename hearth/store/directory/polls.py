@@ -1,0 +1,14 @@
+"""Open polls in SQL."""
+
+from hearth.core.models.polls import OpenPoll
+from hearth.store.directory.queries import Queries
+from hearth.store.directory.tables import Table
+
+OPEN_POLLS = Table(OpenPoll, "open_polls", ["message_id"], follows=[("channels", "channel_id")])
+
+
+class PollQueries(Queries):
+    """Reads of open polls."""
+
+    async def open_polls(self, limit: int) -> list[OpenPoll]:
+        return await self._few(OPEN_POLLS, "ORDER BY ends_at_ms, message_id LIMIT ?", limit)

@@ -1,0 +1,198 @@
+"""Following announcement channels and publishing, in one World and in two."""
+
+from typing import Any
+
+import pytest
+from msgspec.structs import replace
+
+from hearth.actions.webhooks import crossposts
+from hearth.core.errors import (
+    ALREADY_CROSSPOSTED,
+    INVALID_FORM,
+    INVALID_MESSAGE_TYPE,
+    INVALID_WEBHOOK_TOKEN,
+    MISSING_ACCESS,
+    MISSING_PERMISSIONS,
+    RATE_LIMITED,
+    WEBHOOK_WITHOUT_TOKEN,
+    WRONG_CHANNEL_TYPE,
+)
+from hearth.core.permissions import P
+from tests.actions.house import ANN, BOB, CAT, GUILD, TEXT, House
+from tests.actions.test_attachments import sent
+from tests.actions.test_forwards import post
+from tests.actions.test_polls import question
+from tests.components import Json
+from tests.conformance.facts import reply_faults
+
+
+class Paper:
+    """The channel #news of the house, which a guild of Bob follows."""
+
+    news: int
+    inbox: int
+    webhook: int
+
+    def __init__(self, house: House) -> None:
+        self.house = house
+
+    async def publish(self, *uploads: Any, **body: Any) -> Any:
+        """Publish a new message of Ann, and return its place."""
+        made = await post(self.house, ANN, self.news, body or {"content": "News"}, *uploads)
+        at: Any = {"channel_id": self.news, "message_id": int(made["id"])}
+        assert (await self.house.call("crosspost_message", ANN, **at))["flags"] == 1
+        assert self.house.told() == ["MESSAGE_UPDATE"]
+        return at
+
+    async def copies(self) -> list[Json]:
+        """Follow the journal, and return the copies that Bob reads."""
+        while await crossposts.step(self.house.owner):
+            pass
+        found = await self.house.call("list_messages", BOB, channel_id=self.inbox)
+        assert reply_faults("list_messages", found) == []
+        self.house.told()
+        return [each for each in found if each["flags"] & 2]
+
+    async def shown(self) -> Json:
+        """Return the webhook."""
+        found = await self.house.call("get_webhook", BOB, webhook_id=self.webhook)
+        assert reply_faults("get_webhook", found) == []
+        return found
+
+
+@pytest.fixture
+async def paper(house: House) -> Paper:
+    made = Paper(house)
+    news = {"name": "news", "type": 5}
+    made.news = int((await house.call("create_guild_channel", ANN, news, guild_id=GUILD))["id"])
+    made.inbox = int(
+        (await house.call("create_my_guild", BOB, {"name": "Club"}))["system_channel_id"]
+    )
+    body = {"webhook_channel_id": made.inbox}
+    followed = await house.call("follow_channel", BOB, body, channel_id=made.news)
+    assert followed["channel_id"] == str(made.news)
+    made.webhook = int(followed["webhook_id"])
+    assert house.told()[-3:] == [
+        "WEBHOOKS_UPDATE",
+        "GUILD_AUDIT_LOG_ENTRY_CREATE",
+        "MESSAGE_CREATE",
+    ]
+    return made
+
+
+async def test_following_creates_one_webhook_without_a_token(paper: Paper) -> None:
+    house, shown = paper.house, await paper.shown()
+    assert (shown["type"], shown["name"], "token" in shown) == (2, "Den #news", False)
+    assert (shown["source_guild"]["name"], shown["source_channel"]["name"]) == ("Den", "news")
+    note = (await house.call("list_messages", BOB, channel_id=paper.inbox))[0]
+    source = {"type": 0, "channel_id": str(paper.news), "guild_id": str(GUILD)}
+    assert (note["type"], note["content"], note["message_reference"]) == (12, "Den #news", source)
+    body = {"webhook_channel_id": paper.inbox}
+    again = await house.call("follow_channel", BOB, body, channel_id=paper.news)
+    assert again["webhook_id"] == shown["id"]
+    at: Any = {"webhook_id": paper.webhook}
+    await house.refused(WEBHOOK_WITHOUT_TOKEN, "replace_webhook_token", BOB, **at)
+    await house.refused(INVALID_WEBHOOK_TOKEN, "execute_webhook", 0, {}, webhook_token="", **at)
+    for error, who, source_id, target_id in (
+        (WRONG_CHANNEL_TYPE, BOB, TEXT, paper.inbox),
+        (MISSING_PERMISSIONS, BOB, paper.news, TEXT),
+        (MISSING_ACCESS, ANN, paper.news, paper.inbox),
+        (INVALID_FORM, ANN, paper.news, paper.news),
+    ):
+        body = {"webhook_channel_id": target_id}
+        await house.refused(error, "follow_channel", who, body, channel_id=source_id)
+
+
+async def test_edits_and_the_deletion_reach_the_copy(paper: Paper) -> None:
+    house = paper.house
+    await post(house, ANN, paper.news, {"content": "Not published"})
+    at = await paper.publish(await sent(house), content=f"@everyone <@{BOB}>")
+    (copy,) = await paper.copies()
+    assert (copy["author"]["username"], copy["webhook_id"]) == ("Den #news", str(paper.webhook))
+    assert (copy["mention_everyone"], copy["mentions"]) == (False, [])
+    assert copy["message_reference"]["message_id"] == str(at["message_id"])
+    assert "referenced_message" not in copy
+    await house.call("update_message", ANN, {"content": "Corrected"}, **at)
+    (edited,) = await paper.copies()
+    assert (edited["id"], edited["content"]) == (copy["id"], "Corrected")
+    assert edited["edited_timestamp"]
+    assert edited["attachments"] == copy["attachments"] != []
+    await house.call("delete_message", ANN, **at)
+    (gone,) = await paper.copies()
+    assert (gone["content"], gone["flags"]) == ("[Original Message Deleted]", 2 | 8)
+    assert gone["attachments"] == []
+    assert await house.owner.directory.file(int(copy["attachments"][0]["id"])) is None
+
+
+async def test_a_crash_neither_loses_nor_repeats_a_copy(paper: Paper) -> None:
+    world, at = paper.house.owner, await paper.publish()
+    rows = await world.log.journal(0, 100)
+    await crossposts.derive(world, rows)
+    # The copy is posted, but neither its row nor the consumer's cursor were stored.
+    (row,) = await world.directory.crossposts([at["message_id"]])
+    await world.write([replace(row, copy_id=None)])
+    await paper.house.call("update_message", ANN, {"content": "Later"}, **at)
+    assert [each["content"] for each in await paper.copies()] == ["Later"]
+    assert await world.directory.crossposts([at["message_id"]]) == [row]
+
+
+async def test_a_deleted_copy_stays_deleted(paper: Paper) -> None:
+    house, at = paper.house, await paper.publish()
+    (copy,) = await paper.copies()
+    await house.call("delete_message", BOB, channel_id=paper.inbox, message_id=int(copy["id"]))
+    await house.call("update_message", ANN, {"content": "Again"}, **at)
+    assert await paper.copies() == []
+
+
+async def test_only_deletions_arrive_after_following_has_stopped(paper: Paper) -> None:
+    house, at = paper.house, await paper.publish()
+    before = await paper.copies()
+    await house.call("delete_webhook", BOB, webhook_id=paper.webhook)
+    await paper.publish()
+    await house.call("update_message", ANN, {"content": "Buy now"}, **at)
+    assert await paper.copies() == before
+    await house.call("delete_message", ANN, **at)
+    assert [each["flags"] for each in await paper.copies()] == [2 | 8]
+
+
+async def test_a_closed_channel_reaches_only_followers_who_see_it(paper: Paper) -> None:
+    house = paper.house
+
+    async def rule(id: int, kind: int, **bits: int) -> None:
+        at: Any = {"channel_id": paper.news, "overwrite_id": id}
+        await house.call("set_channel_permission_overwrite", ANN, {"type": kind, **bits}, **at)
+
+    await rule(GUILD, 0, deny=P.VIEW_CHANNEL)
+    await paper.publish(content="Secret")
+    assert await paper.copies() == []
+    assert "source_channel" not in await paper.shown()
+    await rule(BOB, 1, allow=P.VIEW_CHANNEL)
+    await paper.publish(content="For Bob")
+    await paper.copies()
+    await rule(GUILD, 0)
+    await house.call("delete_guild_member", ANN, guild_id=GUILD, user_id=BOB)
+    await paper.publish(content="For all")
+    assert [each["content"] for each in await paper.copies()] == ["For all", "For Bob"]
+
+
+async def test_publishing_has_its_rules(paper: Paper) -> None:
+    house, at = paper.house, await paper.publish()
+    await house.refused(ALREADY_CROSSPOSTED, "crosspost_message", ANN, **at)
+
+    async def place(who: int, channel: int, body: Json) -> Any:
+        made = await post(house, who, channel, body)
+        return {"channel_id": channel, "message_id": int(made["id"])}
+
+    for error, who, channel, body in (
+        (MISSING_PERMISSIONS, BOB, paper.news, {"content": "x"}),
+        (WRONG_CHANNEL_TYPE, ANN, TEXT, {"content": "x"}),
+        (INVALID_MESSAGE_TYPE, ANN, paper.news, {"poll": question()}),
+    ):
+        await house.refused(error, "crosspost_message", who, **await place(ANN, channel, body))
+    for who in (BOB, CAT):
+        await house.call("crosspost_message", who, **await place(BOB, paper.news, {"content": "x"}))
+    for _ in range(9):
+        await paper.publish()
+    last = await place(ANN, paper.news, {"content": "x"})
+    await house.refused(RATE_LIMITED, "crosspost_message", ANN, **last)
+    assert len(await paper.copies()) == 12
