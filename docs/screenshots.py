@@ -219,7 +219,7 @@ async def _look_for(page: Page) -> None:
 
 async def _unfold(page: Page) -> None:
     """Open the changes of an audit log entry."""
-    await page.locator("summary", has_text="changed #glazes").click()
+    await page.get_by_text("changed #glazes").click()
 
 
 async def _choose_emoji(page: Page) -> None:

@@ -95,6 +95,10 @@ NAMES = {
     "roles.all": Name(
         "permissions", "role of 3,000 members, 200 channels", "longest pause of the server", "ms"
     ),
+    "members.page": Name("members page", "100,000 members", "first page", "ms"),
+    "members.search": Name("members page", "100,000 members", "search", "ms"),
+    "members.active": Name("members page", "100,000 members", "filter by last activity", "ms"),
+    "members.pause": Name("members page", "100,000 members", "longest pause of the server", "ms"),
     "rss": Name("memory", "nobody connected", "resident memory", "MB"),
     "voiceprocess.idle": Name(
         "memory", "nobody connected, voice in a process of its own", "resident memory", "MB"

@@ -20,6 +20,7 @@ import certificates
 import clusters
 import cold
 import crowd
+import desk
 import gaps
 import harness
 import interactions
@@ -51,6 +52,7 @@ MODULES = (
     clusters,
     cold,
     crowd,
+    desk,
     gaps,
     loading,
     media,

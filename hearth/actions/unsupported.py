@@ -251,8 +251,6 @@ _refuse(
     FEATURE_DISABLED,
     InGuild,
     """
-    preview_prune_guild GET /guilds/{guild_id}/prune
-    prune_guild POST /guilds/{guild_id}/prune
     create_guild_scheduled_event POST /guilds/{guild_id}/scheduled-events
     create_guild_template POST /guilds/{guild_id}/templates
     update_guild_widget_settings PATCH /guilds/{guild_id}/widget

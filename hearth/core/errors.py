@@ -46,6 +46,8 @@ NOT_INVITED = Error(0, 403, "This invite is for other people", "Ask for an invit
 WEBHOOK_WITHOUT_TOKEN = Error(
     0, 400, "This webhook has no token", "Choose a webhook that follows no channel."
 )
+UNKNOWN_MODERATOR_NOTE = Error(0, 404, "Unknown Note", "Check the ID. The note may be deleted.")
+MAX_MODERATOR_NOTES = Error(0, 400, "Maximum number of notes reached (100)", "Delete a note first.")
 METHOD_NOT_ALLOWED = Error(
     0, 405, "405: Method Not Allowed", "Use another method: the path exists, but not with this one."
 )

@@ -22,12 +22,17 @@ class Activity:
         self.last: dict[int, float] = {}
         self.left: dict[int, float] = {}
         """When the last connection of a person closed, until there is a new one."""
+        self.visitors: set[int] = set()
+        """Users who were here since `write_visits` last saved them."""
+        self.day = 0
+        """The last day on which everybody with a connection was added to `visitors`."""
         self.hooks: list[Callable[[int, float], None]] = []
         """Called with a person and the last sign of life of a client that vanished."""
 
     def note(self, user_id: int) -> None:
         """Remember that a person did something now."""
         self.last[user_id] = self._clock.now()
+        self.visitors.add(user_id)
 
     def leave(self, user_id: int) -> None:
         """Note that a person has no connection any more."""

@@ -24,7 +24,16 @@ def _cheap_hashes() -> Iterator[None]:
 
 ON_POSTGRES = frozenset(
     f"test_{name}"
-    for name in ("bans", "commands", "mentions", "private", "relationships", "threads", "unread")
+    for name in (
+        "bans",
+        "commands",
+        "desk",
+        "mentions",
+        "private",
+        "relationships",
+        "threads",
+        "unread",
+    )
 )
 """Files whose tests run on PostgreSQL too: those with the most SQL."""
 

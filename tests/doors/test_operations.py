@@ -237,6 +237,20 @@ async def a_channel(house: House) -> dict[str, Any]:
     return {"channel_id": await house.channel()}
 
 
+async def a_member_in_a_channel(house: House) -> dict[str, Any]:
+    return await a_member(house) | await a_channel(house)
+
+
+async def a_moderator_note(house: House) -> dict[str, Any]:
+    user_id = house.victim.id
+    made = await house.do("POST", f"/guilds/{house.guild}/people/{user_id}/notes", content="x")
+    return {"user_id": user_id, "note_id": made["id"]}
+
+
+async def a_dry_run(house: House) -> dict[str, Any]:
+    return {"json": {"change": "delete_role", "role_id": house.targets[0]}}
+
+
 async def a_message(house: House) -> dict[str, Any]:
     channel = await house.channel()
     return {"channel_id": channel, "message_id": await house.message(channel)}
@@ -770,6 +784,19 @@ REST: dict[str, Row] = {
     "bulk_ban_users_from_guild": Row(
         in_guild(200), P.BAN_MEMBERS | P.MANAGE_GUILD, prepare=an_unban
     ),
+    "find_guild_members": Row(in_guild(200), P.KICK_MEMBERS, query={"query": "vic"}),
+    "act_on_guild_members": Row(in_guild(200), P.KICK_MEMBERS, {"action": "kick", "user_ids": [1]}),
+    "get_guild_person": Row(in_guild(200), P.MODERATE_MEMBERS, prepare=a_member),
+    "create_moderator_note": Row(in_guild(201), P.BAN_MEMBERS, {"content": "x"}, a_member),
+    "delete_moderator_note": Row(
+        in_guild(50013) | {"owner": 204}, P.BAN_MEMBERS, prepare=a_moderator_note
+    ),
+    "preview_prune_guild": Row(in_guild(200), P.KICK_MEMBERS | P.MANAGE_GUILD),
+    "list_prunable_members": Row(in_guild(200), P.KICK_MEMBERS | P.MANAGE_GUILD),
+    "prune_guild": Row(in_guild(200), P.KICK_MEMBERS | P.MANAGE_GUILD, {"days": 30}),
+    "view_guild_as": Row(in_guild(200, 200)),
+    "explain_channel_permission": Row(in_channel(200, 200), prepare=a_member_in_a_channel),
+    "dry_run_permissions": Row(in_guild(200, below=50013), P.MANAGE_ROLES, prepare=a_dry_run),
     "create_channel_invite": Row(in_channel(200), P.CREATE_INSTANT_INVITE, {}, a_channel),
     "list_channel_invites": Row(in_channel(200), P.MANAGE_CHANNELS, prepare=an_invite),
     "list_guild_invites": Row(in_guild(200), P.MANAGE_GUILD),

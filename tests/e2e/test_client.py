@@ -343,6 +343,8 @@ async def test_an_owner_manages_a_community(server: Server, browser: Browser) ->
     await page.get_by_role("radio", name="Permissions").check()
     see = page.get_by_role("group", name="View channels")
     await see.get_by_role("button", name="Deny").click()
+    await expect(page.get_by_text("1 member loses #staff-room")).to_be_visible()
+    await page.get_by_role("button", name="Apply change").click()
     await expect(bob.page.get_by_role("link", name="staff-room")).to_have_count(0)
     await page.get_by_label("Check result for").fill("bo")
     await expect(page.get_by_role("option", name="bob")).to_be_visible()

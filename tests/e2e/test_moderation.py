@@ -135,6 +135,7 @@ async def test_a_category_dialog_lists_the_affected_channels(
     ).to_be_visible()
     view = dialog.get_by_role("group", name="View channels")
     await view.get_by_role("button", name="Deny").click()
+    await page.get_by_role("button", name="Apply change").click()
     tree = bob.page.get_by_role("navigation", name="Channels")
     await expect(tree.get_by_role("link", name="plans")).to_have_count(0)
     await expect(tree.get_by_role("link", name="money")).to_have_count(0)
@@ -147,6 +148,7 @@ async def test_a_category_dialog_lists_the_affected_channels(
     dialog = page.get_by_role("dialog", name="#lobby", exact=True)
     await dialog.get_by_role("radio", name="Permissions").check()
     await dialog.get_by_role("button", name="Use the category's permissions").click()
+    await page.get_by_role("button", name="Apply change").click()
     await expect(dialog.get_by_text("Has the same permissions as the category")).to_be_visible()
     await expect(tree.get_by_role("link", name="lobby")).to_have_count(0)
     assert reader.faults == bob.faults == []

@@ -298,7 +298,7 @@ async def test_settings_of_a_community_are_accessible(visit: Visit) -> None:
     for tab in ("overview", "roles", "invites", "bans", "audit"):
         await _settings(visit, f"{settings}/{tab}")
     entry = page.get_by_role("listitem").filter(has_text="created the role Wardens")
-    await entry.locator("summary").click()
+    await entry.get_by_role("button", name="Details").click()
     await eye.look(page, "changes")
     await page.goto(f"{visit.server.url}{settings}/emoji")
     await page.get_by_label("Pictures for emoji").set_input_files(

@@ -9,6 +9,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from hearth.actions.guilds.departing_bots import belongings
+from hearth.actions.guilds.former_names import former_names
 from hearth.actions.guilds.roles import check_role_change, role_audit
 from hearth.actions.messages.assets import PICTURE_BODY_BYTES, set_picture
 from hearth.actions.messages.automod import screen_profile
@@ -100,7 +101,8 @@ async def update_guild_member(here: InGuild, user_id: int, body: MemberPatch) ->
         if given or taken:
             audit.append(role_audit(member, given, taken))
         tell = [GuildMemberUpdate(after), *moderated.told()]
-        await here.commit(save=[after], audit=audit, tell=tell)
+        names, oldest = await former_names(here, user_id, [member.nick], [after.nick])
+        await here.commit(save=[after], delete=oldest, audit=audit, tell=tell, beside=names)
     await moderated.move(here)
     return member_object(after, here.home.user(user_id))
 
@@ -207,7 +209,14 @@ async def _change_myself(
         shown = _shown(member, after)
         audit = [Audit(AuditAction.MEMBER_UPDATE, member.user_id, shown)] if shown else []
         tell = [GuildMemberUpdate(after)]
-        await here.commit(save=[after], delete=delete, audit=audit, tell=tell, beside=beside)
+        names, oldest = await former_names(here, member.user_id, [member.nick], [after.nick])
+        await here.commit(
+            save=[after],
+            delete=[*delete, *oldest],
+            audit=audit,
+            tell=tell,
+            beside=[*beside, *names],
+        )
     return after
 
 
@@ -224,13 +233,18 @@ def _myself(here: InGuild, member: Member) -> MemberObject:
 @operation("GET", "/guilds/{guild_id}/members", rate=Rate(10, per=10))
 async def list_guild_members(here: InGuild, query: MembersQuery) -> list[MemberObject]:
     """Return members by ID. Bots need the intent GUILD_MEMBERS."""
+    await require_members_intent(here)
+    after = query.after
+    found = nsmallest(query.limit, (i for i in here.snapshot.members if i > after))
+    return [_myself(here, here.snapshot.members[user_id]) for user_id in found]
+
+
+async def require_members_intent(here: InGuild) -> None:
+    """Raise 50001 for a bot that may not read lists of members."""
     if here.who.kind == "bot":
         application = await here.world.directory.application_of(here.who.user_id)
         if application is None or not application.flags & MEMBERS_INTENT_FLAGS:
             raise Refused(MISSING_ACCESS)
-    after = query.after
-    found = nsmallest(query.limit, (i for i in here.snapshot.members if i > after))
-    return [_myself(here, here.snapshot.members[user_id]) for user_id in found]
 
 
 @operation("GET", "/guilds/{guild_id}/members/search", rate=Rate(10, per=10))

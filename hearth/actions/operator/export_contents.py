@@ -17,6 +17,7 @@ from msgspec import to_builtins
 from hearth.actions.messages.private import listed
 from hearth.actions.messages.reading import readable
 from hearth.actions.messages.scheduled import shown
+from hearth.actions.moderation.people import kept_for_moderators
 from hearth.actions.oauth.authorizations import authorizations_of
 from hearth.actions.people.users import my_user
 from hearth.actions.people.ways_in import ways_in
@@ -55,6 +56,7 @@ account.json        your account and profile, how and where you log in, your bot
 relationships.json  friends, requests, and blocked people
 authorizations.json the applications that you have authorized
 notes.json          your notes about others
+moderation.json     your former names, invites and last visit, and your notes as a moderator
 settings.json       your client's settings; clients' own forms are in base64
 notifications.json  your notification settings, by community
 decisions.json      why you were or were not notified of the last messages
@@ -132,6 +134,7 @@ async def _kept(world: World, user_id: int) -> dict[str, Any]:
         ],
         "authorizations": await authorizations_of(world, user_id),
         "notes": [note_object(each) for each in own.notes],
+        "moderation": await kept_for_moderators(world, user_id),
         "settings": settings,
         "notifications": own.notification_settings,
         "decisions": [decision_object(each) for each in await directory.decisions(user_id)],

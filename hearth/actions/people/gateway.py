@@ -268,6 +268,7 @@ async def _show(here: Scope, user_id: int, body: PresencePut | None) -> None:
     """
     session_id, client = str(here.params["session_id"]), str(here.params["client"])
     home = here.home
+    here.world.activity.visitors.add(user_id)
     before = merge(user_id, home.presences)
     others = tuple(shown for shown in home.presences if shown.session_id != session_id)
     home.presences = others if body is None else (*others, Shown(session_id, client, body))

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from hearth.actions.people.auth import make_token, prove
 from hearth.actions.people.ended_sessions import ended
+from hearth.actions.people.visits import write_visits
 from hearth.core.commits import Noun
 from hearth.core.errors import invalid_form
 from hearth.core.events.base import Event
@@ -109,7 +110,8 @@ async def renew_token(
 
 
 async def write_uses(world: World) -> None:
-    """Save which tokens were used. Call this regularly and at the end."""
+    """Save which tokens were used, and who was here. Call this regularly and at the end."""
+    await write_visits(world)
     used, world.tokens.used = world.tokens.used, set()
     now = world.wall_ms()
     try:

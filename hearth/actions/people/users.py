@@ -8,6 +8,7 @@ import asyncio
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from hearth.actions.guilds.former_names import former_names
 from hearth.actions.messages.assets import PICTURE_BODY_BYTES, PictureChange, set_picture
 from hearth.actions.messages.automod import screen_profile
 from hearth.actions.people.accounts import check_free, mailed_resets, taken
@@ -198,10 +199,9 @@ async def update_my_user(here: SignedIn, body: MyUserPatch) -> PrivateUserObject
     if email is not None:
         await tell_of_change(here, user, email)
     if user != before:
-        renamed = (user.username, user.global_name) != (before.username, before.global_name)
+        was = {"user_id": me, "username": before.username, "global_name": before.global_name or ""}
         for guild_id in await world.directory.guilds_of(me):
-            at = {"guild_id": guild_id, "user_id": me, "renamed": int(renamed)}
-            await call(world, OPERATIONS["show_user"], SYSTEM, at)
+            await call(world, OPERATIONS["show_user"], SYSTEM, {"guild_id": guild_id, **was})
     return shown
 
 
@@ -244,16 +244,22 @@ async def _bannered(
 
 @operation(commits=True)
 async def show_user(here: InGuild) -> None:
-    """Tell a guild that a member's name or avatar has changed."""
+    """Tell a guild that a member's name or avatar has changed, and keep the former names."""
     if here.who.kind != "system":
         raise Refused(UNAUTHORIZED)
     user_id = int(here.params["user_id"])
     member = here.snapshot.members.get(user_id)
     if member is not None:
-        here.tell([GuildMemberUpdate(member)], save=[here.world.user(user_id)])
-        renamed = bool(here.params.get("renamed")) and not member.nick
+        user = here.world.user(user_id)
+        here.tell([GuildMemberUpdate(member)], save=[user])
+        now = {"username": user.username, "global_name": user.global_name or ""}
+        was = {key: str(here.params.get(key, name)) for key, name in now.items()}
+        renamed = was != now and not member.nick
         if (after := await screen_profile(here, member, renamed=renamed)) != member:
             await here.commit(save=[after], tell=[GuildMemberUpdate(after)])
+        names, oldest = await former_names(here, user_id, was.values(), now.values())
+        if names:
+            await here.world.write(names, oldest)
 
 
 @operation(commits=True)

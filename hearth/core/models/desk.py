@@ -136,7 +136,7 @@ class MembersAction(Form, kw_only=True):
 
 
 class Failure(Struct, gc=False, kw_only=True):
-    """A user whom an action left out, with the error that a single call would get."""
+    """A user whom an action left out, with the error."""
 
     user_id: str
     code: int

@@ -99,6 +99,18 @@ async def test_webhooks(den: Den) -> None:
     assert told == ["Deploys", "CI", "Done", True, 0, 0]
 
 
+async def test_prune(den: Den) -> None:
+    told = await den.run(
+        await den.node(),
+        """
+        return [await guild.members.prune({dry: true, days: 30, roles: ["5", "6"]}),
+          await guild.members.prune({days: 1, roles: ["5", "6"], reason: "tidy"}),
+          await guild.members.prune({days: 7, count: false})];
+        """,
+    )
+    assert told == [0, 0, None]
+
+
 async def test_roles(den: Den) -> None:
     node = await den.node()
     told = await den.run(

@@ -35,6 +35,14 @@ async def test_bulk_ban(den: Den) -> None:
     assert [each.id for each in result.failed] == [5]
 
 
+async def test_prune(den: Den) -> None:
+    guild = den.guild(await den.bot())
+    roles = [discord.Object(5), discord.Object(6)]
+    assert await guild.estimate_pruned_members(days=30, roles=roles) == 0
+    assert await guild.prune_members(days=1, roles=roles, reason="tidy") == 0
+    assert await guild.prune_members(days=7, compute_prune_count=False) is None
+
+
 async def test_invites(den: Den) -> None:
     bot, other = await den.bot(), await den.bot()
     made = await den.text(bot).create_invite(max_age=300, max_uses=2, unique=True)

@@ -29,6 +29,7 @@ export const settings = texts("settings", {
     invites: "Invites",
     bots: "Bots",
     webhooks: "Webhooks",
+    members: "Members",
     bans: "Bans",
     audit: "Audit log",
   },

@@ -97,6 +97,7 @@ export const shell = texts("shell", {
     mentions: { one: "{name}, {count} mention", other: "{name}, {count} mentions" },
   },
   community: {
+    viewAs: "View as…",
     settings: "Community settings",
     nickname: "Change nickname",
     leave: "Leave community",
@@ -152,6 +153,8 @@ export const shell = texts("shell", {
     unknown: "unknown",
     timedOut: "Timed out until {date}",
     roles: "Roles",
+    moderate: "Moderate",
+    access: "What can {name} do?",
     giveRoles: "Give or remove roles",
     since: "Member since",
     onServer: "{date} {place}",

@@ -24,14 +24,15 @@ export default function Confirm(props: { question: Question }): JSX.Element {
       actions={
         <>
           <Button autofocus={!props.question.typed} onClick={dropQuestion}>
-            {text.cancel}
+            {props.question.cancel ?? text.cancel}
           </Button>
-          <Button type="submit" kind="bad" busy={busy()} disabled={props.question.typed !== undefined && typed().trim() !== props.question.typed.trim()}>
+          <Button type="submit" kind={props.question.harmless ? "primary" : "bad"} busy={busy()} disabled={props.question.typed !== undefined && typed().trim() !== props.question.typed.trim()}>
             {props.question.action}
           </Button>
         </>
       }
     >
+      {props.question.details?.()}
       <Show when={props.question.typed}>
         {(name) => <TextField label={text.confirm.type({ name: name() })} autocomplete="off" value={typed()} onInput={(event) => setTyped(event.currentTarget.value)} />}
       </Show>

@@ -14,7 +14,11 @@ const EditChannel = lazy(() => import("./dialogs/EditChannel.tsx"));
 const InvitePeople = lazy(() => import("./dialogs/InvitePeople.tsx"));
 const Notifications = lazy(() => import("./dialogs/Notifications.tsx"));
 const Mute = lazy(() => import("./dialogs/Mute.tsx"));
-const Moderate = lazy(() => import("./dialogs/Moderate.tsx"));
+const Rename = lazy(() => import("./dialogs/Rename.tsx"));
+const Act = lazy(() => import("./desk/Act.tsx"));
+const Person = lazy(() => import("./desk/Person.tsx"));
+const Access = lazy(() => import("./desk/Access.tsx"));
+const ViewAs = lazy(() => import("./desk/ViewAs.tsx"));
 const StageTopic = lazy(() => import("./dialogs/StageTopic.tsx"));
 const NewMessage = lazy(() => import("./dialogs/NewMessage.tsx"));
 const EditGroup = lazy(() => import("./dialogs/EditGroup.tsx"));
@@ -54,9 +58,14 @@ export function Dialogs(): JSX.Element {
         <Match when={of("mute")}>
           {(asked) => <Mute at={asked().at} guildId={asked().guildId} channelId={asked().channelId} onClose={closeDialog} />}
         </Match>
-        <Match when={of("moderate")}>
-          {(asked) => <Moderate guildId={asked().guildId} userId={asked().userId} what={asked().what} onClose={closeDialog} />}
+        <Match when={of("moderate")} keyed>
+          {({ guildId, userId, what }) =>
+            what === "rename" ? <Rename guildId={guildId} userId={userId} onClose={closeDialog} /> : <Act guildId={guildId} userIds={[userId]} what={what} onClose={closeDialog} />
+          }
         </Match>
+        <Match when={of("person")} keyed>{(asked) => <Person {...asked} onClose={closeDialog} />}</Match>
+        <Match when={of("access")} keyed>{(asked) => <Access {...asked} onClose={closeDialog} />}</Match>
+        <Match when={of("viewAs")} keyed>{(asked) => <ViewAs {...asked} onClose={closeDialog} />}</Match>
         <Match when={of("stage")}>{(asked) => <StageTopic channelId={asked().channelId} onClose={closeDialog} />}</Match>
         <Match when={of("dm")}>
           <NewMessage onClose={closeDialog} />

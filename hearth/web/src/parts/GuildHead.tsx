@@ -15,7 +15,7 @@ import { readGuilds } from "./reading.ts";
 import styles from "./GuildHead.module.css";
 
 /** Each of these permissions gives access to a part of the settings. */
-const SETTINGS: Permission[] = ["MANAGE_GUILD", "MANAGE_ROLES", "MANAGE_WEBHOOKS", "BAN_MEMBERS", "VIEW_AUDIT_LOG", "CREATE_GUILD_EXPRESSIONS", "MANAGE_GUILD_EXPRESSIONS"];
+const SETTINGS: Permission[] = ["MANAGE_GUILD", "MANAGE_ROLES", "MANAGE_WEBHOOKS", "KICK_MEMBERS", "BAN_MEMBERS", "MODERATE_MEMBERS", "MANAGE_MESSAGES", "VIEW_AUDIT_LOG", "CREATE_GUILD_EXPRESSIONS", "MANAGE_GUILD_EXPRESSIONS"];
 
 export function GuildHead(props: { guild: Guild }): JSX.Element {
   const [menu, setMenu] = createSignal<Spot | null>(null);
@@ -36,6 +36,7 @@ export function GuildHead(props: { guild: Guild }): JSX.Element {
     if (mayIn(id(), "MANAGE_CHANNELS")) list.push({ text: shell.channels.add, icon: "plus", apart: true, run: () => openDialog({ kind: "channel", guildId: id() }) });
     if (SETTINGS.some((one) => mayIn(id(), one))) {
       list.push({ text: shell.community.settings, icon: "gear", run: () => navigate(`/settings/guild/${id()}`) });
+      list.push({ text: shell.community.viewAs, icon: "eye", run: () => openDialog({ kind: "viewAs", guildId: id() }) });
     }
     const owner = props.guild.owner_id === myId();
     list.push({ text: owner ? shell.community.delete : shell.community.leave, icon: owner ? "trash" : "logout", bad: true, apart: true, run: leave });

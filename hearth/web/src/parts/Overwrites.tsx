@@ -12,6 +12,7 @@ import { Button, IconButton } from "../ui/Button.tsx";
 import { SelectField } from "../ui/Field.tsx";
 import { Icon } from "../ui/Icon.tsx";
 import { attempt } from "../ui/toast.tsx";
+import { afterDryRun } from "./desk/dryRun.tsx";
 import { MemberField } from "./MemberField.tsx";
 import styles from "./Overwrites.module.css";
 import { GROUPS, hintOf, wordsOf } from "./permissionWords.ts";
@@ -46,14 +47,18 @@ export default function Overwrites(props: { channelId: Id }): JSX.Element {
   };
   const stateOf = (permission: Permission): State => (allow() & P[permission] ? "allow" : deny() & P[permission] ? "deny" : "none");
   const set = (permission: Permission, state: State) => {
-    const bit = P[permission];
-    const nextAllow = state === "allow" ? allow() | bit : allow() & ~bit;
-    const nextDeny = state === "deny" ? deny() | bit : deny() & ~bit;
-    void attempt(() =>
-      nextAllow || nextDeny
-        ? setOverwrite(props.channelId, targetId(), type(), nextAllow, nextDeny)
-        : deleteOverwrite(props.channelId, targetId()),
-    );
+    const [bit, id, kind] = [P[permission], targetId(), type()];
+    // Other permissions can change while the dry run is on its way.
+    const next = () => {
+      const now = rules().find((one) => one.id === id);
+      const bits = (which: "allow" | "deny") => (BigInt(now?.[which] ?? 0) & ~bit) | (state === which ? bit : 0n);
+      return [bits("allow"), bits("deny")] as const;
+    };
+    const apply = () => (next().some(Boolean) ? setOverwrite(props.channelId, id, kind, ...next()) : deleteOverwrite(props.channelId, id));
+    // No other permission of a channel changes who sees it.
+    if (permission !== "VIEW_CHANNEL") return void attempt(apply);
+    const permission_overwrites = [...rules().filter((one) => one.id !== id), { id, type: kind, allow: String(next()[0]), deny: String(next()[1]) }];
+    afterDryRun(guildId(), { change: "overwrites", channel_id: props.channelId, permission_overwrites }, apply);
   };
   const result = (permission: Permission) => {
     const world = worldOf(guildId());
@@ -157,7 +162,7 @@ function Shared(props: { channel: Channel; disabled: boolean }): JSX.Element {
             <div class={styles.shared}>
               <Show when={!sameRules(props.channel.permission_overwrites, one().permission_overwrites)} fallback={<p>{text.synced({ category: channelName(one()) })}</p>}>
                 <p>{text.apart({ category: channelName(one()) })}</p>
-                <Button disabled={props.disabled} onClick={() => void attempt(sync)}>
+                <Button disabled={props.disabled} onClick={() => afterDryRun(props.channel.guild_id as Id, { change: "sync", channel_id: props.channel.id, parent_id: one().id }, sync)}>
                   {text.sync}
                 </Button>
               </Show>

@@ -10,7 +10,7 @@ import { locale } from "../i18n/index.ts";
 import { people } from "../i18n/people.ts";
 import { shell } from "../i18n/shell.ts";
 import { mayIn } from "../store/channels.ts";
-import { guilds, memberOf, nameIn, roles, rolesOf } from "../store/guilds.ts";
+import { guilds, memberOf, nameIn, rolesOf } from "../store/guilds.ts";
 import { nicknameOf, relationships } from "../store/relationships.ts";
 import { myId } from "../store/session.ts";
 import { userName, users } from "../store/users.ts";
@@ -22,6 +22,8 @@ import { navigate } from "../ui/router.ts";
 import { attempt, say } from "../ui/toast.tsx";
 import { commandHooks } from "./commands/hooks.ts";
 import { CustomStatus } from "./CustomStatus.tsx";
+import { afterDryRun } from "./desk/dryRun.tsx";
+import { givableRoles, isModerator, rankOf } from "./desk/rights.ts";
 import { openDialog } from "./dialogs.ts";
 import { Face } from "./Face.tsx";
 import { Markdown } from "./Markdown.tsx";
@@ -34,12 +36,7 @@ const text = shell.profile;
 const BotCard = lazy(() => import("./bots/BotCard.tsx"));
 const VoiceCard = lazy(() => import("./VoiceCard.tsx"));
 
-/** Return the position of a member's highest role. The owner stands above all roles. */
-export function rankOf(guildId: Id, userId: Id): number {
-  if (guilds[guildId]?.owner_id === userId) return Number.POSITIVE_INFINITY;
-  const held = memberOf(guildId, userId)?.roles ?? [];
-  return Math.max(0, ...held.map((id) => roles[guildId]?.[id]?.position ?? 0));
-}
+export { rankOf };
 
 export default function Profile(props: { shown: Shown }): JSX.Element {
   const { id, guildId, beside } = props.shown;
@@ -88,6 +85,10 @@ export default function Profile(props: { shown: Shown }): JSX.Element {
     hideProfile();
     openDialog({ kind: "moderate", guildId: guildId as Id, userId: id, what });
   };
+  const open = (kind: "person" | "access") => {
+    hideProfile();
+    openDialog({ kind, guildId: guildId as Id, userId: id });
+  };
   const items = (): MenuItem[] => {
     const list: MenuItem[] = [];
     // The profile would cover the answer.
@@ -124,15 +125,13 @@ export default function Profile(props: { shown: Shown }): JSX.Element {
     return list;
   };
   const rolesHeld = () => (guildId ? rolesOf(guildId).filter((role) => member()?.roles.includes(role.id)) : []);
-  const givable = () =>
-    guildId && mayIn(guildId, "MANAGE_ROLES")
-      ? rolesOf(guildId).filter((role) => role.id !== guildId && !role.managed && role.position < rankOf(guildId, myId()))
-      : [];
+  const givable = () => (guildId ? givableRoles(guildId) : []);
   const [giving, setGiving] = createSignal<Spot | null>(null);
   const roleItems = (): MenuItem[] =>
     givable().map((role) => {
       const has = member()?.roles.includes(role.id) ?? false;
-      return { text: role.name, checked: has, run: () => void attempt(() => giveRole(guildId as Id, id, role.id, !has)) };
+      const run = () => afterDryRun(guildId as Id, { change: has ? "take_role" : "give_role", role_id: role.id, user_ids: [id] }, () => giveRole(guildId as Id, id, role.id, !has));
+      return { text: role.name, checked: has, run };
     });
   const timedOut = () => {
     const until = member()?.communication_disabled_until;
@@ -216,6 +215,21 @@ export default function Profile(props: { shown: Shown }): JSX.Element {
             )}
           </Show>
         </section>
+        <Show when={guildId}>
+          <div class={styles.desk}>
+            {/* The client knows only some members of a large community. */}
+            <Show when={member() || guilds[guildId as Id]?.large}>
+              <Button icon="key" onClick={() => open("access")}>
+                {text.access({ name: nameIn(guildId, id) })}
+              </Button>
+            </Show>
+            <Show when={!own && isModerator(guildId)}>
+              <Button icon="shield" onClick={() => open("person")}>
+                {text.moderate}
+              </Button>
+            </Show>
+          </div>
+        </Show>
         <Show when={!own}>
           <ProfileNote id={id} />
         </Show>

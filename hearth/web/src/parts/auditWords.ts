@@ -11,12 +11,12 @@ import { span } from "./durations.ts";
 import { wordsOf } from "./permissionWords.ts";
 
 /** The actions that the log can be filtered by, in the order of the menu. */
-const ORDER = [1, 10, 11, 12, 13, 14, 15, 20, 22, 23, 24, 25, 28, 80, 81, 82, 30, 31, 32, 40, 41, 42, 50, 51, 52, 60, 61, 62, 90, 91, 92, 72, 73, 74, 75, 121] as const;
+const ORDER = [1, 10, 11, 12, 13, 14, 15, 20, 21, 22, 23, 24, 25, 28, 80, 81, 82, 30, 31, 32, 40, 41, 42, 50, 51, 52, 60, 61, 62, 90, 91, 92, 72, 73, 74, 75, 121] as const;
 export const ACTIONS: [value: string, text: string][] = ORDER.map((type) => [String(type), text.kinds[type]]);
 
 /** Values that say nothing about something that was created or deleted. */
 const NOTHING = new Set<string>([text.no, text.noColour, text.off, text.unlimited]);
-const SILENT = new Set(["type", "uses", "inviter_id", "flags", "code", "id", "format_type", "token_replaced", "application_id"]);
+const SILENT = new Set(["type", "uses", "inviter_id", "flags", "code", "id", "format_type", "token_replaced", "application_id", "flagged", "note_id"]);
 
 function value(entry: AuditEntry, key: string, pick: "old_value" | "new_value"): unknown {
   return entry.changes?.find((one) => one.key === key)?.[pick];
@@ -33,11 +33,11 @@ const channelOf = (id: Id | null | undefined, otherwise: string = text.deletedCh
 
 type Deeds = typeof text.deeds;
 
-/** Return a sentence for an entry. `by` is the name of the person who did it, as text or as an element. */
-export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(entry: AuditEntry, guildId: Id, by: By) {
+/** Return a sentence for an entry. `by` is the name of the person who did it, as text or as an element. `person` makes such a name of its target. */
+export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(entry: AuditEntry, guildId: Id, by: By, person?: (id: Id) => By) {
   const { target_id: id, options = {} } = entry;
   const deeds = text.deeds;
-  const name = id ? nameIn(guildId, id) : text.deleted;
+  const name = id ? (person?.(id) ?? nameIn(guildId, id)) : text.deleted;
   const role = (id && roles[guildId]?.[id]?.name) || target(entry);
   const rules = { by, channel: channelOf(id), target: options.type === "1" ? nameIn(guildId, options.id ?? "") : `@${options.role_name ?? "everyone"}` };
   const code = String(value(entry, "code", "old_value") ?? value(entry, "code", "new_value") ?? "");
@@ -59,11 +59,15 @@ export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(entry
       return deeds.rulesRemoved(rules);
     case 20:
       return deeds.kicked({ by, name });
+    case 21:
+      return deeds.pruned({ by, count: Number(options.members_removed ?? 0) });
     case 22:
       return Number(options.delete_message_seconds) ? deeds.bannedAnd({ by, name, time: span(Number(options.delete_message_seconds)) }) : deeds.banned({ by, name });
     case 23:
       return deeds.unbanned({ by, name });
     case 24:
+      if (entry.changes?.[0]?.key === "flagged") return (value(entry, "flagged", "new_value") ? deeds.flagged : deeds.unflagged)({ by, name });
+      if (entry.changes?.[0]?.key === "note_id") return (value(entry, "note_id", "new_value") ? deeds.noted : deeds.noteDeleted)({ by, name });
       if (value(entry, "communication_disabled_until", "new_value")) return deeds.timedOut({ by, name });
       if (entry.changes?.length === 1 && entry.changes[0]?.key === "nick") return deeds.renamed({ by, name });
       return value(entry, "communication_disabled_until", "old_value") ? deeds.timeoutEnded({ by, name }) : deeds.memberChanged({ by, name });

@@ -4,7 +4,7 @@ import { moveChannels } from "../actions/guilds.ts";
 import { moves, type Spot, step } from "../core/order.ts";
 import { type Channel, ChannelType, type Id } from "../core/types.ts";
 import { shell } from "../i18n/shell.ts";
-import { channelName, channels, channelTree } from "../store/channels.ts";
+import { channelName, channels, channelTree, may } from "../store/channels.ts";
 import { attempt } from "../ui/toast.tsx";
 
 const text = shell.channels;
@@ -30,7 +30,10 @@ function tell(channel: Channel): void {
 async function put(channel: Channel, to: Spot): Promise<void> {
   const guildId = channel.guild_id as Id;
   const list = moves(all(guildId), channel.id, to);
-  if (list.length && (await attempt(() => moveChannels(guildId, list)))) tell(channel);
+  const category = channel.type !== ChannelType.CATEGORY && to.parent !== channel.parent_id ? channels[to.parent ?? ""] : undefined;
+  if (!list.length || !(await attempt(() => moveChannels(guildId, list)))) return;
+  tell(channel);
+  if (category && may(channel, "MANAGE_ROLES")) void attempt(async () => (await import("./desk/dryRun.tsx")).offerSync(channel, category));
 }
 
 /** Return whether a channel can move one step up or down. */

@@ -1,5 +1,5 @@
 // The open dialog, one at a time, and the question that may lie over it.
-import { createSignal } from "solid-js";
+import { createSignal, type JSX } from "solid-js";
 import type { Shared } from "../core/shared.ts";
 import type { Emoji, Id, Message } from "../core/types.ts";
 import type { Spot } from "../ui/Menu.tsx";
@@ -12,6 +12,9 @@ export type Asked =
   | { kind: "notify"; guildId?: Id; channelId?: Id }
   | { kind: "mute"; at: Spot; guildId?: Id; channelId?: Id }
   | { kind: "moderate"; guildId: Id; userId: Id; what: "kick" | "ban" | "timeout" | "rename" }
+  | { kind: "person"; guildId: Id; userId: Id }
+  | { kind: "access"; guildId: Id; userId: Id }
+  | { kind: "viewAs"; guildId: Id }
   | { kind: "stage"; channelId: Id }
   | { kind: "dm" }
   | { kind: "group"; channelId: Id }
@@ -46,6 +49,12 @@ export interface Question {
   action: string;
   /** A name to type first, for what nobody can restore. */
   typed?: string;
+  /** More to read before the answer, such as the effects of a dry run. */
+  details?: () => JSX.Element;
+  /** Whether the action deletes nothing. Its button then has no warning colour. */
+  harmless?: boolean;
+  /** The words in place of "Cancel". */
+  cancel?: string;
   run: () => Promise<unknown>;
 }
 

@@ -9,7 +9,7 @@ import { channelName, channels, isVoice } from "../store/channels.ts";
 import { nameIn } from "../store/guilds.ts";
 import { myId } from "../store/session.ts";
 import { navigate } from "../ui/router.ts";
-import { closeDialog, confirm } from "./dialogs.ts";
+import { closeDialog, confirm, type Question } from "./dialogs.ts";
 
 const text = dialogs.confirm;
 
@@ -28,11 +28,12 @@ export function askToDeleteChannel(channel: Channel): void {
   });
 }
 
-export function askToDeleteRole(guildId: Id, role: Role, then: () => void): void {
+export function askToDeleteRole(guildId: Id, role: Role, then: () => void, details: Question["details"]): void {
   confirm({
     title: text.role.title({ name: role.name }),
     text: text.role.text,
     action: text.role.action,
+    details,
     async run() {
       await deleteRole(guildId, role.id);
       then();

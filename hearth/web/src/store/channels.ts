@@ -7,6 +7,7 @@ import { shell } from "../i18n/shell.ts";
 import type { Reducers } from "./events.ts";
 import { guildList, guilds, memberOf, nameIn, roles } from "./guilds.ts";
 import { myId } from "./session.ts";
+import { keptWhileViewing } from "./viewAs.ts";
 
 type Told = Channel & { recipients?: User[] };
 
@@ -44,7 +45,7 @@ export interface Branch {
  * Channels of a category that the person can't see form a branch without a heading, so they stay together.
  */
 export function channelTree(guildId: Id): Branch[] {
-  const all = Object.values(channels).filter((one) => one.guild_id === guildId && (one.type < 10 || one.type > 12));
+  const all = Object.values(channels).filter((one) => one.guild_id === guildId && (one.type < 10 || one.type > 12) && keptWhileViewing(guildId, one) !== 0n);
   const order = (a: Channel, b: Channel) =>
     Number(isVoice(a)) - Number(isVoice(b)) || (a.position ?? 0) - (b.position ?? 0) || compare(a.id, b.id);
   const categories = all.filter((one) => one.type === ChannelType.CATEGORY).sort(order);
@@ -108,7 +109,7 @@ export function isRestricted(channel: Channel): boolean {
 
 /** Return whether the person has a permission in a channel. */
 export function may(channel: Channel | undefined, permission: Permission): boolean {
-  return channel !== undefined && (permissionsIn(channel.guild_id, channel, myId()) & P[permission]) !== 0n;
+  return channel !== undefined && (permissionsIn(channel.guild_id, channel, myId()) & keptWhileViewing(channel.guild_id, channel) & P[permission]) !== 0n;
 }
 
 /**
@@ -122,7 +123,7 @@ export function hasMessageAccess(channel: Channel | undefined): boolean {
 
 /** Return whether the person has a permission in the whole guild. */
 export function mayIn(guildId: Id | undefined, permission: Permission): boolean {
-  return (permissionsIn(guildId, undefined, myId()) & P[permission]) !== 0n;
+  return (permissionsIn(guildId, undefined, myId()) & keptWhileViewing(guildId) & P[permission]) !== 0n;
 }
 
 /** Return the guild itself, then all others if the person can use `theirs` here. DMs have no guild of their own. */

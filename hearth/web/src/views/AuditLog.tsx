@@ -10,8 +10,9 @@ import { lastAudit } from "../store/audit.ts";
 import { guilds, members, nameIn } from "../store/guilds.ts";
 import { users } from "../store/users.ts";
 import { ACTIONS, deedOf, linesOf } from "../parts/auditWords.ts";
+import { PersonName } from "../parts/desk/PersonName.tsx";
 import { Face } from "../parts/Face.tsx";
-import { Button } from "../ui/Button.tsx";
+import { Button, IconButton } from "../ui/Button.tsx";
 import { SelectField } from "../ui/Field.tsx";
 import { Icon } from "../ui/Icon.tsx";
 import { attempt } from "../ui/toast.tsx";
@@ -92,7 +93,7 @@ export default function AuditLog(props: { guildId: Id }): JSX.Element {
             </Show>
           }
         >
-          {(entry) => <Entry entry={entry} guildId={props.guildId} name={entry.user_id ? called(entry.user_id) : text.operator} />}
+          {(entry) => <Entry entry={entry} guildId={props.guildId} />}
         </For>
       </ul>
       <Show when={more()}>
@@ -106,49 +107,45 @@ export default function AuditLog(props: { guildId: Id }): JSX.Element {
   );
 }
 
-function Entry(props: { entry: AuditEntry; guildId: Id; name: string }): JSX.Element {
+function Entry(props: { entry: AuditEntry; guildId: Id }): JSX.Element {
+  const [open, setOpen] = createSignal(false);
   const lines = () => linesOf(props.entry, props.guildId);
-  const head = () => (
-    <>
-      <Show when={props.entry.user_id} fallback={<Icon name="shield" size={32} />}>
-        {(id) => <Face id={id()} guildId={props.guildId} size={32} />}
-      </Show>
-      <span class="grow">
-        <span>
-          {deedOf(props.entry, props.guildId, <b>{props.name}</b>)}
-        </span>
-        <Show when={props.entry.reason}>{(reason) => <q class={own.reason}>{reason()}</q>}</Show>
-        <time class="soft small" datetime={new Date(createdMs(props.entry.id)).toISOString()}>
-          {stamp(createdMs(props.entry.id), Date.now())}
-        </time>
-      </span>
-    </>
-  );
+  const person = (id: Id) => <PersonName guildId={props.guildId} id={id} />;
   return (
     <li>
-      <Show when={lines().length} fallback={<div class={own.head}>{head()}</div>}>
-        <details>
-          <summary class={own.head}>
-            {head()}
-            <Icon name="chevron" size={18} class={own.fold} />
-          </summary>
-          <dl class={own.changes}>
-            <For each={lines()}>
-              {(line) => (
-                <div>
-                  <dt>{line.what}</dt>
-                  <dd>
-                    <Show when={line.was}>{(was) => <del>{was()}</del>}</Show>
-                    <Show when={line.was && line.is}>
-                      <span class="unseen"> {text.became} </span>
-                    </Show>
-                    <Show when={line.is}>{(is) => <ins>{is()}</ins>}</Show>
-                  </dd>
-                </div>
-              )}
-            </For>
-          </dl>
-        </details>
+      {/* A click anywhere in the row opens it, and so does the click of its button. */}
+      <div class={own.head} data-opens={lines().length ? "" : undefined} onClick={() => setOpen(!open())}>
+        <Show when={props.entry.user_id} fallback={<Icon name="shield" size={32} />}>
+          {(id) => <Face id={id()} guildId={props.guildId} size={32} />}
+        </Show>
+        <span class="grow">
+          <span>{deedOf(props.entry, props.guildId, props.entry.user_id ? person(props.entry.user_id) : <b>{text.operator}</b>, person)}</span>
+          <Show when={props.entry.reason}>{(reason) => <q class={own.reason}>{reason()}</q>}</Show>
+          <time class="soft small" datetime={new Date(createdMs(props.entry.id)).toISOString()}>
+            {stamp(createdMs(props.entry.id), Date.now())}
+          </time>
+        </span>
+        <Show when={lines().length}>
+          <IconButton icon="chevron" size={18} class={own.fold} label={text.details} aria-expanded={open()} />
+        </Show>
+      </div>
+      <Show when={open() && lines().length}>
+        <dl class={own.changes}>
+          <For each={lines()}>
+            {(line) => (
+              <div>
+                <dt>{line.what}</dt>
+                <dd>
+                  <Show when={line.was}>{(was) => <del>{was()}</del>}</Show>
+                  <Show when={line.was && line.is}>
+                    <span class="unseen"> {text.became} </span>
+                  </Show>
+                  <Show when={line.is}>{(is) => <ins>{is()}</ins>}</Show>
+                </dd>
+              </div>
+            )}
+          </For>
+        </dl>
       </Show>
     </li>
   );

@@ -5,8 +5,11 @@ import { P } from "../core/permissions.ts";
 import { changes, type Look, lookOf } from "../core/roleDraft.ts";
 import type { Id, Role } from "../core/types.ts";
 import { community } from "../i18n/community.ts";
+import { sight } from "../i18n/sight.ts";
+import { afterDryRun, effectsOf } from "../parts/desk/dryRun.tsx";
+import { rankOf } from "../parts/desk/rights.ts";
+import { startViewing } from "../parts/desk/viewing.ts";
 import { GROUPS, hintOf, wordsOf } from "../parts/permissionWords.ts";
-import { rankOf } from "../parts/Profile.tsx";
 import { askToDeleteRole } from "../parts/questions.ts";
 import { discard, drafts, edit } from "../parts/roleDrafts.ts";
 import { mayIn, permissionsIn } from "../store/channels.ts";
@@ -82,11 +85,17 @@ function Editor(props: { guildId: Id; role: Role; onDeleted: () => void }): JSX.
   const save = () => {
     const id = props.role.id;
     const change = changes(look(), lookOf(props.role));
-    return attempt(() => changeRole(props.guildId, id, { ...change, ...(change.name === undefined ? {} : { name: change.name.trim() }) })).then((done) => {
-      if (!done) return;
+    const apply = async () => {
+      await changeRole(props.guildId, id, { ...change, ...(change.name === undefined ? {} : { name: change.name.trim() }) });
       discard(id);
       say(community.saved);
-    });
+    };
+    if (change.permissions === undefined) void attempt(apply);
+    else afterDryRun(props.guildId, { change: "role", role_id: id, permissions: change.permissions }, apply);
+  };
+  const remove = async () => {
+    const { guildId, role, onDeleted } = props;
+    askToDeleteRole(guildId, role, onDeleted, await effectsOf(guildId, { change: "delete_role", role_id: role.id }));
   };
   const move = (by: number) => void attempt(() => moveRole(props.guildId, props.role.id, Math.max(1, props.role.position + by)));
   return (
@@ -94,7 +103,7 @@ function Editor(props: { guildId: Id; role: Role; onDeleted: () => void }): JSX.
       class={own.form}
       onSubmit={(event) => {
         event.preventDefault();
-        void save();
+        save();
       }}
     >
       <Show when={!can()}>
@@ -123,6 +132,11 @@ function Editor(props: { guildId: Id; role: Role; onDeleted: () => void }): JSX.
         <Switch label={text.hoist} hint={text.hoistHint} checked={look().hoist} disabled={!can()} onChange={(hoist) => set({ hoist })} />
         <Switch label={text.mentionable} checked={look().mentionable} disabled={!can()} onChange={(mentionable) => set({ mentionable })} />
       </Show>
+      <div>
+        <Button icon="eye" onClick={() => startViewing(props.guildId, { role_id: props.role.id })}>
+          {sight.viewAs.thisRole}
+        </Button>
+      </div>
       <For each={GROUPS}>
         {([group, list]) => (
           <section>
@@ -144,7 +158,7 @@ function Editor(props: { guildId: Id; role: Role; onDeleted: () => void }): JSX.
       <Show when={can()}>
         <div class={own.foot}>
           <Show when={!everyone()}>
-            <Button kind="quiet" icon="trash" onClick={() => askToDeleteRole(props.guildId, props.role, props.onDeleted)}>
+            <Button kind="quiet" icon="trash" onClick={() => void attempt(remove)}>
               {community.delete}
             </Button>
           </Show>

@@ -33,6 +33,7 @@ import { search } from "../store/search.ts";
 import { serverAlerts } from "../store/serverAlerts.ts";
 import { session } from "../store/session.ts";
 import { painted, whenSettled } from "../store/settled.ts";
+import { viewing } from "../store/viewAs.ts";
 import { calls, own, ringing } from "../store/voice.ts";
 import { backCloses } from "../ui/back.ts";
 import { Button } from "../ui/Button.tsx";
@@ -60,6 +61,7 @@ const loadHints = () => import("../parts/hints/Hints.tsx");
 const Hints = lazy(loadHints);
 const [hintsLoaded, setHintsLoaded] = createSignal(false);
 const ServerAlerts = lazy(() => import("../parts/ServerAlerts.tsx"));
+const ViewBanner = lazy(() => import("../parts/desk/ViewBanner.tsx"));
 const Switcher = lazy(() => import("../parts/Switcher.tsx"));
 
 // The friends load while the connection is made if they are the first page.
@@ -304,6 +306,11 @@ function Under(): JSX.Element {
   return (
     <div>
       <Connection />
+      <Show when={viewing()}>
+        <Suspense>
+          <ViewBanner />
+        </Suspense>
+      </Show>
       <Show when={serverAlerts().length}>
         <Suspense>
           <ServerAlerts />

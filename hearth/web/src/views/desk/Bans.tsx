@@ -1,10 +1,11 @@
 // The people who are banned from a community, with the reasons.
-import { createResource, createSignal, type JSX, Show } from "solid-js";
+import { createEffect, createResource, createSignal, type JSX, on, Show } from "solid-js";
 import { listBans, unban } from "../../actions/guilds.ts";
 import type { Id } from "../../core/types.ts";
 import { community as text } from "../../i18n/community.ts";
+import { PersonName } from "../../parts/desk/PersonName.tsx";
+import { dialog } from "../../parts/dialogs.ts";
 import { Face } from "../../parts/Face.tsx";
-import { userName } from "../../store/users.ts";
 import { Button } from "../../ui/Button.tsx";
 import { TextField } from "../../ui/Field.tsx";
 import { Rows } from "../../ui/Rows.tsx";
@@ -13,6 +14,8 @@ import styles from "../Settings.module.css";
 
 export default function Bans(props: { guildId: Id }): JSX.Element {
   const [list, { refetch }] = createResource(() => props.guildId, listBans);
+  // The panel for a person can unban them.
+  createEffect(on(dialog, (open) => open || void refetch(), { defer: true }));
   const [query, setQuery] = createSignal("");
   const found = () => {
     const wanted = query().trim().toLowerCase();
@@ -31,7 +34,7 @@ export default function Bans(props: { guildId: Id }): JSX.Element {
           <>
             <Face id={one.user.id} size={32} />
             <span class="grow">
-              <b>{userName(one.user)}</b>
+              <PersonName guildId={props.guildId} id={one.user.id} />
               <span class="soft small">{one.reason || text.bans.noReason}</span>
             </span>
             <Button kind="quiet" onClick={() => void attempt(() => unban(props.guildId, one.user.id)).then(() => refetch())}>

@@ -3,6 +3,7 @@ import { type Component, lazy } from "solid-js";
 import type { Permission } from "../../core/permissions.ts";
 import type { Id } from "../../core/types.ts";
 import { settings } from "../../i18n/settings.ts";
+import { MODERATORS } from "../../parts/desk/rights.ts";
 import { mayIn } from "../../store/channels.ts";
 import type { IconName } from "../../ui/Icon.tsx";
 
@@ -19,6 +20,7 @@ export interface DeskPage {
 const names = settings.communityTabs;
 
 const PAGES: DeskPage[] = [
+  { tab: "members", name: names.members, icon: "people", needs: MODERATORS, Page: lazy(() => import("./Members.tsx")) },
   { tab: "bans", name: names.bans, icon: "lock", needs: ["BAN_MEMBERS"], Page: lazy(() => import("./Bans.tsx")) },
   { tab: "audit", name: names.audit, icon: "clock", needs: ["VIEW_AUDIT_LOG"], Page: lazy(() => import("../AuditLog.tsx")) },
 ];

@@ -1,0 +1,180 @@
+"""The members page: search, filters and pages over the members in memory."""
+
+import asyncio
+from collections.abc import AsyncIterator, Callable, Iterable, Sequence
+from operator import attrgetter
+
+from hearth.actions.guilds.members import SLICE, require_members_intent
+from hearth.actions.moderation.desk import AsModerator, Signals, signals_in
+from hearth.actions.people.visits import is_visiting, today
+from hearth.core.errors import UNKNOWN_ROLE
+from hearth.core.limits import Rate
+from hearth.core.models.desk import (
+    DAY_MS,
+    PageQuery,
+    RosterEntry,
+    RosterObject,
+    RosterQuery,
+    date_of,
+)
+from hearth.core.models.members import Member, member_object
+from hearth.core.operations import operation
+from hearth.core.wire import parse_timestamp
+from hearth.world.scopes import InGuild
+
+Filter = Callable[[Sequence[Member]], list[Member]]
+"""Return those of some members who fit. A call for each member would take twice as long."""
+
+_place: Callable[[Member], tuple[int, int]] = attrgetter("joined_at_ms", "user_id")
+
+
+@operation("GET", "/guilds/{guild_id}/members/find", rate=Rate(30, per=10))
+async def find_guild_members(here: AsModerator, query: RosterQuery) -> RosterObject:
+    """Return members by name, role, time of joining, last activity and signals; for moderators.
+
+    The search finds any part of a present or former name, and user IDs.
+    """
+    await require_members_intent(here)
+    signals = await signals_in(here)
+    filters = [*_plain_filters(here, query)]
+    if query.flagged:
+        filters.append(lambda some: [*filter(signals.has_any, some)])
+    if query.active_days is not None:
+        is_active = await active_within(here, query.active_days)
+        filters.append(lambda some: [*filter(is_active, some)])
+    if query.inactive_days is not None:
+        filters.append(await inactive_for(here, query.inactive_days))
+    text = query.query.strip().removeprefix("@").casefold()
+    if text:
+        formerly = await here.world.directory.formerly_named(here.guild.id, text)
+        by_id = {int(text)} if text.isascii() and text.isdecimal() else set[int]()
+        filters.append(_named(here, text, formerly | by_id))
+    return await roster(here, filters, query, signals, text)
+
+
+def _plain_filters(here: InGuild, query: RosterQuery) -> Iterable[Filter]:
+    """Yield the filters that read only the members themselves."""
+    role_id = query.role_id
+    if role_id is not None and here.role(role_id, UNKNOWN_ROLE).id != here.guild.id:
+        yield lambda some: [each for each in some if role_id in each.roles]
+    if query.without_role:
+        yield lambda some: [each for each in some if not each.roles]
+    if (after_ms := parse_timestamp(query.joined_after or "")) is not None:
+        yield lambda some: [each for each in some if each.joined_at_ms >= after_ms]
+    if (before_ms := parse_timestamp(query.joined_before or "")) is not None:
+        yield lambda some: [each for each in some if each.joined_at_ms < before_ms]
+
+
+def _named(here: InGuild, text: str, also: set[int]) -> Filter:
+    """Return the filter for members with `text` in a name, and for the members in `also`."""
+    users = here.snapshot.users
+
+    def named(some: Sequence[Member]) -> list[Member]:
+        return [
+            each
+            for each in some
+            if each.user_id in also
+            or (each.nick and text in each.nick.casefold())
+            or (
+                (user := users.get(each.user_id)) is not None
+                and text in f"{user.username}\n{user.global_name or ''}".casefold()
+            )
+        ]
+
+    return named
+
+
+async def active_within(here: InGuild, days: int) -> Callable[[Member], bool]:
+    """Return the test whether a member joined or used the server in the last `days`.
+
+    Whole days count, so an inactive member has been away for at least this long.
+    """
+    world = here.world
+    since_day = today(world) - days
+    # Read first: these users leave the set once their visits are saved, which can happen below.
+    unsaved = set(world.activity.visitors)
+    saved = await world.directory.visitors(here.guild.id, since_day)
+    since_ms = since_day * DAY_MS
+    return lambda member: (
+        member.joined_at_ms >= since_ms
+        or member.user_id in saved
+        or member.user_id in unsaved
+        or is_visiting(world, member.user_id)
+    )
+
+
+async def inactive_for(here: InGuild, days: int) -> Filter:
+    """Return the filter for members who have been away for at least `days`."""
+    is_active = await active_within(here, days)
+    return lambda some: [each for each in some if not is_active(each)]
+
+
+async def last_active(here: InGuild, user_ids: Sequence[int]) -> dict[int, str]:
+    """Return the date on which each of these members last used the server, if it is known."""
+    world = here.world
+    present = {each: today(world) for each in user_ids if is_visiting(world, each)}
+    days = await world.directory.visits(user_ids) | present
+    return {user_id: date_of(day) for user_id, day in days.items()}
+
+
+async def matching(here: InGuild, filters: Sequence[Filter]) -> AsyncIterator[list[Member]]:
+    """Yield the members who fit all filters, in parts. Other work runs between two parts."""
+    # A copy, because members can join and leave meanwhile.
+    members = list(here.snapshot.members.values())
+    for at in range(0, len(members), SLICE):
+        some = members[at : at + SLICE]
+        for keep in filters:
+            some = keep(some)
+        yield some
+        await asyncio.sleep(0)
+
+
+async def roster(
+    here: InGuild, filters: Sequence[Filter], query: PageQuery, signals: Signals, text: str = ""
+) -> RosterObject:
+    """Return one page of the members who fit all filters. `text` is the folded search."""
+    newest = query.order == "newest"
+    after = None if query.after is None else tuple(map(int, query.after.split("-")))
+    page: list[Member] = []
+    total = 0
+    async for some in matching(here, filters):
+        total += len(some)
+        if after is None:
+            page += some
+        elif newest:
+            page += [each for each in some if _place(each) < after]
+        else:
+            page += [each for each in some if _place(each) > after]
+        # One more than the page shows tells whether another page follows.
+        page = _first(page, query.limit + 1, newest)
+    more, page = len(page) > query.limit, page[: query.limit]
+    ids = [each.user_id for each in page]
+    active = await last_active(here, ids)
+    formerly: dict[int, str] = {}
+    if text:
+        named = {each.user_id for each in _named(here, text, set())(page)}
+        others = set(ids) - named
+        formerly = await here.world.directory.former_names_like(here.guild.id, others, text)
+    entries = [
+        RosterEntry(
+            member=member_object(each, here.home.user(each.user_id)),
+            last_active=active.get(each.user_id),
+            signals=signals.of(each.user_id, each),
+            former_name=formerly.get(each.user_id),
+        )
+        for each in page
+    ]
+    following = "-".join(map(str, _place(page[-1]))) if more else None
+    return RosterObject(members=entries, total=total, next=following)
+
+
+def _first(members: list[Member], count: int, newest: bool) -> list[Member]:
+    """Return the first members by the time of joining."""
+    if len(members) > count:
+        # Sorting plain numbers is several times faster than sorting pairs.
+        edge = sorted([each.joined_at_ms for each in members], reverse=newest)[count - 1]
+        if newest:
+            members = [each for each in members if each.joined_at_ms >= edge]
+        else:
+            members = [each for each in members if each.joined_at_ms <= edge]
+    return sorted(members, key=_place, reverse=newest)[:count]

@@ -1,0 +1,97 @@
+"""A moderator's day in the web client: members page, panel for a person, prune and permissions."""
+
+from collections.abc import Callable
+
+import pytest
+from playwright.async_api import Browser, expect
+
+from tests.e2e.people import CHROMIUM, Reader, indexed
+from tests.e2e.test_screens import AXE, Inspector
+from tests.harness import Client, Server
+
+pytestmark = pytest.mark.skipif(
+    not CHROMIUM.exists() or not AXE.exists(), reason="Chromium or axe is missing: make setup"
+)
+
+VIEW = 1 << 10
+
+
+async def test_a_moderator_finds_people_and_checks_permissions(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    ann, bob = clients("ann"), clients("bob")
+    guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
+    at = f"/guilds/{guild}"
+    general = (await ann.get(at)).body["system_channel_id"]
+    cat = server.person("cat")
+    server.join(int(guild), "cat")
+    role = (await ann.post(f"{at}/roles", {"name": "Crew"})).body["id"]
+    rules = [{"id": guild, "deny": VIEW}, {"id": role, "allow": VIEW}]
+    private = {"name": "Staff", "type": 4, "permission_overwrites": rules}
+    staff = (await ann.post(f"{at}/channels", private)).body["id"]
+    await ann.post(f"{at}/channels", {"name": "plans", "parent_id": staff})
+    for nick in ("Seller", None):
+        await bob.patch(f"{at}/members/@me", {"nick": nick})
+    await bob.post(f"/channels/{general}/messages", {"content": "Cheap pots"})
+    await indexed(ann, at, 1, content="pots")
+    reader, inspector = await Reader.open(browser, server, "ann"), Inspector()
+    page = reader.page
+    await reader.go("Den")
+
+    def button(name: str):
+        return page.get_by_role("button", name=name, exact=True)
+
+    # From a name in a message to its permissions, and into that person's view.
+    await page.locator("[data-timeline]").get_by_role("button", name="bob").last.click()
+    await button("What can bob do?").click()
+    await page.get_by_label("Channel", exact=True).select_option(label="#plans")
+    await button("View channels: Denied · Why?").click()
+    await expect(page.get_by_text("In this channel, @everyone is not allowed to.")).to_be_visible()
+    await button("View as bob").click()
+    plans = page.get_by_role("link", name="plans")
+    await expect(page.get_by_text("You're viewing this community as bob.")).to_be_visible()
+    await expect(plans).to_have_count(0)
+    await button("Exit view").click()
+    await expect(plans).to_be_visible()
+
+    # The members page finds a former name, and the panel acts and takes it back.
+    await page.get_by_role("banner").get_by_role("button", name="Den").click()
+    await page.get_by_role("menuitem", name="Community settings").click()
+    await page.get_by_role("link", name="Members").click()
+    await page.get_by_label("Search", exact=True).fill("sell")
+    await expect(page.get_by_text("formerly Seller")).to_be_visible()
+    await button("bob").click()
+    panel = page.get_by_role("dialog", name="bob", exact=True)
+    await expect(panel.get_by_text("Cheap pots")).to_be_visible()
+    await panel.get_by_role("radio", name="Notes").check()
+    await panel.get_by_label("New note").fill("Sells pots")
+    await button("Add note").click()
+    await expect(panel.get_by_role("radio", name="Notes (1)")).to_be_checked()
+    await button("Time out").click()
+    await page.get_by_label("Reason").fill("Adverts")
+    await page.keyboard.press("Enter")
+    await expect(panel.get_by_text("Timed out", exact=True)).to_be_visible()
+    await panel.get_by_role("radio", name="History").check()
+    await expect(panel.get_by_text("Adverts")).to_be_visible()
+    await inspector.look(page, "panel")
+    await panel.get_by_role("button", name="Close").click()
+
+    # Many at once, after a dry run.
+    await page.get_by_label("Search", exact=True).clear()
+    await expect(page.get_by_text("3 members", exact=True)).to_be_visible()
+    await page.get_by_label("Select all shown").check()
+    await button("More").click()
+    await page.get_by_role("menuitem", name="Give a role").click()
+    await page.get_by_role("menuitem", name="Crew").click()
+    await expect(page.get_by_text("2 members gain Staff and #plans")).to_be_visible()
+    assert (await ann.get(f"{at}/members/{cat.id}")).body["roles"] == []
+    await button("Apply change").click()
+    await expect(page.get_by_text("2 members were changed.")).to_be_visible()
+    await inspector.look(page, "members")
+    await button("Kick").click()
+    await page.get_by_role("dialog", name="Kick 2 members?").get_by_label("Reason").press("Enter")
+    await expect(page.get_by_text("Not a member")).to_have_count(2)
+    await button("Remove inactive members").click()
+    await expect(page.get_by_text("Nobody will be removed.")).to_be_visible()
+    await expect(button("Remove 0 members")).to_be_disabled()
+    assert reader.faults == inspector.faults == []
