@@ -1,6 +1,6 @@
 # All tools live in .venv. The stamp files in it record what is installed.
 .DEFAULT_GOAL := help
-.PHONY: help setup serve quick test format check bench tables docs dist wheel soak lock lock-debian
+.PHONY: help setup setup-dev serve quick test format check bench tables docs dist wheel soak lock lock-debian
 
 PYTHON ?= python3
 ARGS ?=
@@ -36,6 +36,8 @@ help:
 	@echo "make lock-debian  pin the newest versions of Debian's packages for make dist"
 
 setup: $(RUN) $(WEB)
+
+setup-dev: $(DEV) $(WEB)
 
 $(RUN): pyproject.toml packaging/setup.sh packaging/bootstrap.lock packaging/requirements.lock
 	@PYTHON='$(PYTHON)' packaging/setup.sh run

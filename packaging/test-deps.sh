@@ -45,17 +45,18 @@ if [ -n "$missing" ] && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null 2>&1
     echo "test-deps: installing$missing"
     log=$(mktemp)
     apt-get -q update >"$log" 2>&1 </dev/null
-    left=
-    for name in $missing; do
-        packages=$name
-        [ "$name" != gcc ] || packages="gcc libc6-dev"
-        [ "$name" != nginx ] || packages="nginx-light"
-        # shellcheck disable=SC2086
+    install() {
+        packages=$(echo " $* " | sed 's/ gcc / gcc libc6-dev /; s/ nginx / nginx-light /')
         # At run level 1, packages start no servers.
-        if ! RUNLEVEL=1 DEBIAN_FRONTEND=noninteractive apt-get -q install -y --no-install-recommends \
-            $packages >>"$log" 2>&1 </dev/null; then
-            left="$left $name"
-        fi
+        # shellcheck disable=SC2086
+        RUNLEVEL=1 DEBIAN_FRONTEND=noninteractive apt-get -q install -y --no-install-recommends \
+            $packages >>"$log" 2>&1 </dev/null
+    }
+    left=
+    # One call is much faster, but fails as a whole if this system lacks a package.
+    # shellcheck disable=SC2086
+    install $missing || for name in $missing; do
+        install "$name" || left="$left $name"
     done
     [ -z "$left" ] || tail -n 3 "$log"
     rm -f "$log"
