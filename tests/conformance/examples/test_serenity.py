@@ -143,3 +143,10 @@ async def test_interactions_endpoint(stage: Stage) -> None:
     command = {"name": "hello", "description": "Greet"}
     await stage.bot.post(f"/applications/{stage.bot_id}/commands", command)
     assert text(await stage.bob.run("hello")).endswith(f"HTTP server! <@{stage.bob.id}>")
+
+
+async def test_sqlite_database(stage: Stage) -> None:
+    await start(stage, "e16_sqlite_database")
+    await stage.bob.ask("~todo add water the plants", "Successfully added")
+    await stage.bob.ask("~todo list", "1. water the plants")
+    await stage.bob.ask("~todo remove 1", "Successfully completed")
