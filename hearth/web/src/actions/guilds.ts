@@ -68,11 +68,12 @@ export function lookUpInvite(code: string): Promise<Invite> {
 
 export async function acceptInvite(code: string): Promise<Invite> {
   const joined = await request<Invite>("POST", `/invites/${encodeURIComponent(code)}`, { body: {} });
+  if (!joined.new_member && !guilds[joined.guild.id] && "show_verification_form" in joined) return { ...joined, applying: true };
   await arrival(joined.guild.id);
   return joined;
 }
 
-export function createInvite(channelId: Id, options: { max_age: number; max_uses: number }): Promise<Invite> {
+export function createInvite(channelId: Id, options: { max_age: number; max_uses: number; role_ids?: Id[] }): Promise<Invite> {
   return request<Invite>("POST", `/channels/${channelId}/invites`, { body: options });
 }
 

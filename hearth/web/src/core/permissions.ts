@@ -73,12 +73,12 @@ export interface World {
 }
 
 export type Place = Pick<Channel, "id" | "type" | "parent_id" | "owner_id" | "permission_overwrites">;
-export type Who = Pick<Member, "roles" | "communication_disabled_until"> & { user: { id: Id } };
+export type Who = Pick<Member, "roles" | "communication_disabled_until" | "holds"> & { user: { id: Id } };
 
 export type Rule =
   | "OWNER" | "ROLE" | "ADMINISTRATOR" | "ORPHAN" | "EVERYONE_OVERWRITE" | "ROLE_OVERWRITE"
   | "MEMBER_OVERWRITE" | "PRIVATE_THREAD" | "HIDDEN" | "THREAD" | "MUTE" | "DISCONNECTED"
-  | "TIMEOUT";
+  | "TIMEOUT" | "HELD";
 
 /** The permissions that one rule gave and took. `id` is the role, member or channel of the rule. */
 export interface Step {
@@ -169,6 +169,12 @@ export function resolve(
   if (until && Date.parse(until) > wallMs) {
     bits &= TIMED_OUT;
     step("TIMEOUT", userId, 0n, ALL & ~TIMED_OUT);
+  }
+  // At the end of time, holds are over too. A new nickname is the way out of a hold by automod.
+  if (member.holds && wallMs !== Infinity) {
+    const kept = TIMED_OUT | (member.holds === 4 ? P.CHANGE_NICKNAME : 0n);
+    bits &= kept;
+    step("HELD", userId, 0n, ALL & ~kept);
   }
   return bits;
 }

@@ -33,6 +33,9 @@ export interface Member {
   roles: Id[];
   joined_at: string;
   communication_disabled_until: string | null;
+  flags?: number;
+  /** The reasons why the member can only read: the bits of `Hold`. */
+  holds?: number;
 }
 
 export interface Role {
@@ -185,6 +188,10 @@ export interface Guild {
   emojis: Emoji[];
   stickers: Sticker[];
   mfa_level: number;
+  features?: string[];
+  home_header?: string | null;
+  safety_alerts_channel_id?: Id | null;
+  incidents_data?: { invites_disabled_until: string | null; dms_disabled_until: string | null; raid_detected_at?: string } | null;
   default_message_notifications: number;
 }
 
@@ -318,8 +325,14 @@ export interface Relationship {
 
 export interface Invite {
   code: string;
-  guild: { id: Id; name: string; icon: string | null; description: string | null };
-  channel: { id: Id; name: string };
+  guild: { id: Id; name: string; icon: string | null; description: string | null; vanity_url_code?: string | null };
+  /** Null for a vanity address, if newcomers see no channel. */
+  channel: { id: Id; name: string } | null;
+  flags?: number;
+  roles?: { id: Id; name: string }[];
+  new_member?: boolean;
+  /** Set by the client if the person must ask to join first. */
+  applying?: boolean;
   inviter?: User;
   expires_at: string | null;
   approximate_member_count?: number;

@@ -6,7 +6,7 @@ const text = permissions.why;
 
 const ORDER: Rule[] = [
   "OWNER", "ROLE", "ADMINISTRATOR", "ORPHAN", "EVERYONE_OVERWRITE", "ROLE_OVERWRITE", "MEMBER_OVERWRITE",
-  "PRIVATE_THREAD", "HIDDEN", "THREAD", "MUTE", "DISCONNECTED", "TIMEOUT",
+  "PRIVATE_THREAD", "HIDDEN", "THREAD", "MUTE", "DISCONNECTED", "TIMEOUT", "HELD",
 ];
 
 export interface Reason {
@@ -54,6 +54,8 @@ export function why(
         return text.mute;
       case "DISCONNECTED":
         return text.disconnected;
+      case "HELD":
+        return text.held({ name });
       case "TIMEOUT":
         return text.timeout({ name });
     }

@@ -83,6 +83,8 @@ export const community = texts("community", {
     tagsHint: "Search finds the sticker by these, too.",
   },
   invites: {
+    gives: "gives @{name}",
+    targeted: "for certain people",
     title: "Invites",
     find: "Find by code, channel or creator",
     none: "No active invites. Create one from the community menu.",

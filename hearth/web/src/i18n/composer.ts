@@ -23,6 +23,7 @@ export const composer = texts("composer", {
     off: "off",
   },
   closed: {
+    held: "You can only read for now.",
     channel: "Only some roles can post in {channel}.",
     timedOut: "You're timed out until {time}. You can still read messages.",
   },

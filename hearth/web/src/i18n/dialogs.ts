@@ -60,6 +60,7 @@ export const dialogs = texts("dialogs", {
     },
   },
   add: {
+    requests: "Your join requests",
     title: "Add a community",
     intro: "A community has its own channels, members and rules.",
     question: "What would you like to do?",

@@ -98,6 +98,10 @@ export const messages = texts("messages", {
     group: "This is the start of the group.",
   },
   system: {
+    paused: "{name} paused invites or direct messages.",
+    resumed: "{name} ended the pauses.",
+    raid: "{name} removed the accounts of a raid.",
+    falseAlarm: "{name} let everyone in the queue in.",
     someone: "someone",
     added: "{name} added {other}.",
     left: "{name} left.",

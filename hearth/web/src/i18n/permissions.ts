@@ -119,6 +119,7 @@ export const permissions = texts("permissions", {
     sync: "Use the category's permissions",
   },
   why: {
+    held: "{name} can only read until the rules are accepted or a moderator lets them in.",
     owner: "{name} owns the community and has every permission.",
     role: "{role} allows it in the whole community.",
     administrator: "{name} is an administrator and has every permission.",

@@ -6,6 +6,7 @@ export const refusals = texts("refusals", {
   slowed: "That was a lot at once. Hearth goes on in {time}.",
   status: "The server couldn't do this (status {status}).",
   code: {
+    40069: "Invites to this community are paused. Try again later.",
     10003: "This channel was deleted, or you can't see it any more.",
     10004: "This community was deleted, or you left it.",
     10006: "This invite has expired. Ask for a new one.",

@@ -22,6 +22,11 @@ export const settings = texts("settings", {
   tabs: { account: "Account", security: "Security", sessions: "Devices", authorized: "Authorized apps", appearance: "Appearance", notifications: "Notifications", keys: "Keyboard", voice: "Voice", applications: "Applications" },
   moderation: "Moderation",
   communityTabs: {
+    rules: "Rules",
+    onboarding: "Onboarding",
+    welcome: "Welcome",
+    raids: "Raids",
+    requests: "Join requests",
     overview: "Overview",
     roles: "Roles",
     emoji: "Emoji",

@@ -98,6 +98,8 @@ export const shell = texts("shell", {
   },
   community: {
     viewAs: "View as…",
+    welcome: "Welcome",
+    roles: "Choose roles",
     settings: "Community settings",
     nickname: "Change nickname",
     leave: "Leave community",

@@ -14,8 +14,9 @@ import { session } from "../store/session.ts";
 import { Avatar } from "../ui/Avatar.tsx";
 import { Button } from "../ui/Button.tsx";
 import { Icon } from "../ui/Icon.tsx";
-import { follow, navigate } from "../ui/router.ts";
+import { follow } from "../ui/router.ts";
 import { attempt } from "../ui/toast.tsx";
+import { enter } from "./joined.ts";
 import styles from "./Cards.module.css";
 import { AppMark, AuthorFace, PrivateFace } from "./Face.tsx";
 import { firstLine, plainText } from "./plainText.ts";
@@ -88,8 +89,7 @@ function InviteCard(props: { code: string }): JSX.Element {
   const join = async () => {
     setBusy(true);
     await attempt(async () => {
-      const joined = await acceptInvite(props.code);
-      navigate(`/channels/${joined.guild.id}/${joined.channel.id}`);
+      enter(await acceptInvite(props.code));
     });
     setBusy(false);
   };

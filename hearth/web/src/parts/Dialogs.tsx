@@ -29,6 +29,8 @@ const EditFolder = lazy(() => import("./dialogs/EditFolder.tsx"));
 const Remind = lazy(() => import("./dialogs/Remind.tsx"));
 const Reactors = lazy(() => import("./dialogs/Reactors.tsx"));
 const AboutWebhook = lazy(() => import("./webhooks/AboutWebhook.tsx"));
+const Arrival = lazy(() => import("./welcome/Arrival.tsx"));
+const MyRequests = lazy(() => import("./welcome/MyRequests.tsx"));
 const Keys = lazy(() => import("./dialogs/Keys.tsx"));
 const Share = lazy(() => import("./share/Share.tsx"));
 
@@ -83,6 +85,10 @@ export function Dialogs(): JSX.Element {
           {(asked) => <AboutWebhook message={asked.message} onClose={closeDialog} />}
         </Match>
         <Match when={of("share")}>{(asked) => <Share shared={asked().shared} onClose={closeDialog} />}</Match>
+        <Match when={of("welcome")} keyed>
+          {(asked) => <Arrival {...asked} onClose={() => dialog() === asked && closeDialog()} />}
+        </Match>
+        <Match when={of("requests")}>{(asked) => <MyRequests guildId={asked().guildId} onClose={closeDialog} />}</Match>
         <Match when={of("keys")}>
           <Keys onClose={closeDialog} />
         </Match>

@@ -32,6 +32,9 @@ export function GuildHead(props: { guild: Guild }): JSX.Element {
     if (entrance) list.push({ text: shell.channels.invite, icon: "mail", run: () => openDialog({ kind: "invite", channelId: entrance.id }) });
     list.push(...readGuilds([id()]), muteItem(menu() as Spot, id()));
     list.push({ text: shell.notifications, icon: "bell", run: () => openDialog({ kind: "notify", guildId: id() }) });
+    const has = (feature: RegExp) => props.guild.features?.some((one) => feature.test(one));
+    if (has(/WELCOME|GUIDE/)) list.push({ text: shell.community.welcome, icon: "compass", run: () => openDialog({ kind: "welcome", guildId: id(), step: "guide" }) });
+    if (has(/ONBOARDING/)) list.push({ text: shell.community.roles, icon: "shield", run: () => openDialog({ kind: "welcome", guildId: id(), step: "roles" }) });
     if (mayIn(id(), "CHANGE_NICKNAME")) list.push({ text: shell.community.nickname, icon: "pencil", run: () => openDialog({ kind: "moderate", guildId: id(), userId: myId(), what: "rename" }) });
     if (mayIn(id(), "MANAGE_CHANNELS")) list.push({ text: shell.channels.add, icon: "plus", apart: true, run: () => openDialog({ kind: "channel", guildId: id() }) });
     if (SETTINGS.some((one) => mayIn(id(), one))) {

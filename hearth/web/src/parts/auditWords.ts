@@ -16,6 +16,8 @@ export const ACTIONS: [value: string, text: string][] = ORDER.map((type) => [Str
 
 /** Values that say nothing about something that was created or deleted. */
 const NOTHING = new Set<string>([text.no, text.noColour, text.off, text.unlimited]);
+/** Whole settings for newcomers, and changes that the sentence says already. */
+const WHOLE = /^(member_verification|welcome_(screen|message)|prompts|default_channel_ids|new_member_actions|resource_channels|target_user_ids|in_raid_queue|application_status)$/;
 const SILENT = new Set(["type", "uses", "inviter_id", "flags", "code", "id", "format_type", "token_replaced", "application_id", "flagged", "note_id"]);
 
 function value(entry: AuditEntry, key: string, pick: "old_value" | "new_value"): unknown {
@@ -43,7 +45,13 @@ export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(entry
   const code = String(value(entry, "code", "old_value") ?? value(entry, "code", "new_value") ?? "");
   const where = channelOf(options.channel_id);
   switch (entry.action_type) {
+    case 167:
+      return deeds.onboarding({ by });
+    case 191:
+      return deeds.guide({ by });
     case 1:
+      if (value(entry, "member_verification", "new_value")) return deeds.rules({ by });
+      if (value(entry, "welcome_screen", "new_value")) return deeds.welcome({ by });
       return deeds.community({ by });
     case 10:
       return deeds.channelCreated({ by, channel: channelOf(id, `#${target(entry)}`) });
@@ -68,6 +76,8 @@ export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(entry
     case 24:
       if (entry.changes?.[0]?.key === "flagged") return (value(entry, "flagged", "new_value") ? deeds.flagged : deeds.unflagged)({ by, name });
       if (entry.changes?.[0]?.key === "note_id") return (value(entry, "note_id", "new_value") ? deeds.noted : deeds.noteDeleted)({ by, name });
+      if (value(entry, "in_raid_queue", "old_value")) return deeds.admitted({ by, name });
+      if (value(entry, "application_status", "new_value")) return (value(entry, "application_status", "new_value") === "APPROVED" ? deeds.approved : deeds.rejected)({ by, name });
       if (value(entry, "communication_disabled_until", "new_value")) return deeds.timedOut({ by, name });
       if (entry.changes?.length === 1 && entry.changes[0]?.key === "nick") return deeds.renamed({ by, name });
       return value(entry, "communication_disabled_until", "old_value") ? deeds.timeoutEnded({ by, name }) : deeds.memberChanged({ by, name });
@@ -136,6 +146,8 @@ export interface Line {
 export function linesOf(entry: AuditEntry, guildId: Id): Line[] {
   return (entry.changes ?? []).flatMap((change) => {
     if (SILENT.has(change.key)) return [];
+    if (WHOLE.test(change.key)) return [];
+    if (change.key === "role_ids") return [{ what: text.fields.role_ids, is: ((change.new_value ?? change.old_value) as Id[]).map((id) => roles[guildId]?.[id]?.name ?? text.deleted).join(", ") }];
     if (entry.action_type === 121) return [limitLine(change, guildId)];
     if (["permissions", "allow", "deny"].includes(change.key)) return bits(change);
     const [was, is] = [shown(change.key, change.old_value, guildId), shown(change.key, change.new_value, guildId)];
@@ -181,7 +193,7 @@ function shown(key: string, given: unknown, guildId: Id): string | undefined {
     return channel ? channelName(channel) : text.deletedChannel;
   }
   if (key.endsWith("_hash")) return text.picture;
-  if (key === "communication_disabled_until") {
+  if (key.endsWith("_until")) {
     const at = Date.parse(String(given));
     return text.date({ day: longDate(at), time: clockTime(at) });
   }

@@ -25,6 +25,8 @@ export type Asked =
   | { kind: "remind"; message: Message }
   | { kind: "webhook"; message: Message }
   | { kind: "keys" }
+  | { kind: "welcome"; guildId: Id; step: "rules" | "roles" | "guide"; first?: boolean }
+  | { kind: "requests"; guildId?: Id }
   | { kind: "share"; shared: Shared }
   | { kind: "reactors"; message: Message; emoji?: Emoji };
 

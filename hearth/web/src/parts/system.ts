@@ -17,6 +17,10 @@ const SIGNS: Record<number, IconName> = {
   28: "stage",
   29: "mic",
   31: "pencil",
+  36: "shield",
+  37: "shield",
+  38: "shield",
+  39: "shield",
 };
 
 /** Return the icon of a system message. */
@@ -50,6 +54,14 @@ export function systemText(message: Message, name: string, guildId: Id | undefin
       return words.speaks({ name });
     case 31:
       return words.stageTopic({ name, text });
+    case 36:
+      return words.paused({ name });
+    case 37:
+      return words.resumed({ name });
+    case 38:
+      return words.raid({ name });
+    case 39:
+      return words.falseAlarm({ name });
     default:
       return text ? `${name}: ${text}` : words.unknown({ name });
   }

@@ -38,6 +38,10 @@ function shown(d: Whole): Guild {
     emojis: d.emojis ?? [],
     stickers: d.stickers ?? [],
     mfa_level: d.mfa_level ?? 0,
+    features: d.features ?? [],
+    home_header: d.home_header,
+    safety_alerts_channel_id: d.safety_alerts_channel_id,
+    incidents_data: d.incidents_data,
     default_message_notifications: d.default_message_notifications ?? 0,
   };
 }
@@ -96,6 +100,8 @@ export function noteMember(guildId: Id, member: Partial<Member> & { user: Member
     joined_at: "",
     communication_disabled_until: null,
     ...was,
+    // The server leaves this field out once nothing holds the member back.
+    holds: "pending" in member ? 0 : was?.holds,
     ...member,
   } as Member);
 }

@@ -15,6 +15,8 @@ export function Picture(props: {
   children: JSX.Element;
   present: boolean;
   disabled?: boolean;
+  /** The longest side in pixels, for pictures that are shown larger than an avatar. */
+  longestPx?: number;
   onChoose: (data: string | null) => void;
 }): JSX.Element {
   const [error, setError] = createSignal("");
@@ -25,7 +27,7 @@ export function Picture(props: {
     if (!file) return;
     setError("");
     try {
-      props.onChoose(await readPicture(file, LONGEST_PX, MOST_BYTES));
+      props.onChoose(await readPicture(file, props.longestPx ?? LONGEST_PX, MOST_BYTES));
     } catch (failure) {
       setError(reasonOf(failure));
     }

@@ -32,7 +32,9 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
   const [busy, setBusy] = createSignal(false);
   // A signal and no resource: a resource would replace the form by a splash screen, and the field would lose the focus.
   const [server, setServer] = createSignal<Registration>();
-  const mode = () => server()?.mode;
+  // Anybody can guess a vanity address, so it is no ticket for an account.
+  const guessable = () => invite()?.found && invite()?.found?.guild.vanity_url_code === invite()?.found?.code;
+  const mode = () => (server()?.mode === "invite" && guessable() ? "closed" : server()?.mode);
   registration().then(setServer, () => {});
   /** Whether a reset link also needs a code of the second factor. */
   const [guarded, setGuarded] = createSignal(false);

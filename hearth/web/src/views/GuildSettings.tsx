@@ -27,6 +27,10 @@ const Roles = lazy(() => import("./Roles.tsx"));
 const Bots = lazy(() => import("./Bots.tsx"));
 const Emojis = lazy(() => import("./Emojis.tsx"));
 const Stickers = lazy(() => import("./Stickers.tsx"));
+const Rules = lazy(() => import("./welcome/Rules.tsx"));
+const Onboarding = lazy(() => import("./welcome/Onboarding.tsx"));
+const Greeting = lazy(() => import("./welcome/Greeting.tsx"));
+const Vanity = lazy(() => import("./welcome/Vanity.tsx"));
 const WebhookList = lazy(() => import("../parts/webhooks/WebhookList.tsx"));
 
 export default function GuildSettings(props: { guildId: Id; tab: string }): JSX.Element {
@@ -59,6 +63,21 @@ export default function GuildSettings(props: { guildId: Id; tab: string }): JSX.
         </Match>
         <Match when={props.tab === "invites"}>
           <Invites guildId={props.guildId} />
+        </Match>
+        <Match when={props.tab === "rules"}>
+          <Suspense>
+            <Rules guildId={props.guildId} />
+          </Suspense>
+        </Match>
+        <Match when={props.tab === "onboarding"}>
+          <Suspense>
+            <Onboarding guildId={props.guildId} />
+          </Suspense>
+        </Match>
+        <Match when={props.tab === "welcome"}>
+          <Suspense>
+            <Greeting guildId={props.guildId} />
+          </Suspense>
         </Match>
         <Match when={props.tab === "webhooks"}>
           <div class={styles.section}>
@@ -127,13 +146,17 @@ function Overview(props: { guildId: Id }): JSX.Element {
   );
 }
 
+/** The flag of an invite that only certain people can accept. */
+const TARGETED = 16;
+
 /** Return where an invite leads, who created it, how often it was used and when it expires. */
 function facts(one: Invite): string {
   const words = text.invites;
   const uses = one.uses ?? 0;
   const used = one.max_uses ? words.usedOf({ used: uses, count: one.max_uses }) : uses ? words.used({ count: uses }) : words.unused;
   const date = one.expires_at && new Date(one.expires_at).toLocaleString(locale, { dateStyle: "medium", timeStyle: "short" });
-  return [words.to({ channel: one.channel.name }), words.by({ name: userName(one.inviter) }), used, ...(date ? [words.until({ date })] : [])].join(" · ");
+  const special = [...(one.roles ?? []).map(({ name }) => words.gives({ name })), ...((one.flags ?? 0) & TARGETED ? [words.targeted] : [])];
+  return [words.to({ channel: one.channel?.name ?? "" }), words.by({ name: userName(one.inviter) }), used, ...(date ? [words.until({ date })] : []), ...special].join(" · ");
 }
 
 /** With more invites than this, the list has a search field. */
@@ -146,12 +169,15 @@ function Invites(props: { guildId: Id }): JSX.Element {
   const found = () => {
     const wanted = query().trim().toLowerCase();
     return (list.latest ?? []).filter((one) =>
-      [one.code, `#${one.channel.name}`, userName(one.inviter)].some((text) => text.toLowerCase().includes(wanted)),
+      [one.code, `#${one.channel?.name}`, userName(one.inviter)].some((text) => text.toLowerCase().includes(wanted)),
     );
   };
   return (
     <div class={styles.section}>
       <h1>{text.invites.title}</h1>
+      <Suspense>
+        <Vanity guildId={props.guildId} />
+      </Suspense>
       <Show when={(list.latest?.length ?? 0) > MANY}>
         <TextField label={text.invites.find} type="search" value={query()} onInput={(event) => setQuery(event.currentTarget.value)} />
       </Show>

@@ -6,6 +6,7 @@ import { Refusal, reasonOf } from "../core/refusal.ts";
 import type { Invite as InviteObject } from "../core/types.ts";
 import { common } from "../i18n/common.ts";
 import { entry } from "../i18n/entry.ts";
+import { enter } from "../parts/joined.ts";
 import { guilds } from "../store/guilds.ts";
 import { userName } from "../store/users.ts";
 import { Avatar } from "../ui/Avatar.tsx";
@@ -46,7 +47,7 @@ export async function arrive(invite?: string): Promise<void> {
   if (invite) {
     try {
       const joined = await acceptInvite(invite);
-      return navigate(`/channels/${joined.guild.id}/${joined.channel.id}`, { replace: true });
+      return enter(joined, { replace: true });
     } catch (failure) {
       say(reasonOf(failure), true);
     }
@@ -88,7 +89,7 @@ export default function Invite(props: { code: string }): JSX.Element {
     setError("");
     try {
       const joined = await acceptInvite(props.code);
-      navigate(`/channels/${joined.guild.id}/${joined.channel.id}`, { replace: true });
+      enter(joined, { replace: true });
     } catch (failure) {
       setError(reasonOf(failure));
       setBusy(false);

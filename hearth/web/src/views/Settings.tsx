@@ -53,6 +53,9 @@ const GUILD_TABS: [tab: string, name: string, icon: IconName, needs?: Permission
   ["emoji", text.communityTabs.emoji, "smile"],
   ["stickers", text.communityTabs.stickers, "sticker"],
   ["invites", text.communityTabs.invites, "mail", ["MANAGE_GUILD"]],
+  ["rules", text.communityTabs.rules, "check", ["MANAGE_GUILD"]],
+  ["onboarding", text.communityTabs.onboarding, "hand", ["MANAGE_GUILD"]],
+  ["welcome", text.communityTabs.welcome, "compass", ["MANAGE_GUILD"]],
   ["bots", text.communityTabs.bots, "bot", ["MANAGE_GUILD"]],
   ["webhooks", text.communityTabs.webhooks, "link", ["MANAGE_WEBHOOKS"]],
 ];

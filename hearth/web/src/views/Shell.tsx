@@ -60,6 +60,7 @@ const Ringing = lazy(() => import("../parts/Ringing.tsx"));
 const loadHints = () => import("../parts/hints/Hints.tsx");
 const Hints = lazy(loadHints);
 const [hintsLoaded, setHintsLoaded] = createSignal(false);
+const Notices = lazy(() => import("../parts/welcome/Notices.tsx"));
 const ServerAlerts = lazy(() => import("../parts/ServerAlerts.tsx"));
 const ViewBanner = lazy(() => import("../parts/desk/ViewBanner.tsx"));
 const Switcher = lazy(() => import("../parts/Switcher.tsx"));
@@ -303,6 +304,11 @@ export default function Shell(): JSX.Element {
 
 /** Under the header: trouble with the connection or the server, on narrow screens a stay in voice, and hints. */
 function Under(): JSX.Element {
+  /** The community, if it greets newcomers or has paused anything. */
+  const guarded = () => {
+    const one = guilds[place().guild ?? ""];
+    return one?.incidents_data || one?.features?.some((feature) => /GATE|ONBOARDING|WELCOME|GUIDE/.test(feature)) ? one : undefined;
+  };
   return (
     <div>
       <Connection />
@@ -310,6 +316,13 @@ function Under(): JSX.Element {
         <Suspense>
           <ViewBanner />
         </Suspense>
+      </Show>
+      <Show when={guarded()} keyed>
+        {(one) => (
+          <Suspense>
+            <Notices guild={one} />
+          </Suspense>
+        )}
       </Show>
       <Show when={serverAlerts().length}>
         <Suspense>

@@ -12,6 +12,7 @@ import styles from "./Composer.module.css";
 
 export function Closed(props: { channel: Channel; label: string; text: string }): JSX.Element {
   const why = () => {
+    if (memberOf(props.channel.guild_id, myId())?.holds) return composer.closed.held;
     const until = memberOf(props.channel.guild_id, myId())?.communication_disabled_until;
     if (!until || Date.parse(until) <= Date.now()) return composer.closed.channel({ channel: props.label });
     const time = new Intl.DateTimeFormat(language, { dateStyle: "medium", timeStyle: "short" }).format(new Date(until));

@@ -1,12 +1,15 @@
 // Create a community, or join one with an invite link.
 import { createSignal, type JSX, Show } from "solid-js";
 import { acceptInvite, createGuild } from "../../actions/guilds.ts";
+import { myRequests } from "../../actions/welcome.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { Choice, TextField } from "../../ui/Field.tsx";
 import { navigate } from "../../ui/router.ts";
 import { sending } from "../../ui/sending.ts";
+import { openDialog } from "../dialogs.ts";
+import { enter } from "../joined.ts";
 
 const text = dialogs.add;
 
@@ -14,11 +17,14 @@ export default function AddGuild(props: { onClose: () => void }): JSX.Element {
   const [how, setHow] = createSignal<"create" | "join">("create");
   const [name, setName] = createSignal("");
   const [link, setLink] = createSignal("");
+  const [asked, setAsked] = createSignal(false);
+  myRequests().then((found) => setAsked(found.length > 0), () => {});
   const code = () => (link().trim().split("?")[0] as string).split(/[/=#]/).filter(Boolean).at(-1) ?? "";
   const { busy, error, send } = sending(async () => {
-    const id = how() === "create" ? (await createGuild(name().trim(), text.first)).id : (await acceptInvite(code())).guild.id;
+    const done = how() === "create" ? await createGuild(name().trim(), text.first) : await acceptInvite(code());
     props.onClose();
-    navigate(`/channels/${id}`);
+    if ("code" in done) enter(done);
+    else navigate(`/channels/${done.id}`);
   });
   return (
     <Dialog
@@ -58,6 +64,11 @@ export default function AddGuild(props: { onClose: () => void }): JSX.Element {
           value={name()}
           onInput={(event) => setName(event.currentTarget.value)}
         />
+      </Show>
+      <Show when={asked()}>
+        <Button icon="clock" onClick={() => openDialog({ kind: "requests" })}>
+          {text.requests}
+        </Button>
       </Show>
     </Dialog>
   );

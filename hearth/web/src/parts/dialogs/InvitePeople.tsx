@@ -2,6 +2,7 @@
 import { createResource, createSignal, type JSX } from "solid-js";
 import { createInvite } from "../../actions/guilds.ts";
 import { ownAuthority } from "../../actions/setup.ts";
+import { createTargetedInvite } from "../../actions/welcome.ts";
 import { inviteLink } from "../../core/setup.ts";
 import type { Id } from "../../core/types.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
@@ -12,6 +13,7 @@ import { Dialog } from "../../ui/Dialog.tsx";
 import { SelectField, TextField } from "../../ui/Field.tsx";
 import { copy } from "../../ui/clipboard.ts";
 import { span } from "../durations.ts";
+import { InviteOptions } from "../welcome/InviteOptions.tsx";
 import styles from "./Pair.module.css";
 
 const text = dialogs.invite;
@@ -25,15 +27,18 @@ const USES: [string, string][] = [["0", text.unlimited], ...[1, 5, 25, 100].map(
 export default function InvitePeople(props: { channelId: Id; onClose: () => void }): JSX.Element {
   const [age, setAge] = createSignal("604800");
   const [uses, setUses] = createSignal("0");
+  const [roleIds, setRoleIds] = createSignal<Id[]>([]);
+  const [file, setFile] = createSignal<File>();
   const [invite] = createResource(
-    () => ({ max_age: Number(age()), max_uses: Number(uses()) }),
-    async (options) => {
-      const [{ code }, authority] = await Promise.all([createInvite(props.channelId, options), ownAuthority()]);
+    () => ({ max_age: Number(age()), max_uses: Number(uses()), role_ids: roleIds(), list: file() }),
+    async ({ list, ...options }) => {
+      const made = list ? createTargetedInvite(props.channelId, options, list) : createInvite(props.channelId, options);
+      const [{ code }, authority] = await Promise.all([made, ownAuthority()]);
       return inviteLink(code, location.origin, authority);
     },
   );
   const channel = () => channels[props.channelId];
-  const link = () => (invite.error ? "" : (invite.latest ?? ""));
+  const link = () => (invite.error || (invite.loading && file()) ? "" : (invite.latest ?? ""));
   return (
     <Dialog
       title={text.title({ community: guilds[channel()?.guild_id ?? ""]?.name ?? "" })}
@@ -51,6 +56,7 @@ export default function InvitePeople(props: { channelId: Id; onClose: () => void
         <SelectField label={text.age} value={age()} options={AGES} onChange={(event) => setAge(event.currentTarget.value)} />
         <SelectField label={text.uses} value={uses()} options={USES} onChange={(event) => setUses(event.currentTarget.value)} />
       </div>
+      <InviteOptions guildId={channel()?.guild_id ?? ""} roleIds={roleIds()} onRoles={setRoleIds} onFile={setFile} />
     </Dialog>
   );
 }

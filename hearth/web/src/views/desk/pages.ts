@@ -21,6 +21,8 @@ const names = settings.communityTabs;
 
 const PAGES: DeskPage[] = [
   { tab: "members", name: names.members, icon: "people", needs: MODERATORS, Page: lazy(() => import("./Members.tsx")) },
+  { tab: "requests", name: names.requests, icon: "mail", needs: ["KICK_MEMBERS"], Page: lazy(() => import("./JoinRequests.tsx")) },
+  { tab: "raids", name: names.raids, icon: "warning", needs: ["KICK_MEMBERS", "MANAGE_GUILD"], Page: lazy(() => import("./Raids.tsx")) },
   { tab: "bans", name: names.bans, icon: "lock", needs: ["BAN_MEMBERS"], Page: lazy(() => import("./Bans.tsx")) },
   { tab: "audit", name: names.audit, icon: "clock", needs: ["VIEW_AUDIT_LOG"], Page: lazy(() => import("../AuditLog.tsx")) },
 ];
