@@ -162,11 +162,22 @@ function chunkOf(id: string, graph: Graph): string | null {
   return reached.get(id) ?? null;
 }
 
+/**
+ * Return the files to fetch together with a chunk that is loaded on demand.
+ *
+ * For the dialogs and panels of the conversations, these lists would add 3 KB to the first page. Those chunks ask
+ * for their imports themselves, which costs one more round trip until the service worker has all files.
+ */
+function preloads(_: string, files: string[], { hostId, hostType }: { hostId: string; hostType: string }): string[] {
+  if (hostType === "html") return files;
+  return hostId.includes("conversations-") ? [] : files.filter((name) => !name.includes("/base-"));
+}
+
 export default defineConfig({
   plugins: [solid(), preloaded(), early(), precompressed(), rnnoise(), worker()],
   build: {
     target: "es2024",
-    modulePreload: { polyfill: false },
+    modulePreload: { polyfill: false, resolveDependencies: preloads },
     assetsInlineLimit: 0,
     cssCodeSplit: false,
     reportCompressedSize: false,
