@@ -24,7 +24,8 @@ export default function AboutWebhook(props: { message: Message; onClose: () => v
   const [webhook, setWebhook] = createSignal<Webhook>();
   const [fault, setFault] = createSignal("");
   onMount(() => {
-    if (!may(channels[channel_id], "MANAGE_WEBHOOKS")) return;
+    // Alerts of the server itself have the ID of their community.
+    if (!may(channels[channel_id], "MANAGE_WEBHOOKS") || author.id === channels[channel_id]?.guild_id) return;
     getWebhook(author.id).then(setWebhook, (failure) => {
       setFault(failure instanceof Refusal && failure.code === UNKNOWN_WEBHOOK ? text.about.gone : reasonOf(failure));
     });

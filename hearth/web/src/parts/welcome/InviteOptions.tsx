@@ -2,10 +2,10 @@
 import { type JSX, Show } from "solid-js";
 import type { Id } from "../../core/types.ts";
 import { newcomers } from "../../i18n/newcomers.ts";
-import { mayIn } from "../../store/channels.ts";
 import { roles } from "../../store/guilds.ts";
 import { TextField } from "../../ui/Field.tsx";
-import { givableRoles, Several } from "./pieces.tsx";
+import { givableRoles } from "../desk/rights.ts";
+import { Several } from "./pieces.tsx";
 import styles from "./Welcome.module.css";
 
 const text = newcomers.invite;
@@ -15,7 +15,7 @@ export function InviteOptions(props: { guildId: Id; roleIds: Id[]; onRoles: (ids
     <details class={styles.more}>
       <summary>{text.more}</summary>
       <div class={styles.stack}>
-        <Show when={mayIn(props.guildId, "MANAGE_ROLES") && givableRoles(props.guildId).length}>
+        <Show when={givableRoles(props.guildId).length}>
           <Several label={text.roles} chosen={props.roleIds} offered={givableRoles(props.guildId).map((one) => [one.id, one.name])} nameOf={(id) => roles[props.guildId]?.[id]?.name ?? ""} onChange={props.onRoles} />
         </Show>
         <TextField type="file" accept=".csv,.tsv,.txt,text/csv" label={text.people} hint={text.peopleHint} onChange={(event) => props.onFile(event.currentTarget.files?.[0])} />

@@ -1,11 +1,9 @@
-// Small parts of the welcome and its editors: an emoji, a list of chosen roles or channels, and the roles on offer.
+// Small parts of the welcome and its editors: an emoji, and a list of chosen roles or channels.
 import { For, type JSX, Show } from "solid-js";
 import { emojiUrl } from "../../core/cdn.ts";
-import type { Id, Role } from "../../core/types.ts";
+import type { Id } from "../../core/types.ts";
 import type { SmallEmoji } from "../../core/welcome.ts";
 import { newcomers as text } from "../../i18n/newcomers.ts";
-import { guilds, memberOf, rolesOf } from "../../store/guilds.ts";
-import { myId } from "../../store/session.ts";
 import { SelectField } from "../../ui/Field.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import styles from "./Welcome.module.css";
@@ -50,13 +48,4 @@ export function Several(props: { label: string; hint?: string; error?: string; c
       </Show>
     </div>
   );
-}
-
-/** Return the roles below the person's highest role, which they could give by hand. */
-export function givableRoles(guildId: Id): Role[] {
-  const all = rolesOf(guildId);
-  const mine = memberOf(guildId, myId())?.roles ?? [];
-  const top = all.findIndex((one) => mine.includes(one.id));
-  const below = guilds[guildId]?.owner_id === myId() ? all : top < 0 ? [] : all.slice(top + 1);
-  return below.filter((one) => !one.managed && one.id !== guildId);
 }

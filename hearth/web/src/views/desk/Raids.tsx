@@ -8,6 +8,7 @@ import { ago, stampWithin } from "../../core/time.ts";
 import { ChannelType, type Id } from "../../core/types.ts";
 import type { RaidProtection } from "../../core/welcome.ts";
 import { raids as text } from "../../i18n/raids.ts";
+import { PersonName } from "../../parts/desk/PersonName.tsx";
 import { span } from "../../parts/durations.ts";
 import { Face } from "../../parts/Face.tsx";
 import { offerUndo } from "../../parts/undoOffer.tsx";
@@ -106,10 +107,12 @@ function Queue(props: { guildId: Id; waiting: number; act: Act }): JSX.Element {
         <Rows found={found} list={list} nothing="…">
           {(one) => (
             <label class={styles.person}>
-              <input type="checkbox" checked={ticks().includes(one.id)} onChange={(event) => setTicks(event.currentTarget.checked ? [...ticks(), one.id] : ticks().filter((id) => id !== one.id))} />
+              <input type="checkbox" aria-label={userName(one.user)} checked={ticks().includes(one.id)} onChange={(event) => setTicks(event.currentTarget.checked ? [...ticks(), one.id] : ticks().filter((id) => id !== one.id))} />
               <Face id={one.id} size={32} />
               <span>
-                <b>{userName(one.user)}</b>
+                <span>
+                  <PersonName guildId={props.guildId} id={one.id} />
+                </span>
                 <span class="soft small">{text.facts({ username: one.user.username, joined: ago(Date.parse(one.joined_at), Date.now()), created: ago(createdMs(one.id), Date.now()) })}</span>
               </span>
             </label>
