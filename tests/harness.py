@@ -206,7 +206,7 @@ class Answer:
     def __init__(self, status: int, headers: Any, text: str) -> None:
         self.status = status
         self.headers = headers
-        plain = headers.get("Content-Type", "").startswith(("text/plain", "text/csv"))
+        plain = headers.get("Content-Type", "").startswith(("text/plain", "text/csv", "image/"))
         self.body: Any = (text if plain else json.loads(text)) if text else None
 
     @property
@@ -237,7 +237,7 @@ class Client:
         headers = {"Authorization": authorization, **more.pop("headers", {})}
         url = f"{self.server.url}/api/v10{path}"
         async with self.session.request(method, url, headers=headers, **more) as response:
-            return Answer(response.status, response.headers, await response.text())
+            return Answer(response.status, response.headers, await response.text(errors="replace"))
 
     async def get(self, path: str, **more: Any) -> Answer:
         """Send GET."""

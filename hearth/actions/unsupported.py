@@ -15,8 +15,7 @@ from msgspec.structs import replace
 from hearth.core import errors
 from hearth.core.errors import FEATURE_DISABLED, Error, Refused
 from hearth.core.operations import DEFAULT_RATE, UNSUPPORTED, Operation
-from hearth.core.permissions import P
-from hearth.world.scopes import AsBot, InGuild, Open, Scope, SignedIn
+from hearth.world.scopes import AsBot, Scope, SignedIn
 
 REFUSED: dict[str, Error] = {}
 """The error of each unsupported operation that has no empty answer."""
@@ -107,27 +106,6 @@ _give(
     /users/@me/applications/{application_id}/role-connection
     """,
 )
-_give(
-    [],
-    InGuild,
-    """
-    list_guild_scheduled_events GET /guilds/{guild_id}/scheduled-events
-    """,
-)
-_give(
-    [],
-    InGuild,
-    """
-    list_guild_templates GET /guilds/{guild_id}/templates
-    """,
-    P.MANAGE_GUILD,
-)
-_give(
-    {"enabled": False, "channel_id": None},
-    InGuild,
-    "get_guild_widget_settings GET /guilds/{guild_id}/widget",
-    P.MANAGE_GUILD,
-)
 
 # Objects that do not exist: their IDs are unknown
 
@@ -141,48 +119,6 @@ _refuse(
     """,
 )
 _refuse(errors.UNKNOWN_STICKER_PACK, SignedIn, "get_sticker_pack GET /sticker-packs/{pack_id}")
-_refuse(
-    errors.UNKNOWN_SCHEDULED_EVENT,
-    InGuild,
-    """
-    get_guild_scheduled_event GET /guilds/{guild_id}/scheduled-events/{guild_scheduled_event_id}
-    update_guild_scheduled_event PATCH \
-    /guilds/{guild_id}/scheduled-events/{guild_scheduled_event_id}
-    delete_guild_scheduled_event DELETE \
-    /guilds/{guild_id}/scheduled-events/{guild_scheduled_event_id}
-    create_guild_scheduled_event_exception POST \
-    /guilds/{guild_id}/scheduled-events/{guild_scheduled_event_id}/exceptions
-    update_guild_scheduled_event_exception PATCH \
-    /guilds/{guild_id}/scheduled-events/{guild_scheduled_event_id}/exceptions/{exception_id}
-    delete_guild_scheduled_event_exception DELETE \
-    /guilds/{guild_id}/scheduled-events/{guild_scheduled_event_id}/exceptions/{exception_id}
-    list_guild_scheduled_event_users GET \
-    /guilds/{guild_id}/scheduled-events/{guild_scheduled_event_id}/users
-    count_guild_scheduled_event_users GET \
-    /guilds/{guild_id}/scheduled-events/{guild_scheduled_event_id}/users/counts
-    list_guild_scheduled_event_exception_users GET \
-    /guilds/{guild_id}/scheduled-events/{guild_scheduled_event_id}\
-/{guild_scheduled_event_exception_id}/users
-    """,
-)
-_refuse(errors.UNKNOWN_GUILD_TEMPLATE, SignedIn, "get_guild_template GET /guilds/templates/{code}")
-_refuse(
-    errors.UNKNOWN_GUILD_TEMPLATE,
-    InGuild,
-    """
-    sync_guild_template PUT /guilds/{guild_id}/templates/{code}
-    update_guild_template PATCH /guilds/{guild_id}/templates/{code}
-    delete_guild_template DELETE /guilds/{guild_id}/templates/{code}
-    """,
-)
-_refuse(
-    errors.WIDGET_DISABLED,
-    Open,
-    """
-    get_guild_widget GET /guilds/{guild_id}/widget.json
-    get_guild_widget_png GET /guilds/{guild_id}/widget.png
-    """,
-)
 _refuse(
     errors.UNKNOWN_LOBBY,
     SignedIn,
@@ -245,14 +181,5 @@ _refuse(
     bot_partner_sdk_unmerge_provisional_account POST /partner-sdk/provisional-accounts/unmerge/bot
     partner_sdk_token POST /partner-sdk/token
     bot_partner_sdk_token POST /partner-sdk/token/bot
-    """,
-)
-_refuse(
-    FEATURE_DISABLED,
-    InGuild,
-    """
-    create_guild_scheduled_event POST /guilds/{guild_id}/scheduled-events
-    create_guild_template POST /guilds/{guild_id}/templates
-    update_guild_widget_settings PATCH /guilds/{guild_id}/widget
     """,
 )

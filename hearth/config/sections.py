@@ -11,6 +11,7 @@ from msgspec import Meta, Struct, field
 
 from hearth.config.applications import Applications
 from hearth.config.backups import Backups
+from hearth.config.discovery import Discovery
 from hearth.config.interactions import Interactions
 from hearth.config.reach import Setup, Tls
 from hearth.config.sso import Sso
@@ -462,6 +463,7 @@ class Config(Struct, frozen=True, kw_only=True):
     limits: Limits = field(default_factory=Limits)
     registration: Registration = field(default_factory=Registration)
     applications: Applications = field(default_factory=Applications)
+    discovery: Discovery = field(default_factory=Discovery)
     storage: Storage = field(default_factory=Storage)
     backups: Backups = field(default_factory=Backups)
     media: Media = field(default_factory=Media)
@@ -487,6 +489,7 @@ SECTIONS: dict[str, type[Struct]] = {
     "limits": Limits,
     "registration": Registration,
     "applications": Applications,
+    "discovery": Discovery,
     "storage": Storage,
     "backups": Backups,
     "media": Media,

@@ -57,6 +57,7 @@ from hearth.core.models.request_log import RequestLog
 from hearth.core.models.roles import Role
 from hearth.core.models.saved import SavedMessage
 from hearth.core.models.scheduled import ScheduledMessage
+from hearth.core.models.scheduled_events import Attendance, ScheduledEvent
 from hearth.core.models.settings import (
     DismissedMention,
     NotificationSettings,
@@ -67,6 +68,7 @@ from hearth.core.models.sign_in import Identity, Passkey, UsedChallenge
 from hearth.core.models.social import Note, Relationship
 from hearth.core.models.sounds import Sound
 from hearth.core.models.stickers import Sticker
+from hearth.core.models.templates import Template
 from hearth.core.models.threads import ThreadCount, ThreadMember
 from hearth.core.models.users import Application, Credential, ReadState, Token, User
 from hearth.core.models.voice import Call, StageInstance, VoiceChannel, VoiceState
@@ -149,6 +151,9 @@ Noun = (
     | DeviceUse
     | SavedMessage
     | ScheduledMessage
+    | ScheduledEvent
+    | Attendance
+    | Template
     | Interaction
     | EphemeralMessage
     | Harvest
@@ -221,6 +226,7 @@ IN_SNAPSHOT: dict[type[Any], tuple[str, str]] = {
     Sticker: ("stickers", "id"),
     AutomodRule: ("automod_rules", "id"),
     Sound: ("sounds", "id"),
+    ScheduledEvent: ("scheduled_events", "id"),
     Webhook: ("webhooks", "id"),
     VoiceState: ("voice_states", "user_id"),
     VoiceChannel: ("voice_channels", "channel_id"),
@@ -278,6 +284,8 @@ def apply(before: Snapshot, commit: Commit) -> Snapshot:
     for noun in commit.save:
         if isinstance(noun, Guild):
             after["guild"] = noun
+        elif isinstance(noun, ScheduledEvent) and not noun.is_open:
+            table("scheduled_events").pop(noun.id, None)
         elif (place := IN_SNAPSHOT.get(type(noun))) is not None and not _is_thread(noun):
             table(place[0])[getattr(noun, place[1])] = noun
             if isinstance(noun, Recipient):

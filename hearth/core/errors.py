@@ -113,7 +113,7 @@ UNKNOWN_BAN = Error(
 UNKNOWN_ENTITLEMENT = Error(10029, 404, "Unknown Entitlement", "Hearth has no purchases.")
 UNKNOWN_LOBBY = Error(10031, 404, "Unknown Lobby", "Hearth has no lobbies.")
 UNKNOWN_GUILD_TEMPLATE = Error(
-    10057, 404, "Unknown Guild Template", "Hearth has no guild templates yet."
+    10057, 404, "Unknown Guild Template", "Check the code. The template may have been deleted."
 )
 UNKNOWN_STICKER = Error(
     10060, 404, "Unknown Sticker", "Check the ID. The sticker may have been deleted."
@@ -141,7 +141,7 @@ UNKNOWN_STAGE_INSTANCE = Error(
     10067, 404, "Unknown Stage Instance", "Start the stage first: it is not live."
 )
 UNKNOWN_SCHEDULED_EVENT = Error(
-    10070, 404, "Unknown Guild Scheduled Event", "Hearth has no scheduled events yet."
+    10070, 404, "Unknown Guild Scheduled Event", "Check the ID. The event may have been deleted."
 )
 UNKNOWN_SOUND = Error(10097, 404, "Unknown Sound", "Check the ID. The sound may have been deleted.")
 UNKNOWN_INVITE_TARGETS = Error(
@@ -227,6 +227,7 @@ MAX_MEMBERS = Error(
     "Maximum number of server members reached",
     "Wait until a member leaves: the guild is full.",
 )
+HAS_TEMPLATE = Error(30031, 400, "Guild already has a template", "Sync or delete that template.")
 MAX_COMMANDS = Error(
     30032,
     400,
@@ -241,6 +242,9 @@ MAX_DAILY_COMMANDS = Error(
     400,
     "Max number of daily application command creates has been reached (200)",
     "Wait for `retry_after` seconds. Replace commands with PUT instead of deleting them first.",
+)
+MAX_SCHEDULED_EVENTS = Error(
+    30038, 400, "Maximum number of scheduled events reached (100)", "Delete an event first."
 )
 MAX_STICKERS = Error(
     30039, 400, "Maximum number of stickers reached (60)", "Delete a sticker first."
@@ -312,7 +316,7 @@ MISSING_ACCESS = Error(
 )
 INVALID_ACCOUNT_TYPE = Error(50002, 400, "Invalid account type", "Use another kind of account.")
 NOT_IN_DM = Error(50003, 403, "Cannot execute action on a DM channel", "Use a channel of a guild.")
-WIDGET_DISABLED = Error(50004, 403, "Guild widget disabled", "Hearth has no widgets yet.")
+WIDGET_DISABLED = Error(50004, 403, "Guild widget disabled", "Turn the widget on first.")
 NOT_THE_AUTHOR = Error(
     50005, 403, "Cannot edit a message authored by another user", "Edit your own messages only."
 )
@@ -498,6 +502,7 @@ THREAD_LOCKED = Error(
 MAX_ACTIVE_THREADS = Error(
     160006, 400, "Maximum number of active threads reached", "Archive a thread first."
 )
+EVENT_FINISHED = Error(180000, 400, "Cannot update a finished event", "Create a new event.")
 MESSAGE_BLOCKED = Error(200000, 400, "Message was blocked by automatic moderation", "Reword it.")
 TITLE_BLOCKED = Error(200001, 400, "Title was blocked by automatic moderation", "Reword it.")
 FORWARD_WITH_MORE = Error(

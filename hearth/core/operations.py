@@ -71,6 +71,12 @@ class File(Struct, gc=False, kw_only=True):
     """If the server has a bucket, the file is there under this ID instead."""
 
 
+class Png(Struct, gc=False):
+    """A reply that is a small picture, which other sites may show."""
+
+    data: bytes
+
+
 class Operation(Struct, frozen=True, kw_only=True):
     """One declared operation. All routes and documents are derived from it.
 

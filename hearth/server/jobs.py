@@ -5,6 +5,7 @@ import logging
 from collections.abc import Callable
 
 from hearth.actions.bots.ephemeral import trim_interactions
+from hearth.actions.community.event_clock import run_events
 from hearth.actions.guilds.bans import resume_sweeps
 from hearth.actions.messages.channel_settings import forget_all_settings
 from hearth.actions.messages.collection import collect_blobs, collect_files
@@ -72,6 +73,7 @@ def start_jobs(
     start(send_scheduled(world), name="scheduled-messages")
     start(keep_archiving(world), name="threads")
     start(end_polls(world), name="polls")
+    start(run_events(world), name="scheduled-events")
     start(keep_alerts(world), name="alerts")
     if world.mail.on:
         start(run_queue(world), name="letters")

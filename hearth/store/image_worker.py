@@ -21,7 +21,7 @@ from hearth.core.images import MIME, ImageType, PictureType, sniff
 from hearth.core.media import HEAD_BYTES, FileContent, duration, is_boxed, read_headers, sound_type
 from hearth.core.metadata import parts, strip
 from hearth.core.pages import read_page
-from hearth.core.ports.pictures import MAX_JPEG_PIXELS, MAX_PIXELS
+from hearth.core.ports.pictures import MAX_JPEG_PIXELS, MAX_PIXELS, Banner
 from hearth.core.thumbhash import MOST_SIDE, thumbhash
 
 MEMORY_BYTES = 1536 << 20
@@ -94,6 +94,8 @@ def answer(request: dict[str, Any]) -> dict[str, Any]:
                 return _page(request)
             case "measure":
                 return _measure(request["file"])
+            case "banner":
+                return _banner(request)
             case _:
                 return _variant(request)
     except Refused as refused:
@@ -223,6 +225,19 @@ def _page(request: dict[str, Any]) -> dict[str, Any]:
     with open(request["file"], "rb") as source:
         page = read_page(source.read(), request["content_type"], request["url"])
     return msgspec.to_builtins(page)
+
+
+def _banner(request: dict[str, Any]) -> dict[str, Any]:
+    """Draw the picture of a widget. The file is the guild's icon, or empty."""
+    from hearth.store.banners import draw  # loaded with the first widget only
+
+    icon = None
+    if os.path.getsize(request["file"]):
+        _, icon = _open(request["file"])
+        icon.draft("RGB", (512, 512))
+    made = io.BytesIO()
+    draw(msgspec.convert(request["banner"], Banner), icon).save(made, "PNG")
+    return {"png": base64.b64encode(made.getvalue()).decode()}
 
 
 def _variant(request: dict[str, Any]) -> dict[str, Any]:

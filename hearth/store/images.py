@@ -5,6 +5,7 @@ and end after a minute without work. The cache has a size limit, and the oldest 
 """
 
 import asyncio
+import base64
 import hashlib
 import json
 import os
@@ -20,8 +21,8 @@ import msgspec
 from hearth.core.images import ImageType
 from hearth.core.media import FileContent
 from hearth.core.pages import Page
-from hearth.core.ports.blobs import Blob, Blobs
-from hearth.core.ports.pictures import BadPicture
+from hearth.core.ports.blobs import Blob, Blobs, NoBlob
+from hearth.core.ports.pictures import BadPicture, Banner
 
 WORKERS = 2
 REST_S = 60.0
@@ -35,6 +36,9 @@ BYTES_PER_S = 10_000_000
 
 FORM = 1
 """Part of each cache key. Raise it when variants are made differently, so that all are new."""
+
+MOST_BANNERS = 64
+"""Pictures of widgets that stay in memory. Each has a few kilobytes."""
 
 PIECE_BYTES = 256 * 1024
 
@@ -52,6 +56,8 @@ class ImagePool:
         self._free = asyncio.Semaphore(WORKERS)
         self._resting: list[Process] = []
         self._making: dict[bytes, asyncio.Future[None]] = {}
+        self._banners: dict[tuple[Banner, bytes | None], bytes] = {}
+        self._drawing = asyncio.Lock()
         self._end: asyncio.TimerHandle | None = None
         path.mkdir(mode=0o700, parents=True, exist_ok=True)
         for left in path.iterdir():
@@ -117,6 +123,27 @@ class ImagePool:
             self._room = self._cache_bytes // 10  # so that calls in the meantime do not trim too
             left = await self._cache.trim(self._cache_bytes * 9 // 10)
             self._room = self._cache_bytes - left
+
+    async def banner(self, banner: Banner, icon: bytes | None) -> bytes:
+        """See the port."""
+        key = banner, icon
+        if key not in self._banners:
+            # Everybody can ask. One at a time leaves a worker for the pictures of members.
+            async with self._drawing:
+                if key not in self._banners:
+                    drawn = await self._draw(banner, icon)
+                    if len(self._banners) >= MOST_BANNERS:
+                        del self._banners[next(iter(self._banners))]
+                    self._banners[key] = drawn
+        return self._banners[key]
+
+    async def _draw(self, banner: Banner, icon: bytes | None) -> bytes:
+        try:
+            file = os.devnull if icon is None else await self._blobs.file(icon)
+        except NoBlob:
+            file = os.devnull
+        request = {"do": "banner", "file": file, "banner": msgspec.to_builtins(banner)}
+        return base64.b64decode((await self._send(request, 0))["png"])
 
     async def page(self, data: bytes, content_type: str, url: str) -> Page:
         """See the port."""

@@ -17,7 +17,7 @@ from hearth.core.limits import Limit
 from hearth.core.models.attachments import Upload
 from hearth.core.models.guilds import Snapshot
 from hearth.core.models.presence import frugal
-from hearth.core.operations import OPERATIONS, UNSUPPORTED, File, Principal, Reply
+from hearth.core.operations import OPERATIONS, UNSUPPORTED, File, Png, Principal, Reply
 from hearth.world.gate import call, count
 from hearth.world.world import World
 
@@ -123,7 +123,7 @@ def unpack_reply(name: str, frame: bytes) -> Reply:
     value: Any = msgspec.Raw(told.value or b"null")
     if value == msgspec.Raw(b"null"):
         value = None
-    elif not operation.path or operation.returns in (File, str):
+    elif not operation.path or operation.returns in (File, Png, str):
         value = msgspec.json.decode(value, type=operation.returns)
     return Reply(value, told.limit, told.created)
 

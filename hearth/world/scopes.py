@@ -269,6 +269,13 @@ class InGuild(Scope):
         bits = self.permissions_in(channel)
         return has_message_access(self.snapshot, self.member, channel, bits)
 
+    def sees_place(self, channel_id: int | None) -> bool:
+        """Return whether the caller sees a channel of this guild. None stands for the guild."""
+        if channel_id is None:
+            return True
+        channel = self.snapshot.channels.get(channel_id)
+        return channel is not None and bool(self.permissions_in(channel) & P.VIEW_CHANNEL)
+
     def may(self, needs: int) -> bool:
         """Return whether the caller has all permissions in `needs`."""
         return self.permissions & needs == needs

@@ -26,6 +26,7 @@ from hearth.store.sql.sqlite import SqliteConnection
 from tests.contract import worlds
 from tests.contract.cases import CHANGED_CASES
 from tests.contract.desks import CHANGED_DESKS, visit
+from tests.contract.events import CHANGED_EVENTS
 from tests.contract.polls import CHANGED_POLLS
 from tests.contract.threads import CHANGED_THREADS, THREADS
 from tests.contract.welcomes import CHANGED_WELCOMES
@@ -93,6 +94,7 @@ async def test_saving_a_record_again_replaces_it(world: SqlDirectory) -> None:
         replace(worlds.read_state, last_message_id=400),
         replace(worlds.emoji, name="waves", available=True),
         replace(worlds.emoji_image, data=b""),
+        *CHANGED_EVENTS,
         replace(worlds.ban, reason=None),
         replace(worlds.invite, uses=2),
         *CHANGED_WELCOMES,

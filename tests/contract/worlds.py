@@ -64,6 +64,7 @@ from hearth.store.directory.schema import TABLES
 from hearth.store.sql.database import Connection
 from tests.contract.cases import CASES, stored_cases
 from tests.contract.desks import DESKS, stored_desks
+from tests.contract.events import EVENTS, stored_events
 from tests.contract.polls import POLLS, stored_polls
 from tests.contract.threads import THREADS, stored_threads
 from tests.contract.welcomes import WELCOMES, stored_welcomes
@@ -136,6 +137,9 @@ refusal = Refusal(source="gateway", subject="Identify", reason="No", remedy="Yes
 request_log = RequestLog(application_id=application.id, refusals=(refusal,))
 guild = Guild(
     bots_capped=True,
+    widget_enabled=True,
+    widget_channel_id=CHANNEL,
+    widget_code="aB3",
     home_header="h1",
     vanity_code="den",
     invites_disabled_until_ms=1 << 41,
@@ -519,6 +523,7 @@ COMMANDS = [command_permissions, command]
 WORLD: list[Struct] = [
     # The order is wrong on purpose: references come before the records that they refer to.
     *COMMANDS,
+    *EVENTS,
     decisions,
     device_use,
     device,
@@ -650,6 +655,7 @@ async def everything(directory: Directory) -> list[Struct]:
     found += [await directory.command(961), *await directory.command_permissions(GUILD)]
     found += [await directory.interaction(981), await directory.ephemeral_message(982)]
     found += await directory.scheduled_messages(ANN)
+    found += await stored_events(directory)
     found += [*await directory.harvests(), *await directory.ban_sweeps()]
     if last := await directory.decisions(ANN):
         found.append(Decisions(user_id=ANN, data=msgspec.msgpack.encode(last)))

@@ -154,6 +154,8 @@ class Oracle:
         about = event.user_id if event.small else None
         if event.to == "channel" and event.channel_id not in sees:
             return False
+        if event.to == "place" and event.channel_id not in (0, *sees):
+            return False
         if event.to == "messages" and not accessible(snapshot, session.user_id, event.channel_id):
             return False
         if not session.intents & event.intent:

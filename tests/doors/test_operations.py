@@ -472,6 +472,52 @@ async def a_voice(house: House) -> dict[str, Any]:
     return {"channel_id": await house.channel(type=2)}
 
 
+SERIES = {
+    "name": "Talk",
+    "entity_type": 3,
+    "entity_metadata": {"location": "Park"},
+    "scheduled_start_time": "2070-01-01T10:00:00Z",
+    "scheduled_end_time": "2070-01-01T11:00:00Z",
+    "recurrence_rule": {"start": "2070-01-01T10:00:00Z", "frequency": 3},
+}
+SKIPPED = {"original_scheduled_start_time": "2070-01-02T10:00:00Z", "is_canceled": True}
+
+
+async def an_event(house: House) -> dict[str, Any]:
+    """Return a new series that the owner attends, in place of all earlier events."""
+    path = f"/guilds/{house.guild}/scheduled-events"
+    for each in await house.do("GET", path):
+        await house.do("DELETE", f"{path}/{each['id']}")
+    made = await house.do("POST", path, **SERIES)
+    await house.do("PUT", f"{path}/{made['id']}/users/@me")
+    return {"guild_scheduled_event_id": made["id"]}
+
+
+async def an_exception(house: House) -> dict[str, Any]:
+    at = await an_event(house)
+    path = OPERATIONS["create_guild_scheduled_event_exception"].path
+    made = await house.do("POST", path.format(guild_id=house.guild, **at), **SKIPPED)
+    names = ("exception_id", "guild_scheduled_event_exception_id")
+    return at | dict.fromkeys(names, made["event_exception_id"])
+
+
+async def no_template(house: House) -> dict[str, Any]:
+    for each in await house.do("GET", f"/guilds/{house.guild}/templates"):
+        await house.do("DELETE", f"/guilds/{house.guild}/templates/{each['code']}")
+    return {}
+
+
+async def a_template(house: House) -> dict[str, Any]:
+    path = f"/guilds/{house.guild}/templates"
+    known = await house.do("GET", path) or [await house.do("POST", path, name="House")]
+    return {"code": known[0]["code"]}
+
+
+async def a_widget(house: House) -> dict[str, Any]:
+    await house.do("PATCH", f"/guilds/{house.guild}/widget", enabled=True, channel_id=house.text)
+    return {}
+
+
 async def a_stage_to_open(house: House) -> dict[str, Any]:
     return {"json": {"channel_id": await house.channel(type=13), "topic": "x"}}
 
@@ -844,6 +890,45 @@ REST: dict[str, Row] = {
     "update_self_voice_state": Row(in_guild(10065, 10065), body={}),
     "get_voice_state": Row(in_guild(10065, 10065), prepare=somebody),
     "update_voice_state": Row(in_guild(10065, 10065), body={}, prepare=somebody),
+    "list_guild_scheduled_events": Row(in_guild(200, 200), prepare=an_event),
+    "get_guild_scheduled_event": Row(in_guild(200, 200), prepare=an_exception),
+    "create_guild_scheduled_event": Row(in_guild(200), P.CREATE_EVENTS, SERIES),
+    "update_guild_scheduled_event": Row(in_guild(200), P.MANAGE_EVENTS, {"status": 2}, an_event),
+    "delete_guild_scheduled_event": Row(in_guild(204), P.MANAGE_EVENTS, prepare=an_event),
+    "create_guild_scheduled_event_exception": Row(
+        in_guild(200), P.MANAGE_EVENTS, SKIPPED, an_event
+    ),
+    "update_guild_scheduled_event_exception": Row(
+        in_guild(200), P.MANAGE_EVENTS, {"is_canceled": False}, an_exception
+    ),
+    "delete_guild_scheduled_event_exception": Row(
+        in_guild(204), P.MANAGE_EVENTS, prepare=an_exception
+    ),
+    "list_guild_scheduled_event_users": Row(
+        in_guild(200, 200), prepare=an_event, query={"with_member": "true"}
+    ),
+    "count_guild_scheduled_event_users": Row(in_guild(200, 200), prepare=an_event),
+    "list_guild_scheduled_event_exception_users": Row(in_guild(200, 200), prepare=an_exception),
+    "list_scheduled_event_occurrences": Row(in_guild(200, 200), prepare=an_event),
+    "attend_scheduled_event": Row(in_guild(200, 200) | {"bot": 20001}, prepare=an_event),
+    "leave_scheduled_event": Row(in_guild(204, 204), prepare=an_event),
+    "answer_scheduled_event_occurrence": Row(
+        in_guild(200, 200) | {"bot": 20001}, body={"response": 0}, prepare=an_exception
+    ),
+    "create_guild_template": Row(in_guild(200), P.MANAGE_GUILD, {"name": "x"}, no_template),
+    "list_guild_templates": Row(in_guild(200), P.MANAGE_GUILD, prepare=a_template),
+    "get_guild_template": Row(by_token(200), prepare=a_template),
+    "create_guild_from_template": Row(signed_in(201), body={"name": "Copy"}, prepare=a_template),
+    "sync_guild_template": Row(in_guild(200), P.MANAGE_GUILD, prepare=a_template),
+    "update_guild_template": Row(in_guild(200), P.MANAGE_GUILD, {"name": "y"}, a_template),
+    "delete_guild_template": Row(in_guild(200), P.MANAGE_GUILD, prepare=a_template),
+    "get_guild_widget_settings": Row(in_guild(200), P.MANAGE_GUILD),
+    "update_guild_widget_settings": Row(in_guild(200), P.MANAGE_GUILD, {"enabled": False}),
+    "get_guild_widget": Row(by_token(200), prepare=a_widget),
+    "get_guild_widget_png": Row(by_token(200), prepare=a_widget),
+    "list_discoverable_guilds": Row(people(200)),
+    "list_live_stages": Row(people(200)),
+    "join_listed_guild": Row(people(200) | {"stranger": 10004}),
     "create_stage_instance": Row(in_channel(200), STAGE, {"topic": "x"}, prepare=a_stage_to_open),
     "get_stage_instance": Row(in_channel(200, 200), prepare=a_stage),
     "update_stage_instance": Row(in_channel(200), STAGE, {"topic": "y"}, a_stage),
@@ -990,6 +1075,8 @@ COMMANDS = {
 """Operations of the gateway with their opcodes."""
 
 INTERNAL = {
+    "advance_event",
+    "count_template_use",
     "archive_idle_threads",
     "enter_thread",
     "start_interaction",
@@ -1147,7 +1234,7 @@ async def test_http_requests_of_each_role(house: House, name: str) -> None:
         more["params"] = fresh.get("query", row.query)
         answer = await house.people[role].call(operation.method, path, headers=headers, **more)
         got[role] = outcome(answer)
-        if answer.status in (200, 201):
+        if answer.status in (200, 201) and answer.headers["Content-Type"] != "image/png":
             assert reply_faults(name, answer.body) == [], role
     assert got == row.codes
 

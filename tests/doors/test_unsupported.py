@@ -31,11 +31,8 @@ READS = {
     "get_application_user_role_connection",
     "get_current_user_application_entitlements",
     "get_entitlements",
-    "get_guild_widget_settings",
     "get_sku_subscriptions",
     "list_auto_moderation_rules",
-    "list_guild_scheduled_events",
-    "list_guild_templates",
     "list_my_connections",
     "list_skus",
 }
@@ -49,9 +46,6 @@ NO_CODE = {
     "delete_auto_moderation_rule",
 }
 """Operations without an own error code in Discord's reference. They answer 404 with code 0."""
-
-WIDGETS = {"get_guild_widget", "get_guild_widget_png"}
-"""Operations that are refused as disabled, with 403 and code 50004."""
 
 
 class House(Den):
@@ -102,7 +96,7 @@ def test_every_operation_of_discord_has_an_answer() -> None:
     assert {*DISCORD} <= {*OPERATIONS, *UNSUPPORTED}
     assert not {*OPERATIONS} & {*UNSUPPORTED}
     assert {*UNSUPPORTED} - {*DISCORD} == {*BEYOND}
-    assert {*UNSUPPORTED} >= READS | NO_CODE | WIDGETS
+    assert {*UNSUPPORTED} >= READS | NO_CODE
 
 
 @pytest.mark.parametrize("name", DISCORD)
@@ -124,8 +118,6 @@ async def test_unsupported_operations_have_the_right_error(house: House, name: s
         assert answer.status == operation.status
         assert answer.status == 204 or answer.body is not None
         assert reply_faults(name, answer.body) == [] or answer.status == 204
-    elif name in WIDGETS:
-        assert (answer.status, answer.code) == (403, 50004)
     elif name in NO_CODE:
         assert (answer.status, answer.body) == (404, {"message": ROUTE_NOT_FOUND.text, "code": 0})
     else:
@@ -155,7 +147,7 @@ async def test_callers_without_access_get_the_usual_errors(house: House, name: s
 
 
 async def test_anonymous_requests_count_against_no_user(house: House) -> None:
-    answer = await call(house.administrator, "list_guild_templates", house)
+    answer = await call(house.administrator, "list_my_connections", house)
     assert answer.headers["X-RateLimit-Remaining"]
     anonymous = Client(house.server, 0, "", name="anonymous")
     house.clients.append(anonymous)

@@ -19,6 +19,7 @@ AUDIENCES = {
     "channel": "members who see the channel",
     "messages": "members with access to the channel's messages",
     "user": "the user",
+    "place": "all members, or those who see the event's channel",
 }
 
 

@@ -10,6 +10,7 @@ from hearth.core.models.audit import (
 )
 from hearth.core.models.automod import rule_object
 from hearth.core.models.commands import command_object
+from hearth.core.models.event_objects import scheduled_event_object
 from hearth.core.models.users import user_object
 from hearth.core.models.webhooks import webhook_object
 from hearth.core.operations import operation
@@ -45,6 +46,7 @@ async def list_guild_audit_log_entries(here: InGuild, query: AuditLogQuery) -> A
     ids = named | {entry.target_id for entry in entries}
     webhooks = [each for each in here.snapshot.webhooks.values() if each.id in ids]
     rules = [each for each in here.snapshot.automod_rules.values() if each.id in ids]
+    planned = [each for each in here.snapshot.scheduled_events.values() if each.id in ids]
     limited = AuditAction.APPLICATION_COMMAND_PERMISSION_UPDATE
     ids = {entry.target_id or 0 for entry in entries if entry.action_type == limited}
     commands = [await world.directory.command(id) for id in sorted(ids)]
@@ -54,6 +56,9 @@ async def list_guild_audit_log_entries(here: InGuild, query: AuditLogQuery) -> A
         threads = visible_threads(here.snapshot.with_threads(threads), here.member, threads)
     return AuditLogObject(
         threads=tuple(shown_thread(here.home, each) for each in threads),
+        guild_scheduled_events=tuple(
+            scheduled_event_object(each) for each in planned if here.sees_place(each.channel_id)
+        ),
         application_commands=tuple(command_object(each) for each in commands if each),
         audit_log_entries=[audit_entry_object(entry) for entry in entries],
         auto_moderation_rules=tuple(rule_object(each) for each in rules),

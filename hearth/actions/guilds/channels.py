@@ -62,6 +62,7 @@ MOST_OVERWRITES = 1000
 NAMED_BY_GUILD = (
     "system_channel_id",
     "afk_channel_id",
+    "widget_channel_id",
     "rules_channel_id",
     "public_updates_channel_id",
     "safety_alerts_channel_id",

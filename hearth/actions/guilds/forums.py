@@ -15,14 +15,15 @@ from hearth.core.models.forums import (
     reaction_object,
     tag_object,
 )
+from hearth.core.models.guild_forms import ChannelOfNew
 from hearth.core.patch import Change
-from hearth.world.scopes import InGuild
+from hearth.world.scopes import Scope
 
 _PLAIN = ("default_sort_order", "default_forum_layout", "default_tag_setting")
 
 
 def forum_values(
-    here: InGuild, kind: int, body: ChannelFields, before: Channel | None = None
+    here: Scope, kind: int, body: ChannelFields, before: Channel | None = None
 ) -> dict[str, Any]:
     """Return the requested forum fields of `Channel`. Channels of other types ignore them."""
     if kind not in FORUMS:
@@ -38,7 +39,7 @@ def forum_values(
             None if before is None else before.default_reaction_id,
             ("default_reaction_emoji",),
         )
-    if isinstance(body, ChannelPatch) and body.flags is not UNSET:
+    if isinstance(body, ChannelPatch | ChannelOfNew) and body.flags is not UNSET:
         known = ChannelFlag.REQUIRE_TAG
         if kind == ChannelType.GUILD_MEDIA:
             known |= ChannelFlag.HIDE_MEDIA_DOWNLOAD_OPTIONS
@@ -52,7 +53,7 @@ def forum_values(
     return values
 
 
-def _tags(here: InGuild, wanted: list[TagRequest], had: tuple[Tag, ...]) -> tuple[Tag, ...]:
+def _tags(here: Scope, wanted: list[TagRequest], had: tuple[Tag, ...]) -> tuple[Tag, ...]:
     """Return the tags to store. A tag keeps its ID, and so its posts, if the request names it."""
     unused = {tag.id: tag for tag in had}
     tags: dict[str, Tag] = {}
@@ -74,11 +75,12 @@ def _tags(here: InGuild, wanted: list[TagRequest], had: tuple[Tag, ...]) -> tupl
 
 
 def _emoji(
-    here: InGuild, choice: EmojiChoice, had_id: int | None, path: tuple[str | int, ...]
+    here: Scope, choice: EmojiChoice, had_id: int | None, path: tuple[str | int, ...]
 ) -> tuple[int | None, str | None]:
     """Return the ID or the text of an emoji. `had_id` stays valid if its emoji was deleted."""
     if choice.emoji_id:
-        if choice.emoji_id != had_id and choice.emoji_id not in here.snapshot.emojis:
+        snapshot = here.home.snapshot  # A guild that is being created has none.
+        if choice.emoji_id != had_id and not (snapshot and choice.emoji_id in snapshot.emojis):
             text = "This guild has no emoji with this ID."
             raise invalid_form(((*path, "emoji_id"), "EMOJI_INVALID", text))
         return choice.emoji_id, None

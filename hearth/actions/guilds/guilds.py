@@ -7,13 +7,13 @@ from msgspec import UNSET, Struct
 from msgspec.structs import replace
 
 from hearth.actions.guilds.departing_bots import belongings
+from hearth.actions.guilds.forums import forum_values
 from hearth.actions.messages.assets import PICTURE_BODY_BYTES, set_picture
 from hearth.core.commits import Noun
 from hearth.core.errors import (
     INVALID_GUILD,
     MAX_GUILDS,
     MISSING_PERMISSIONS,
-    UNKNOWN_GUILD,
     UNKNOWN_MEMBER,
     Refused,
     invalid_form,
@@ -22,14 +22,13 @@ from hearth.core.events.guilds import GuildMemberRemove, GuildUpdate
 from hearth.core.limits import Rate
 from hearth.core.models.audit import AuditAction
 from hearth.core.models.channels import Channel, ChannelType, OverwriteType
+from hearth.core.models.discovery import LISTED
 from hearth.core.models.guild_forms import SWITCHES, GuildCreate, GuildPatch
 from hearth.core.models.guilds import (
     Guild,
     GuildObject,
-    GuildPreviewObject,
     Snapshot,
     guild_object,
-    guild_preview_object,
 )
 from hearth.core.models.members import Member
 from hearth.core.models.roles import Role
@@ -95,30 +94,12 @@ async def get_guild(here: InGuild, query: GuildQuery) -> GuildObject:
     return guild_object(here.snapshot, with_counts=query.with_counts)
 
 
-class InKnownGuild(InGuild):
-    """For members of the guild `guild_id`. Others get the same answer as for an unknown guild."""
-
-    def admit(self) -> None:
-        snapshot, user_id = self.home.snapshot, self.who.user_id
-        if user_id and snapshot is not None and user_id not in snapshot.members:
-            raise Refused(UNKNOWN_GUILD)
-        super().admit()
-
-
-@operation("GET", "/guilds/{guild_id}/preview")
-async def get_guild_preview(here: InKnownGuild) -> GuildPreviewObject:
-    """Return a guild's preview with its emojis, stickers and member counts.
-
-    No guild is discoverable, so only members get it.
-    """
-    return guild_preview_object(here.snapshot)
-
-
 @operation("PATCH", "/guilds/{guild_id}", commits=True, body_bytes=PICTURE_BODY_BYTES)
 async def update_guild(here: InGuild, body: GuildPatch) -> GuildObject:
     """Change a guild with MANAGE_GUILD.
 
-    Only the owner can change the owner, and only administrators the feature COMMUNITY.
+    Only the owner can change the owner, and only administrators the features COMMUNITY and
+    DISCOVERABLE.
     """
     before = here.guild
     values = body.values()
@@ -264,8 +245,11 @@ def _features(here: InGuild, wanted: Any) -> tuple[str, ...]:
         names = ", ".join(sorted(SWITCHES))
         text = f"{unknown[0][:100]} cannot be turned on; these can: {names}."
         raise invalid_form((("features",), "BASE_TYPE_CHOICES", text))
-    if ("COMMUNITY" in asked) != ("COMMUNITY" in before):
+    if (asked ^ {*before}) & {"COMMUNITY", LISTED}:
         here.require(P.ADMINISTRATOR)
+    if LISTED in asked - {*before} and not here.world.settings.discovery:
+        text = "The operator of this server has turned discovery off."
+        raise invalid_form((("features",), "DISCOVERY_DISABLED", text))
     return tuple(sorted(asked | ({*before} - SWITCHES)))
 
 
@@ -359,6 +343,7 @@ def _new_channels(
             problems.append((path, "OVERWRITE_INVALID", "Role does not exist."))
             continue
         values.setdefault("position", index)
+        values |= forum_values(here, kind, each)
         if kind in SPOKEN:
             values.setdefault("bitrate", 64000)
             values.setdefault("user_limit", 0)

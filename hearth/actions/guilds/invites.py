@@ -28,6 +28,7 @@ from hearth.core.events.guilds import InviteDelete
 from hearth.core.limits import Rate
 from hearth.core.models.audit import AuditAction
 from hearth.core.models.channels import Channel, ChannelType
+from hearth.core.models.event_objects import scheduled_event_object
 from hearth.core.models.guilds import Snapshot
 from hearth.core.models.invites import (
     STREAM,
@@ -42,6 +43,7 @@ from hearth.core.models.members import Hold, Member
 from hearth.core.models.users import user_json
 from hearth.core.models.welcome import VanityAddress
 from hearth.core.operations import Principal, operation
+from hearth.core.outsiders import open_to_all
 from hearth.core.patch import Change
 from hearth.core.permissions import P, resolve
 from hearth.world.scopes import Audit, InChannel, InGuild, Open, Params
@@ -174,10 +176,19 @@ async def list_guild_invites(here: InGuild) -> list[InviteObject]:
 
 @operation("GET", "/invites/{code}")
 async def invite_resolve(here: Open, code: str, query: InviteQuery) -> InviteObject:
-    """Show where an invite leads. Anybody with its code can ask."""
+    """Show where an invite leads. Anybody with its code can ask.
+
+    The reply has the scheduled event of the query if members without roles see it.
+    """
     invite, snapshot, _ = await _find(here.world, code)
     counts = len(snapshot.members), len(snapshot.presences)
-    return await _object(here.world, invite, snapshot, counts=counts if query.with_counts else None)
+    world = here.world
+    shown = await _object(world, invite, snapshot, counts=counts if query.with_counts else None)
+    event = snapshot.scheduled_events.get(query.guild_scheduled_event_id or 0)
+    if event is not None and open_to_all(snapshot, event.channel_id, P.VIEW_CHANNEL):
+        shown.guild_scheduled_event = scheduled_event_object(event)
+        shown.guild_scheduled_event.user_count = await world.directory.attendee_count(event.id, 0)
+    return shown
 
 
 @operation("POST", "/invites/{code}", commits=True, rate=Rate(10, per=60))

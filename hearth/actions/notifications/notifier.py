@@ -37,6 +37,7 @@ from hearth.core.commits import Commit
 from hearth.core.events.messages import MessageAck
 from hearth.core.events.saved import MessageReminderDue
 from hearth.core.events.scheduled import ScheduledMessageRefused
+from hearth.core.events.scheduled_events import EventReminder
 from hearth.core.events.voice import CallDelete, CallUpdate
 from hearth.core.ids import created_ms
 from hearth.core.models.messages import Message
@@ -511,7 +512,7 @@ class Notifier:
             elif type(event) in CHANGES:
                 self.readers.forget(event.user_id)
                 self.first.forget(event.user_id)
-            elif isinstance(event, (MessageReminderDue, ScheduledMessageRefused)):
+            elif isinstance(event, (MessageReminderDue, ScheduledMessageRefused, EventReminder)):
                 notice = replace(event.notice, badge=self.shown.badge(event.user))
                 parcel = Parcel(user_id=event.user, notice=notice)
                 if self.readers.is_active(event.user):

@@ -27,6 +27,7 @@ from hearth.core.models.applications import application_object
 from hearth.core.models.attachments import Attachment
 from hearth.core.models.commands import command_object
 from hearth.core.models.devices import device_object
+from hearth.core.models.event_objects import attendance_object
 from hearth.core.models.join_requests import join_request_object
 from hearth.core.models.messages import MessageType, message_object
 from hearth.core.models.notifying import PREFERENCES, decision_object
@@ -63,9 +64,9 @@ decisions.json      why you were or were not notified of the last messages
 read_states.json    how far you have read, by channel
 saved.json          the messages that you saved, and their reminders
 scheduled.json      the messages that wait to be sent at a later time
-guilds.json         your communities, and your profile and roles there
 join_requests.json  your requests to join communities, with your answers
 threads.json        the threads that you have joined
+guilds.json         your communities, and your profile, roles and events there
 dms.json            your DMs and group DMs, and who is in them
 channels.json       the channels with your messages; without a name if you cannot see them
 pictures/           your avatar and banner, those that you have in guilds, and your groups' icons
@@ -180,6 +181,9 @@ async def _guild(world: World, guild_id: int, user_id: int) -> dict[str, Any] | 
         "bio": member.bio,
         "onboarding_responses": [str(each) for each in answers.option_ids] if answers else [],
         "roles": [role.name for i in member.roles if (role := snapshot.roles.get(i)) is not None],
+        "event_answers": [
+            attendance_object(each) for each in await world.directory.answers_of(guild_id, user_id)
+        ],
     }
 
 

@@ -48,8 +48,11 @@ KNOWN_INTENTS = (1 << 28) - 1
 
 PRIVILEGED_INTENTS = Intent.GUILD_MEMBERS | Intent.GUILD_PRESENCES | Intent.MESSAGE_CONTENT
 
-Audience = Literal["guild", "channel", "messages", "user"]
-"""All members of a guild, those who see a channel, those who read its messages, or one user."""
+Audience = Literal["guild", "channel", "messages", "user", "place"]
+"""All members of a guild, those who see a channel, those who read its messages, or one user.
+
+A place is a channel if the event has one, and the guild if its `channel_id` is 0.
+"""
 
 ALWAYS = 1 << 62
 """A bit in the intents of every session, for events that need no intent."""

@@ -124,6 +124,13 @@ GERMAN: Final = Texts(
         pictures=("Bild", "{count} Bilder"),
         video="Video",
         file="Datei: {name}",
+        event_soon=(
+            "Das Event beginnt in {count} Minute.",
+            "Das Event beginnt in {count} Minuten.",
+        ),
+        event_started="Das Event hat begonnen.",
+        widget_online="{count} online",
+        widget_join="Community beitreten",
         reminder="Erinnerung: Nachricht von {name}",
         reminder_lost="Eine Nachricht, die du gespeichert hast, wurde gelöscht, oder du kannst sie"
         " nicht mehr lesen.",

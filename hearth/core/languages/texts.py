@@ -63,6 +63,10 @@ class Notices(Struct, frozen=True, gc=False, kw_only=True):
     file: str
     reminder: str
     reminder_lost: str
+    event_soon: Forms
+    event_started: str
+    widget_online: str
+    widget_join: str
     not_sent: str
     not_sent_text: str
     test: str

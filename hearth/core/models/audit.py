@@ -7,6 +7,7 @@ from msgspec import UNSET, Meta, Raw, Struct, UnsetType
 
 from hearth.core.models.automod import RuleObject
 from hearth.core.models.commands import CommandObject
+from hearth.core.models.event_objects import ScheduledEventObject
 from hearth.core.models.threads import ThreadObject
 from hearth.core.models.users import UserObject
 from hearth.core.models.webhooks import WebhookObject
@@ -57,6 +58,9 @@ class AuditAction(IntEnum):
     STICKER_CREATE = 90
     STICKER_UPDATE = 91
     STICKER_DELETE = 92
+    GUILD_SCHEDULED_EVENT_CREATE = 100
+    GUILD_SCHEDULED_EVENT_UPDATE = 101
+    GUILD_SCHEDULED_EVENT_DELETE = 102
     THREAD_CREATE = 110
     THREAD_UPDATE = 111
     THREAD_DELETE = 112
@@ -75,6 +79,9 @@ class AuditAction(IntEnum):
     SOUNDBOARD_SOUND_DELETE = 132
     VOICE_CHANNEL_STATUS_UPDATE = 192
     VOICE_CHANNEL_STATUS_DELETE = 193
+    GUILD_SCHEDULED_EVENT_EXCEPTION_CREATE = 200
+    GUILD_SCHEDULED_EVENT_EXCEPTION_UPDATE = 201
+    GUILD_SCHEDULED_EVENT_EXCEPTION_DELETE = 202
 
 
 TARGETS_USER = frozenset(
@@ -145,8 +152,8 @@ class AuditLogObject(Struct, gc=False, kw_only=True):
     users: list[UserObject]
     integrations: tuple[Any, ...] = ()
     webhooks: tuple[WebhookObject, ...] = ()
-    guild_scheduled_events: tuple[Any, ...] = ()
     threads: tuple[ThreadObject, ...] = ()
+    guild_scheduled_events: tuple[ScheduledEventObject, ...] = ()
     application_commands: tuple[CommandObject, ...] = ()
     auto_moderation_rules: tuple[RuleObject, ...] = ()
 

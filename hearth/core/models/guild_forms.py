@@ -21,7 +21,7 @@ Locale = Literal[
     "sv-SE", "th", "tr", "uk", "vi", "zh-CN", "zh-TW",
 ]  # fmt: skip
 
-SWITCHES = frozenset({"COMMUNITY", "INVITES_DISABLED", "RAID_ALERTS_DISABLED"})
+SWITCHES = frozenset({"COMMUNITY", "DISCOVERABLE", "INVITES_DISABLED", "RAID_ALERTS_DISABLED"})
 """Features that members can turn on and off."""
 
 _NEW: dict[str, Any] = {
@@ -91,6 +91,7 @@ class ChannelOfNew(ChannelCreate, kw_only=True):
     """A channel of a new guild. Other parts of the request refer to it by the placeholder `id`."""
 
     id: Snowflake | None = None
+    flags: Bits | UnsetType | None = UNSET
 
 
 class RoleOfNew(RoleCreate, kw_only=True):

@@ -15,6 +15,7 @@ from hearth.core.models.presence import Presence
 from hearth.core.models.private import Recipient
 from hearth.core.models.raids import IncidentsObject
 from hearth.core.models.roles import Role, RoleObject, role_object
+from hearth.core.models.scheduled_events import ScheduledEvent
 from hearth.core.models.sounds import Sound
 from hearth.core.models.stickers import Sticker, StickerObject, sticker_object
 from hearth.core.models.threads import Thread
@@ -50,6 +51,10 @@ class Guild(Struct, frozen=True, gc=False, kw_only=True):
     splash: str | None = None
     discovery_splash: str | None = None
     banner: str | None = None
+    widget_enabled: bool = False
+    widget_channel_id: int | None = None
+    widget_code: str | None = None
+    """The invite that the widget shows."""
     bots_capped: bool = False
     """Whether a bot never has more rights than the person who added it."""
     home_header: str | None = None
@@ -90,6 +95,7 @@ class Snapshot(Struct, kw_only=True):
     stickers: dict[int, Sticker] = {}
     automod_rules: dict[int, AutomodRule] = {}
     sounds: dict[int, Sound] = {}
+    scheduled_events: dict[int, ScheduledEvent] = {}
     webhooks: dict[int, Webhook] = {}
     voice_states: dict[int, VoiceState] = {}
     voice_channels: dict[int, VoiceChannel] = {}
@@ -180,7 +186,7 @@ class GuildObject(Struct, gc=False, kw_only=True):
     application_id: None = None
     region: str = "deprecated"
     widget_enabled: bool = False
-    widget_channel_id: None = None
+    widget_channel_id: str | None = None
     max_presences: None = None
     max_members: int = 500_000
     max_video_channel_users: int = 25
@@ -231,6 +237,8 @@ def guild_object(snapshot: Snapshot, *, with_counts: bool = False) -> GuildObjec
         mfa_level=guild.mfa_level,
         nsfw_level=guild.nsfw_level,
         nsfw=guild.nsfw_level in (1, 3),
+        widget_enabled=guild.widget_enabled,
+        widget_channel_id=_id(guild.widget_channel_id),
         roles=[role_object(role) for role in snapshot.roles.values()],
         emojis=[emoji_object(emoji) for emoji in snapshot.emojis.values()],
         stickers=[sticker_object(sticker) for sticker in snapshot.stickers.values()],

@@ -5,6 +5,7 @@ from typing import Annotated, Any, Literal
 from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.models.channels import Channel
+from hearth.core.models.event_objects import ScheduledEventObject
 from hearth.core.models.guilds import Guild
 from hearth.core.models.roles import Role, RoleColorsObject, role_object
 from hearth.core.models.users import User, UserObject, user_json
@@ -113,6 +114,7 @@ class InviteObject(Struct, gc=False, kw_only=True):
     max_age: int | UnsetType = UNSET
     temporary: bool | UnsetType = UNSET
     created_at: str | UnsetType = UNSET
+    guild_scheduled_event: ScheduledEventObject | UnsetType = UNSET
     new_member: bool | UnsetType = UNSET
     show_verification_form: bool | UnsetType = UNSET
     """Whether the person has to fill in the guild's form next."""

@@ -57,6 +57,8 @@ class StageInstance(Struct, frozen=True, gc=False, kw_only=True):
     channel_id: int
     topic: str
     privacy_level: int = 2
+    """With 1, people outside of a listed guild can find the stage."""
+    event_id: int | None = None
 
 
 class Call(Struct, frozen=True, gc=False, kw_only=True):
@@ -139,8 +141,8 @@ class StageInstanceObject(Struct, gc=False, kw_only=True):
     channel_id: str
     topic: str
     privacy_level: int
-    discoverable_disabled: bool = True
-    guild_scheduled_event_id: None = None
+    discoverable_disabled: bool
+    guild_scheduled_event_id: str | None
 
 
 def stage_object(stage: StageInstance) -> StageInstanceObject:
@@ -151,6 +153,8 @@ def stage_object(stage: StageInstance) -> StageInstanceObject:
         channel_id=str(stage.channel_id),
         topic=stage.topic,
         privacy_level=stage.privacy_level,
+        discoverable_disabled=stage.privacy_level != 1,
+        guild_scheduled_event_id=None if stage.event_id is None else str(stage.event_id),
     )
 
 

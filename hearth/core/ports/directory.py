@@ -12,6 +12,7 @@ from hearth.core.models.guilds import Snapshot
 from hearth.core.ports.accounts import Accounts
 from hearth.core.ports.applications import Applications
 from hearth.core.ports.commands import Commands
+from hearth.core.ports.community import Community
 from hearth.core.ports.desk import Desk
 from hearth.core.ports.devices import Devices
 from hearth.core.ports.files import Files
@@ -38,6 +39,7 @@ class Directory(
     AnsweredInteractions,
     Applications,
     Commands,
+    Community,
     Desk,
     Devices,
     Files,

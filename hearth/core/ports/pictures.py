@@ -1,6 +1,8 @@
 """The port that reads pictures, sounds, videos and web pages."""
 
-from typing import Protocol
+from typing import Literal, Protocol
+
+from msgspec import Struct
 
 from hearth.core.images import ImageType
 from hearth.core.media import FileContent
@@ -12,6 +14,19 @@ MAX_PIXELS = 64_000_000
 
 MAX_JPEG_PIXELS = 256_000_000
 """Maximum pixels of a JPEG, which can be decoded at an eighth of its size."""
+
+
+BannerStyle = Literal["shield", "banner1", "banner2", "banner3", "banner4"]
+
+
+class Banner(Struct, frozen=True, gc=False, kw_only=True):
+    """The texts in the picture of a widget: names of guild and server, people online, a button."""
+
+    style: BannerStyle
+    name: str
+    server: str
+    online: str
+    join: str
 
 
 class BadPicture(Exception):
@@ -50,6 +65,13 @@ class Pictures(Protocol):
 
         It is animated only with `moving`, and if the format allows it. Raises `BadPicture`,
         `NoBlob`, `StorageFull`.
+        """
+        ...
+
+    async def banner(self, banner: Banner, icon: bytes | None) -> bytes:
+        """Return the PNG of a widget, with the picture in the blob `icon` if it can be read.
+
+        Raises `BadPicture` if the machine lacks memory or time.
         """
         ...
 

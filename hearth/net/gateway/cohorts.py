@@ -123,7 +123,7 @@ class GuildSessions:
         """Return the cohorts that an event is for."""
         if event.to == "messages":
             return self.reading(event.channel_id)
-        if event.to == "channel":
+        if event.to == "channel" or (event.to == "place" and event.channel_id):
             return self.seeing(event.channel_id)
         return list(self.cohorts.values())
 

@@ -10,6 +10,7 @@ import msgspec
 from msgspec import Raw
 
 from hearth.core.models.channels import channel_object
+from hearth.core.models.event_objects import scheduled_event_object
 from hearth.core.models.guilds import guild_object
 from hearth.core.models.sounds import sound_object
 from hearth.core.models.voice import stage_object
@@ -39,6 +40,7 @@ def common_parts(home: Home, visible: Sequence[int]) -> dict[str, Any]:
         snapshot.sounds,
         snapshot.channels,
         snapshot.stages,
+        snapshot.scheduled_events,
     )
     if (
         kept is not None
@@ -56,6 +58,11 @@ def common_parts(home: Home, visible: Sequence[int]) -> dict[str, Any]:
         **msgspec.to_builtins(guild_object(snapshot)),
         "channels": [channel_object(*each, in_event=True) for each in channels],
         "soundboard_sounds": [sound_object(each) for each in snapshot.sounds.values()],
+        "guild_scheduled_events": [
+            scheduled_event_object(each)
+            for each in snapshot.scheduled_events.values()
+            if each.channel_id is None or each.channel_id in seen
+        ],
         "stage_instances": [
             stage_object(stage) for stage in snapshot.stages.values() if stage.channel_id in seen
         ],

@@ -25,7 +25,7 @@ from hearth.core.models.private import Recipient
 from hearth.core.models.users import Token
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.visibility import Views, gained_order, lost_order
-from hearth.net.gateway import ready
+from hearth.net.gateway import ready, scheduled_events
 from hearth.net.gateway.arrivals import Arrivals
 from hearth.net.gateway.audience import Audience, in_shard
 from hearth.net.gateway.cohorts import GuildSessions
@@ -194,6 +194,7 @@ class Hub:
             if home is not None and guild is not None:
                 if home.snapshot is not None:
                     self._update_sight(home, home.snapshot, guild, commit)
+                    scheduled_events.tell_moves(self.audience, home, guild, commit)
                 else:
                     self._delete_guild(home, guild)
             self._welcome_members(commit)
@@ -255,6 +256,8 @@ class Hub:
             self.audience.send_all(sessions, events, home)
             if gained and snapshot.threads:
                 self.audience.threads.sync(sessions, home, gained)
+            planned = scheduled_events.events_in(snapshot, gained, lost)
+            self.audience.send_all(sessions, planned, home)
             if snapshot.voice_states:
                 self.audience.send_all(sessions, voices_in(snapshot, gained, gone=False), home)
 

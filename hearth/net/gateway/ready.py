@@ -177,7 +177,6 @@ def guild_object_for(session: Session, home: Home) -> dict[str, Any]:
         members=[member_object(member, home.user(member.user_id)) for member in members],
         presences=presences,
         threads=first_threads(session, home),
-        guild_scheduled_events=[],
     )
 
 

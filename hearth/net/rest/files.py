@@ -16,7 +16,7 @@ from hearth.core.ids import MAX_ID
 from hearth.core.images import MIME, ImageType
 from hearth.core.models.assets import Asset
 from hearth.core.models.attachments import StoredFile, is_signed
-from hearth.core.operations import File
+from hearth.core.operations import File, Png
 from hearth.core.ports.blobs import Blobs, NoBlob
 from hearth.core.ports.failures import StorageFull
 from hearth.core.ports.pictures import BadPicture
@@ -48,7 +48,7 @@ _HARMLESS = re.compile(
 _ID = r"\d{1,20}"
 _PICTURE = re.compile(
     rf"^((?:avatars|icons|splashes|discovery-splashes|banners|role-icons|channel-icons)/{_ID}"
-    rf"|(?:app-icons|home-headers)/{_ID}"
+    rf"|(?:app-icons|home-headers|guild-events)/{_ID}"
     rf"|guilds/{_ID}/users/{_ID}/(?:avatars|banners))"
     r"/((?:a_)?[0-9a-f]{32})\.(png|jpe?g|gif|webp)$"
 )
@@ -274,6 +274,12 @@ class Files:
             raise ConnectionResetError("The file cannot be read to its end.") from error
         await response.write_eof()
         return response
+
+
+def png_reply(picture: Png, more: Mapping[str, str]) -> web.Response:
+    """Return a picture that an operation has drawn, with `more` headers."""
+    headers = {**GUARDED, "Accept-Ranges": "none", "Cache-Control": "public, max-age=60", **more}
+    return web.Response(body=picture.data, content_type="image/png", headers=headers)
 
 
 def _wanted_variant(query: Mapping[str, str]) -> tuple[ImageType | None, int | None, bool] | None:

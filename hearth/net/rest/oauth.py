@@ -15,6 +15,8 @@ AUTHORIZE = "/oauth2/authorize"
 TOKEN_ROUTES = frozenset({"create_oauth2_token", "revoke_oauth2_token"})
 """Operations that read an application's credentials from the header `Authorization`."""
 
+_SHARED = TOKEN_ROUTES | {"get_public_keys", "get_guild_widget", "get_guild_widget_png"}
+
 NO_STORE = {"Cache-Control": "no-store", "Pragma": "no-cache"}
 """Headers of the replies of these operations (RFC 6749, 5.1)."""
 
@@ -23,9 +25,8 @@ ANY_SITE = {"Access-Control-Allow-Origin": "*"}
 
 
 def is_for_other_sites(operation: Operation) -> bool:
-    """Return whether a dashboard that runs in a browser needs the operation."""
-    name = operation.name
-    return bool(operation.oauth) or name in TOKEN_ROUTES or name == "get_public_keys"
+    """Return whether a dashboard or a widget that runs in a browser needs the operation."""
+    return bool(operation.oauth) or operation.name in _SHARED
 
 
 def share(response: web.StreamResponse) -> None:

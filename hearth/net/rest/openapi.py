@@ -15,7 +15,7 @@ from hearth.core.deferred import Deferred
 from hearth.core.errors import ROWS
 from hearth.core.events.base import ALWAYS, EVENTS, Intent
 from hearth.core.models.search import FoundObject
-from hearth.core.operations import OPERATIONS, File, Operation
+from hearth.core.operations import OPERATIONS, File, Operation, Png
 from hearth.core.permissions import names
 from hearth.net.rest.oauth import TOKEN_ROUTES
 from hearth.net.rest.routes import is_text
@@ -222,6 +222,8 @@ def _responses(operation: Operation, schemas: Schemas) -> Json:
     good: Json = {"description": "Success.", "headers": _headers(LIMIT_HEADERS)}
     if operation.returns is File:
         good["content"] = {"application/octet-stream": {}}
+    elif operation.returns is Png:
+        good["content"] = {"image/png": {}}
     elif operation.returns is str:
         good["content"] = {operation.text_type: {}}
     elif operation.returns is not NoneType:

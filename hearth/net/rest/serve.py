@@ -32,7 +32,7 @@ from hearth.core.errors import (
     rate_limited,
 )
 from hearth.core.limits import Limit
-from hearth.core.operations import ANONYMOUS, OPERATIONS, File, Operation, Principal
+from hearth.core.operations import ANONYMOUS, OPERATIONS, File, Operation, Png, Principal
 from hearth.core.wire import encode
 from hearth.edge.addresses import own_ipv4
 from hearth.edge.metrics import CONTENT_TYPE, Metrics
@@ -41,7 +41,7 @@ from hearth.net.gateway.upgrade import read_handshake, take_over
 from hearth.net.proxies import FORWARDED_FOR, Proxies, counted_as, is_here, plain
 from hearth.net.rest import oauth, qr, unsubscribe
 from hearth.net.rest.bodies import read_body, read_query
-from hearth.net.rest.files import Files
+from hearth.net.rest.files import Files, png_reply
 from hearth.net.rest.reference import DOCUMENTS, unchanging
 from hearth.net.rest.refusals import note_request
 from hearth.net.rest.replies import JSON, JsonReply, is_ordinary, limit_lines
@@ -320,6 +320,8 @@ class Rest:
             return await self._files.download(
                 request, reply.value, self._limit_headers(reply.limit)
             )
+        if isinstance(reply.value, Png):
+            return png_reply(reply.value, self._limit_headers(reply.limit))
         if operation.returns is str:
             headers = self._limit_headers(reply.limit)
             return web.Response(text=reply.value, content_type=operation.text_type, headers=headers)

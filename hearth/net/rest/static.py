@@ -16,9 +16,9 @@ DIST = Path(__file__).resolve().parent.parent.parent / "web" / "dist"
 """The folder of the built client."""
 
 VIEWS = re.compile(
-    r"^/(?:$|(?:channels|claim|invite|reset|settings|friends|login/sso)(?:/|$)|(?:login|register|forgot|voice-check)$"
+    r"^/(?:$|(?:channels|claim|invite|reset|settings|friends|events|template|login/sso)(?:/|$)|(?:login|register|forgot|voice-check)$"
     r"|oauth2/authorize/?$"
-    r"|(?:setup|trust|welcome)$)"
+    r"|(?:setup|trust|welcome|discover)$)"
 )
 """The paths of the client's views. All of them return its only page."""
 

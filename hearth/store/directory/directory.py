@@ -37,9 +37,11 @@ from hearth.store.directory.reads import ReadQueries
 from hearth.store.directory.reports import ReportQueries
 from hearth.store.directory.saved import SavedQueries
 from hearth.store.directory.scheduled import ScheduledQueries
+from hearth.store.directory.scheduled_events import ScheduledEventQueries
 from hearth.store.directory.sign_in import SignInQueries
 from hearth.store.directory.social import SocialQueries
 from hearth.store.directory.stickers import StickerQueries
+from hearth.store.directory.templates import TemplateQueries
 from hearth.store.directory.threads import ThreadQueries
 from hearth.store.directory.users import UserQueries
 from hearth.store.directory.webhooks import WebhookQueries
@@ -77,11 +79,13 @@ class SqlDirectory(
     ReadQueries,
     ReportQueries,
     SavedQueries,
+    ScheduledEventQueries,
     ScheduledQueries,
     SignInQueries,
     SocialQueries,
     StickerQueries,
     ThreadQueries,
+    TemplateQueries,
     UserQueries,
     WebhookQueries,
     WelcomeQueries,

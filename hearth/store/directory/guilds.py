@@ -15,6 +15,7 @@ from hearth.store.directory.members import of_guild
 from hearth.store.directory.oauth import INTEGRATIONS
 from hearth.store.directory.queries import Queries
 from hearth.store.directory.roles import ROLES
+from hearth.store.directory.scheduled_events import open_events
 from hearth.store.directory.sounds import SOUNDS
 from hearth.store.directory.stickers import STICKERS
 from hearth.store.directory.tables import Table
@@ -56,6 +57,7 @@ def snapshot(connection: Connection, guild_id: int) -> Snapshot | None:
         stickers=parts(STICKERS),
         automod_rules=parts(AUTOMOD_RULES),
         sounds=parts(SOUNDS),
+        scheduled_events=open_events(connection, guild_id),
         webhooks={each.id: each for each in webhooks},
     )
 
@@ -71,6 +73,12 @@ class GuildQueries(Queries):
 
     async def guilds_named(self, name: str) -> list[int]:
         return await self._ids("id", "FROM guilds WHERE name = ? ORDER BY id", name)
+
+    async def listed_guilds(self) -> list[Guild]:
+        return await self._many(GUILDS, "WHERE features LIKE ? ORDER BY id", '%"DISCOVERABLE"%')
+
+    async def member_count(self, guild_id: int) -> int:
+        return await self._value("SELECT count(*) FROM members WHERE guild_id = ?", guild_id) or 0
 
     async def guilds_owned_by(self, user_id: int) -> list[int]:
         return await self._ids("id", "FROM guilds WHERE owner_id = ? ORDER BY id", user_id)

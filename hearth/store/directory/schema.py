@@ -47,6 +47,7 @@ from hearth.store.directory.reports import APPEALS, REPORTS
 from hearth.store.directory.roles import ROLES
 from hearth.store.directory.saved import SAVED_MESSAGES
 from hearth.store.directory.scheduled import SCHEDULED_MESSAGES
+from hearth.store.directory.scheduled_events import ATTENDANCES, SCHEDULED_EVENTS
 from hearth.store.directory.sign_in import IDENTITIES, PASSKEYS, USED_CHALLENGES
 from hearth.store.directory.social import (
     DISMISSED_MENTIONS,
@@ -59,6 +60,7 @@ from hearth.store.directory.social import (
 from hearth.store.directory.sounds import SOUNDS
 from hearth.store.directory.stickers import STICKERS
 from hearth.store.directory.tables import Table
+from hearth.store.directory.templates import TEMPLATES
 from hearth.store.directory.threads import THREAD_COUNTS, THREAD_MEMBERS
 from hearth.store.directory.users import USERS
 from hearth.store.directory.webhooks import CROSSPOSTS, WEBHOOK_USES, WEBHOOKS
@@ -125,6 +127,9 @@ TABLES: tuple[Table[Any], ...] = (
     DISMISSED_MENTIONS,
     SAVED_MESSAGES,
     SCHEDULED_MESSAGES,
+    SCHEDULED_EVENTS,
+    ATTENDANCES,
+    TEMPLATES,
     INTERACTIONS,
     EPHEMERAL_MESSAGES,
     HARVESTS,

@@ -17,8 +17,8 @@ Stored = TypeVar("Stored", bound=Struct)
 class Table(Generic[Stored]):
     """The table of one Struct type. It has a column for each field, with the field's name.
 
-    Booleans are stored as 0 and 1, and tuples and lists as JSON text. Fields named in `json` hold
-    bytes that are JSON already; they are stored as text too.
+    Booleans are stored as 0 and 1, and tuples, lists and Structs as JSON text. Fields named in
+    `json` hold bytes that are JSON already; they are stored as text too.
 
     `delete_by` lists the columns that select the rows to delete, if these are not the whole key.
 
@@ -192,7 +192,7 @@ def _conversions(struct: type[Struct], json: Sequence[str]) -> tuple[Conversions
         elif name in json:
             to_column.append((i, bytes.decode))
             to_field.append((i, str.encode))
-        elif get_origin(kind) in (tuple, list, dict):
+        elif get_origin(kind) in (tuple, list, dict) or issubclass(kind, Struct):
             to_column.append((i, _json_text))
             to_field.append((i, msgspec.json.Decoder(kind).decode))
         elif kind not in (int, str, bytes):

@@ -111,6 +111,36 @@ async def test_prune(den: Den) -> None:
     assert told == [0, 0, None]
 
 
+async def test_events_templates_and_the_widget(den: Den) -> None:
+    node = await den.node()
+    told = await den.run(
+        node,
+        """
+        const startAt = Date.parse("2070-01-01T10:00:00Z");
+        const made = await guild.scheduledEvents.create({name: "Talk", privacyLevel: 2,
+          entityType: 3, entityMetadata: {location: "Park"}, scheduledStartTime: startAt,
+          scheduledEndTime: startAt + 60000,
+          recurrenceRule: {startAt, frequency: 2, interval: 1, byWeekday: [2]}});
+        await made.setName("Walk");
+        const one = await guild.scheduledEvents.fetch({guildScheduledEvent: made, force: true});
+        const events = [one.name, one.recurrenceRule.byWeekday, (await one.fetchSubscribers()).size,
+          (await guild.scheduledEvents.fetch()).size];
+        await made.delete();
+        const template = await guild.createTemplate("Club");
+        await template.edit({name: "Den"});
+        await template.sync();
+        const templates = [(await client.fetchGuildTemplate(template.code)).name,
+          (await guild.fetchTemplates()).size];
+        await template.delete();
+        await guild.setWidgetSettings({enabled: true, channel});
+        const widget = [(await guild.fetchWidgetSettings()).enabled,
+          (await guild.fetchWidget()).id === guild.id];
+        return [events, templates, widget];
+        """,
+    )
+    assert told == [["Walk", [2], 0, 1], ["Den", 1], [True, True]]
+
+
 async def test_roles(den: Den) -> None:
     node = await den.node()
     told = await den.run(

@@ -67,9 +67,7 @@ async def test_lists_of_unsupported_features_are_empty(den: Den) -> None:
     found = [
         await guild.webhooks(),
         await channel.webhooks(),
-        await guild.templates(),
         await guild.fetch_stickers(),
-        await guild.fetch_scheduled_events(),
         await guild.fetch_automod_rules(),
         await guild.active_threads(),
         [thread async for thread in channel.archived_threads()],

@@ -1,0 +1,106 @@
+"""Scheduled events as they are stored (Discord reference, "Guild scheduled event resource")."""
+
+from typing import Final
+
+from msgspec import Struct
+
+from hearth.core.ids import first_id
+
+STAGE: Final = 1
+VOICE: Final = 2
+EXTERNAL: Final = 3
+"""The entity types: where an event takes place."""
+
+SCHEDULED: Final = 1
+ACTIVE: Final = 2
+COMPLETED: Final = 3
+CANCELED: Final = 4
+"""The statuses of an event."""
+
+YEARLY: Final = 0
+MONTHLY: Final = 1
+WEEKLY: Final = 2
+DAILY: Final = 3
+"""The frequencies of a recurrence rule."""
+
+
+class Recurrence(Struct, frozen=True, gc=False, kw_only=True, omit_defaults=True):
+    """The days on which an event repeats. Days and the time of day count in `time_zone`.
+
+    `start_ms` gives the time of day, and the day if no list does. Monday is weekday 0.
+    `n_weekdays` has pairs such as (2, 0) for the second Monday. Month day -1 is the last one.
+    """
+
+    start_ms: int
+    frequency: int
+    interval: int = 1
+    weekdays: tuple[int, ...] = ()
+    n_weekdays: tuple[tuple[int, int], ...] = ()
+    months: tuple[int, ...] = ()
+    month_days: tuple[int, ...] = ()
+    end_ms: int | None = None
+    time_zone: str | None = None
+    """None means UTC, as on Discord."""
+
+
+class EventException(Struct, frozen=True, gc=False, kw_only=True, omit_defaults=True):
+    """One occurrence of a series that is moved or cancelled. `original_ms` is its regular start."""
+
+    original_ms: int
+    start_ms: int | None = None
+    end_ms: int | None = None
+    is_canceled: bool = False
+
+    @property
+    def id(self) -> int:
+        """The ID of the occurrence: its regular start as a snowflake."""
+        return first_id(self.original_ms)
+
+
+class ScheduledEvent(Struct, frozen=True, gc=False, kw_only=True):
+    """An event of a guild. Snapshots hold the events that are scheduled or active.
+
+    In a series, `start_ms` and `end_ms` are the regular times of the first occurrence that is not
+    over. `core.recurrence.current` applies the exceptions to them.
+    """
+
+    id: int
+    guild_id: int
+    creator_id: int | None
+    name: str
+    entity_type: int
+    start_ms: int
+    end_ms: int | None = None
+    description: str | None = None
+    image: str | None = None
+    channel_id: int | None = None
+    location: str | None = None
+    status: int = SCHEDULED
+    stage_id: int | None = None
+    rule: Recurrence | None = None
+    exceptions: tuple[EventException, ...] = ()
+    """In order of their regular starts."""
+    reminded: int = 0
+    """The last reminder of the current occurrence: 0, or the status that it told of."""
+    empty_since_ms: int | None = None
+    """The time since which the channel of an active event is empty."""
+    due_ms: int = 0
+    """The time from which the server has something to do for this event."""
+
+    @property
+    def is_open(self) -> bool:
+        """Whether the event is scheduled or active."""
+        return self.status in (SCHEDULED, ACTIVE)
+
+
+class Attendance(Struct, frozen=True, gc=False, kw_only=True):
+    """A member's answer to an event. It is deleted when the member leaves.
+
+    An answer with an `occurrence_id` replaces the answer to the series for this occurrence.
+    """
+
+    event_id: int
+    occurrence_id: int = 0
+    user_id: int
+    guild_id: int
+    attends: bool = True
