@@ -67,10 +67,10 @@ class FieldObject(Struct, gc=False, kw_only=True):
     label: str
     description: str
     required: bool
-    placeholder: str | UnsetType
-    values: tuple[str, ...] | UnsetType
-    choices: tuple[str, ...] | UnsetType
-    response: bool | int | str | UnsetType
+    placeholder: str | UnsetType = UNSET
+    values: tuple[str, ...] | UnsetType = UNSET
+    choices: tuple[str, ...] | UnsetType = UNSET
+    response: bool | int | str | UnsetType = UNSET
 
 
 def field_object(field: FormField) -> FieldObject:

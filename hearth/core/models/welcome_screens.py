@@ -128,8 +128,8 @@ class GuideEntryObject(Struct, gc=False, kw_only=True):
     channel_id: str
     title: str
     description: str
-    emoji: SettingsEmojiObject | UnsetType
-    action_type: int | UnsetType
+    emoji: SettingsEmojiObject | UnsetType = UNSET
+    action_type: int | UnsetType = UNSET
 
 
 class GreetingObject(Struct, gc=False, kw_only=True):
