@@ -96,6 +96,7 @@ export const desk = texts("desk", {
     rolesHint: "A member with a role stays, unless you include all their roles.",
     count: { one: "{count} member will be removed", other: "{count} members will be removed" },
     none: "Nobody will be removed.",
+    grown: "The list has grown. Read the names again.",
     action: { one: "Remove {count} member", other: "Remove {count} members" },
     done: { one: "{count} member was removed.", other: "{count} members were removed." },
   },

@@ -16,7 +16,7 @@ import { users } from "../../store/users.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { Choice } from "../../ui/Field.tsx";
-import { loaded } from "../../ui/loaded.ts";
+import { calm, loaded } from "../../ui/loaded.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { Face } from "../Face.tsx";
 import Act, { type Deed, reported } from "./Act.tsx";
@@ -29,6 +29,9 @@ import { daysAgo, listed } from "./words.ts";
 
 const text = desk.person;
 
+/** One action causes several events. Those within this time load the panel once. */
+const CALM_MS = 250;
+
 type Tab = "messages" | "actions" | "notes";
 
 export default function Person(props: { guildId: Id; userId: Id; onClose: () => void }): JSX.Element {
@@ -39,7 +42,9 @@ export default function Person(props: { guildId: Id; userId: Id; onClose: () => 
   const [deed, setDeed] = createSignal<Deed | null>(null);
   const person = () => loaded(found);
   const isMember = createMemo(() => memberOf(guildId, userId) !== undefined);
-  const reload = () => void Promise.allSettled([refetch(), refetchMessages()]);
+  const [changes, setChanges] = createSignal(0);
+  const reload = () => void setChanges(changes() + 1);
+  createEffect(on(calm(changes, CALM_MS), () => void Promise.allSettled([refetch(), refetchMessages()]), { defer: true }));
   // An undo, and actions of other moderators, arrive as events.
   createEffect(on(isMember, reload, { defer: true }));
   createEffect(on(lastAudit, (entry) => entry?.guild_id === guildId && entry.target_id === userId && reload(), { defer: true }));

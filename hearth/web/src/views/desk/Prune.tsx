@@ -25,16 +25,24 @@ export function Prune(props: { guildId: Id; onClose: () => void; onDone: () => v
   const [included, setIncluded] = createSignal<Id[]>([]);
   const [reason, setReason] = createSignal("");
   const [busy, setBusy] = createSignal(false);
-  const roster = createRoster(() => ({ days: days(), include_roles: included() }), (query) => listPrunable(props.guildId, query));
+  const query = () => ({ days: days(), include_roles: included() });
+  const roster = createRoster(query, (asked) => listPrunable(props.guildId, asked));
   const { state } = roster;
   const roles = () => rolesOf(props.guildId).filter((role) => role.id !== props.guildId && !role.managed && role.position < rankOf(props.guildId, myId()));
+  const remove = async () => {
+    // More people become inactive while the dialog is open.
+    if ((await listPrunable(props.guildId, { ...query(), limit: 1 })).total > state.total) {
+      roster.reload();
+      return say(text.grown, true);
+    }
+    say(text.done({ count: await prune(props.guildId, days(), included(), reason()) }));
+    props.onClose();
+  };
   const run = async () => {
     setBusy(true);
-    const done = await attempt(async () => say(text.done({ count: await prune(props.guildId, days(), included(), reason()) })));
+    await attempt(remove);
     setBusy(false);
     props.onDone();
-    if (done) props.onClose();
-    else roster.reload();
   };
   return (
     <Dialog

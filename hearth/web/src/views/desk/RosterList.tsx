@@ -7,7 +7,7 @@ import shared from "../../parts/desk/desk.module.css";
 import { Signals } from "../../parts/desk/Signals.tsx";
 import { daysAgo, listed } from "../../parts/desk/words.ts";
 import { Face } from "../../parts/Face.tsx";
-import { memberOf, rolesOf } from "../../store/guilds.ts";
+import { memberOf, nameIn, rolesOf } from "../../store/guilds.ts";
 import { Button } from "../../ui/Button.tsx";
 import styles from "./Members.module.css";
 import type { Roster } from "./roster.ts";
@@ -37,7 +37,7 @@ export function RosterList(props: { guildId: Id; roster: Roster; before?: (id: I
                       {props.name(user.id)}
                       <Signals guildId={props.guildId} id={user.id} signals={entry.signals} />
                     </p>
-                    <p class="soft small cut">{[user.username, entry.former_name && text.formerly({ name: entry.former_name }), roleNames(user.id)].filter(Boolean).join(" · ")}</p>
+                    <p class="soft small cut">{[nameIn(props.guildId, user.id) !== user.username && user.username, entry.former_name && text.formerly({ name: entry.former_name }), roleNames(user.id)].filter(Boolean).join(" · ")}</p>
                   </div>
                   <p class={`${styles.times} soft small`}>
                     <span>{text.joinedAgo({ time: ago(Date.parse(joined_at), Math.max(Date.now(), Date.parse(joined_at))) })}</span>
