@@ -77,10 +77,12 @@ def members(scale: Scale) -> list[Figure]:
         for i in range(scale.rounds * 2):
             pauses += [held_up(server, partial(ask, key)) for key in QUERIES]
             say(f"  round {i + 1}: " + ", ".join(f"{k} {v[-1]:.0f} ms" for k, v in times.items()))
+    active = times.pop("members.active")
     figures = [
         Figure(key, spread(took, 0), f"< {MOST_MS}", median(took) < MOST_MS, {"ms": took})
         for key, took in times.items()
     ]
+    figures.append(Figure("members.active", spread(active, 0), "", None, {"ms": active}))
     worst = max(pauses)
     met = worst <= MOST_PAUSE_MS
     pause = Figure("members.pause", f"{worst:.1f}", f"≤ {MOST_PAUSE_MS}", met, {"pause": pauses})

@@ -18,12 +18,15 @@ from hearth.core.models.desk import (
     date_of,
 )
 from hearth.core.models.members import Member, member_object
+from hearth.core.models.users import User
 from hearth.core.operations import operation
 from hearth.core.wire import parse_timestamp
 from hearth.world.scopes import InGuild
 
 Filter = Callable[[Sequence[Member]], list[Member]]
 """Return those of some members who fit. A call for each member would take twice as long."""
+
+_UNKNOWN = User(id=0, username="")
 
 _place: Callable[[Member], tuple[int, int]] = attrgetter("joined_at_ms", "user_id")
 
@@ -40,8 +43,7 @@ async def find_guild_members(here: AsModerator, query: RosterQuery) -> RosterObj
     if query.flagged:
         filters.append(lambda some: [*filter(signals.has_any, some)])
     if query.active_days is not None:
-        is_active = await active_within(here, query.active_days)
-        filters.append(lambda some: [*filter(is_active, some)])
+        filters.append(_opposite(await inactive_for(here, query.active_days)))
     if query.inactive_days is not None:
         filters.append(await inactive_for(here, query.inactive_days))
     text = query.query.strip().removeprefix("@").casefold()
@@ -67,27 +69,26 @@ def _plain_filters(here: InGuild, query: RosterQuery) -> Iterable[Filter]:
 
 def _named(here: InGuild, text: str, also: set[int]) -> Filter:
     """Return the filter for members with `text` in a name, and for the members in `also`."""
-    users = here.snapshot.users
+    user_of = here.snapshot.users.get
 
     def named(some: Sequence[Member]) -> list[Member]:
         return [
             each
             for each in some
-            if each.user_id in also
+            # Usernames are lowercase already.
+            if text in (user := user_of(each.user_id, _UNKNOWN)).username
+            or (user.global_name and text in user.global_name.casefold())
             or (each.nick and text in each.nick.casefold())
-            or (
-                (user := users.get(each.user_id)) is not None
-                and text in f"{user.username}\n{user.global_name or ''}".casefold()
-            )
+            or each.user_id in also
         ]
 
     return named
 
 
-async def active_within(here: InGuild, days: int) -> Callable[[Member], bool]:
-    """Return the test whether a member joined or used the server in the last `days`.
+async def inactive_for(here: InGuild, days: int) -> Filter:
+    """Return the filter for members who neither joined nor used the server in the last `days`.
 
-    Whole days count, so an inactive member has been away for at least this long.
+    Whole days count, so these members have been away for at least this long.
     """
     world = here.world
     since_day = today(world) - days
@@ -95,18 +96,22 @@ async def active_within(here: InGuild, days: int) -> Callable[[Member], bool]:
     unsaved = set(world.activity.visitors)
     saved = await world.directory.visitors(here.guild.id, since_day)
     since_ms = since_day * DAY_MS
-    return lambda member: (
-        member.joined_at_ms >= since_ms
-        or member.user_id in saved
-        or member.user_id in unsaved
-        or is_visiting(world, member.user_id)
-    )
+    return lambda some: [
+        each
+        for each in some
+        if each.joined_at_ms < since_ms
+        and each.user_id not in saved
+        and each.user_id not in unsaved
+        and not is_visiting(world, each.user_id)
+    ]
 
 
-async def inactive_for(here: InGuild, days: int) -> Filter:
-    """Return the filter for members who have been away for at least `days`."""
-    is_active = await active_within(here, days)
-    return lambda some: [each for each in some if not is_active(each)]
+def _opposite(keep: Filter) -> Filter:
+    def others(some: Sequence[Member]) -> list[Member]:
+        fitting = {each.user_id for each in keep(some)}
+        return [each for each in some if each.user_id not in fitting]
+
+    return others
 
 
 async def last_active(here: InGuild, user_ids: Sequence[int]) -> dict[int, str]:
@@ -117,10 +122,13 @@ async def last_active(here: InGuild, user_ids: Sequence[int]) -> dict[int, str]:
     return {user_id: date_of(day) for user_id, day in days.items()}
 
 
-async def matching(here: InGuild, filters: Sequence[Filter]) -> AsyncIterator[list[Member]]:
+async def matching(
+    here: InGuild, filters: Sequence[Filter], *, backwards: bool = False
+) -> AsyncIterator[list[Member]]:
     """Yield the members who fit all filters, in parts. Other work runs between two parts."""
     # A copy, because members can join and leave meanwhile.
-    members = list(here.snapshot.members.values())
+    held = here.snapshot.members.values()
+    members = list(reversed(held) if backwards else held)
     for at in range(0, len(members), SLICE):
         some = members[at : at + SLICE]
         for keep in filters:
@@ -133,20 +141,7 @@ async def roster(
     here: InGuild, filters: Sequence[Filter], query: PageQuery, signals: Signals, text: str = ""
 ) -> RosterObject:
     """Return one page of the members who fit all filters. `text` is the folded search."""
-    newest = query.order == "newest"
-    after = None if query.after is None else tuple(map(int, query.after.split("-")))
-    page: list[Member] = []
-    total = 0
-    async for some in matching(here, filters):
-        total += len(some)
-        if after is None:
-            page += some
-        elif newest:
-            page += [each for each in some if _place(each) < after]
-        else:
-            page += [each for each in some if _place(each) > after]
-        # One more than the page shows tells whether another page follows.
-        page = _first(page, query.limit + 1, newest)
+    page, total = await _first(here, filters, query)
     more, page = len(page) > query.limit, page[: query.limit]
     ids = [each.user_id for each in page]
     active = await last_active(here, ids)
@@ -168,13 +163,25 @@ async def roster(
     return RosterObject(members=entries, total=total, next=following)
 
 
-def _first(members: list[Member], count: int, newest: bool) -> list[Member]:
-    """Return the first members by the time of joining."""
-    if len(members) > count:
-        # Sorting plain numbers is several times faster than sorting pairs.
-        edge = sorted([each.joined_at_ms for each in members], reverse=newest)[count - 1]
-        if newest:
-            members = [each for each in members if each.joined_at_ms >= edge]
-        else:
-            members = [each for each in members if each.joined_at_ms <= edge]
-    return sorted(members, key=_place, reverse=newest)[:count]
+async def _first(
+    here: InGuild, filters: Sequence[Filter], query: PageQuery
+) -> tuple[list[Member], int]:
+    """Return the members of a page and the one after them, and the number of all who fit."""
+    newest = query.order == "newest"
+    after = None if query.after is None else tuple(map(int, query.after.split("-")))
+    page: list[Member] = []
+    total = 0
+    # Members are roughly in the order of joining, so the first parts decide most of the page.
+    async for part in matching(here, filters, backwards=newest):
+        total += len(part)
+        some = part
+        if len(page) > query.limit:
+            edge_ms = page[-1].joined_at_ms
+            if newest:
+                some = [each for each in some if each.joined_at_ms >= edge_ms]
+            else:
+                some = [each for each in some if each.joined_at_ms <= edge_ms]
+        if after is not None:
+            some = [m for m in some if (_place(m) < after if newest else _place(m) > after)]
+        page = sorted(page + some, key=_place, reverse=newest)[: query.limit + 1]
+    return page, total
