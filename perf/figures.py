@@ -13,6 +13,7 @@ class Name(NamedTuple):
 
 
 _FAN_OUT = "one message to {} sessions"
+_THREADS = "{} opens a community with 1,000 active and 50,000 archived threads"
 _CLICKS = "200 clicks/s, each answered with {}"
 _BIG = "10 million messages, 50,000 members"
 _CALL = "30 people, 8 of them talk, voice in a process of its own"
@@ -61,6 +62,11 @@ NAMES = {
     "webhook.wait": Name(
         "posting", "a webhook with `wait`, 32 connections", "posts per second / a bot's", "×"
     ),
+    "threads": Name("log-in", _THREADS.format("a person"), "time / without threads", "×"),
+    "threads.first": Name(
+        "log-in", _THREADS.format("the first person after a start"), "time / without threads", "×"
+    ),
+    "threads.bot": Name("log-in", _THREADS.format("a bot"), "time / without threads", "×"),
     "raid": Name("posting", "1,000 joins in a minute", "time until protection begins", "s"),
     "raid.posting": Name("posting", "1,000 joins in a minute", "delivery p99 / without joins", "×"),
     "click": Name("bots", _CLICKS.format("a new message"), "click to answer p99", "ms"),

@@ -14,6 +14,7 @@ import datetime
 import sys
 
 import apart
+import archives
 import breaks
 import calls
 import certificates
@@ -47,6 +48,7 @@ from rows import ROWS, Scale
 
 MODULES = (
     apart,
+    archives,
     breaks,
     calls,
     clusters,

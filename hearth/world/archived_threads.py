@@ -16,6 +16,9 @@ from hearth.world.home import Home
 UNUSED_S = 300.0
 """Seconds after which an unused archived thread leaves its snapshot."""
 
+MANY, CROWDED_S = 500, 30.0
+"""Archived threads in a snapshot from which on unused ones leave sooner, and these seconds."""
+
 Publish = Callable[[Home, Sequence[Noun], Sequence[Noun]], None]
 
 
@@ -75,20 +78,21 @@ class ArchivedThreads:
         (thread,) = found
         if thread.channel.archived and thread.channel.parent_id in snapshot.channels:
             members = {i: each for i, each in thread.members.items() if i in snapshot.members}
+            if len(snapshot.archived) >= MANY:
+                self._unload(home, CROWDED_S)
             self._publish(home, rows_of([replace(thread, members=members)]), ())
         return None
 
     def unload(self, homes: Iterable[Home]) -> None:
         """Remove the archived threads that no call has used for a while from these homes."""
-        now, used = self._clock.now(), dict[int, float]()
-        for home in homes:
-            unused: list[Noun] = []
-            for thread_id, thread in home.snapshot.archived.items() if home.snapshot else ():
-                used_at = self._used.get(thread_id, now)
-                if now - used_at < UNUSED_S or home.busy.calls:
-                    used[thread_id] = used_at
-                else:
-                    unused.append(thread.channel)
-            if unused:
-                self._publish(home, (), unused)
-        self._used = used
+        kept = [thread_id for home in homes for thread_id in self._unload(home, UNUSED_S)]
+        self._used = {thread_id: self._used[thread_id] for thread_id in kept}
+
+    def _unload(self, home: Home, unused_s: float) -> list[int]:
+        """Remove a home's archived threads that were unused for a time; return the others."""
+        archived = {} if home.snapshot is None else home.snapshot.archived
+        now = self._clock.now()
+        unused = {id for id in archived if now - self._used.setdefault(id, now) >= unused_s}
+        if unused:
+            self._publish(home, (), [archived[id].channel for id in unused])
+        return [id for id in archived if id not in unused]

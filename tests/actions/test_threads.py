@@ -219,7 +219,6 @@ async def test_a_thread_beyond_the_limit_archives_the_quietest(
     monkeypatch.setattr(in_threads, "MOST_ACTIVE", 2)
     busy, quiet = await start(house), await start(house)
     await say(house, BOB, busy)
-    house.owner.counting.due = True
     await house.call("get_channel", BOB, channel_id=busy)
     new = await start(house)
     snapshot = await house.snapshot()
@@ -232,7 +231,6 @@ async def test_search_by_name_ignores_case_and_accents(house: House) -> None:
     await start(house, name="Tea")
     await say(house, BOB, cafe)
     await put_away(house, cafe)
-    house.owner.counting.due = True
     assert await names(house, "thread_search", name="CAFE") == ["Café Übel", "100% cafeteria"]
     assert await names(house, "thread_search", name="ubel caf") == ["Café Übel"]
     query = {"archived": "false", "sort_by": "creation_time", "sort_order": "asc", "limit": "1"}

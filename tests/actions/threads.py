@@ -21,7 +21,9 @@ async def say(house: House, who: int, channel_id: int, content: str = "hi") -> i
     """Send a message, and return its ID. Rate limits begin anew."""
     house.clock.seconds += 5
     body = {"content": content}
-    return int((await house.call("create_message", who, body, channel_id=channel_id))["id"])
+    made = await house.call("create_message", who, body, channel_id=channel_id)
+    house.owner.counting.due = True  # No consumer runs here that would notice.
+    return int(made["id"])
 
 
 async def change(house: House, who: int, thread_id: int, **body: Any) -> Any:

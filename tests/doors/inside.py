@@ -299,7 +299,8 @@ class Inside:
             form = decode(operation.body, msgspec.json.encode(body or {}))
         if isinstance(who, int):
             who = Principal(kind="user", user_id=who, token=token_of(who).hash)
-        return (await call(self.worlds[-1], operation, who, params, form)).value
+        query = None if operation.query is None else operation.query()
+        return (await call(self.worlds[-1], operation, who, params, form, query)).value
 
     async def connect(
         self, token: str, *, gateway: int = 0, settle: bool = True, **identify: Any

@@ -1,6 +1,6 @@
 """The events that each gateway session must get after a commit, computed in the simplest way."""
 
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from typing import Any
 
 import msgspec
@@ -10,6 +10,7 @@ from hearth.core.events.base import CONTENT, Event, Intent
 from hearth.core.events.guilds import GuildBanAdd, GuildMemberRemove
 from hearth.core.models.channels import Channel
 from hearth.core.models.guilds import Snapshot
+from hearth.core.models.threads import Thread
 from hearth.core.permissions import P, resolve
 from hearth.core.visibility import Views
 from hearth.net.gateway import common
@@ -27,6 +28,8 @@ DIRECT = {
     "TYPING_START": Intent.DIRECT_MESSAGE_TYPING,
 }
 """Intent that a bot needs for each event in DMs."""
+
+Told = Iterator[tuple[str, dict[str, Any]]]
 
 plain = msgspec.to_builtins
 
@@ -46,11 +49,43 @@ def visible(snapshot: Snapshot, user_id: int) -> set[int]:
     }
 
 
+def sees_thread(
+    snapshot: Snapshot, user_id: int, parent_id: int | None, members: Container[int] | None
+) -> bool:
+    """Return whether a member sees a thread. Only a private thread names its `members`."""
+    member, parent = snapshot.members.get(user_id), snapshot.channels.get(parent_id or 0)
+    if member is None or parent is None:
+        return False
+    sponsor_id = snapshot.sponsors().get(user_id)
+    if sponsor_id is not None and not sees_thread(snapshot, sponsor_id, parent_id, members):
+        return False
+    bits = resolve(snapshot, member, parent, 0, capped=False)
+    inside = members is None or user_id in members or bits & P.MANAGE_THREADS
+    return bool(bits & P.VIEW_CHANNEL and inside)
+
+
+def may_see(snapshot: Snapshot, user_id: int, thread: Thread) -> bool:
+    """Return whether a member sees a thread."""
+    members = thread.members if thread.channel.type == 12 else None
+    return sees_thread(snapshot, user_id, thread.channel.parent_id, members)
+
+
+def first_threads(snapshot: Snapshot, session: Session) -> dict[int, Thread]:
+    """Return the active threads that a session gets with a guild or a channel."""
+    me = session.user_id
+    return {
+        id: thread
+        for id, thread in snapshot.threads.items()
+        if may_see(snapshot, me, thread) and (me in thread.members or not session.wants_all)
+    }
+
+
 def accessible(snapshot: Snapshot, user_id: int, channel_id: int) -> bool:
     """Return whether a member has access to a channel's messages."""
     member, channel = snapshot.members[user_id], snapshot.channels.get(channel_id)
     if channel is None:
-        return False
+        thread = snapshot.thread(channel_id)
+        return thread is not None and may_see(snapshot, user_id, thread)
     needs = P.VIEW_CHANNEL | P.CONNECT if channel.type == 2 else P.VIEW_CHANNEL
     return resolve(snapshot, member, channel, 0) & needs == needs
 
@@ -135,15 +170,25 @@ class Oracle:
                 yield "CHANNEL_DELETE", self.channel(home, self.channels[home.key][channel_id])
             for channel_id in sorted(sees - saw):
                 yield "CHANNEL_CREATE", self.channel(home, snapshot.channels[channel_id])
+            yield from self.of_gained(home, session, sorted(sees - saw))
         for event in commit.tell:
-            if event.to != "user" and self.may(snapshot, sees, session, event):
-                d = shown(event.data(home))
-                if event.content and not session.intents & CONTENT:
-                    d = readable(d, user_id)
-                yield event.name, d
+            yield from self.of_event(home, session, sees, event)
         moved = [e for e in commit.tell if e.name in ("GUILD_MEMBER_ADD", "GUILD_MEMBER_REMOVE")]
         if session.wants_all and any(home.user(each.user_id).bot for each in moved):
             yield "GUILD_APPLICATION_COMMAND_INDEX_UPDATE", {"guild_id": str(home.key)}
+
+    def of_gained(self, home: Home, session: Session, channel_ids: list[int]) -> Told:
+        """Return the events that follow those of gained channels. Only threads have some."""
+        yield from ()
+
+    def of_event(self, home: Home, session: Session, sees: set[int], event: Event) -> Told:
+        """Return what a session in the guild gets of one event."""
+        assert home.snapshot is not None
+        if event.to != "user" and self.may(home.snapshot, sees, session, event):
+            d = shown(event.data(home))
+            if event.content and not session.intents & CONTENT:
+                d = readable(d, session.user_id)
+            yield event.name, d
 
     def channel(self, home: Home, channel: Channel) -> Any:
         """Return a channel as events show it."""

@@ -24,7 +24,7 @@ from hearth.net.gateway import ready
 from hearth.net.gateway.session import Session
 from hearth.world.home import Home
 from tests.doors.inside import Client, Inside, token_of
-from tests.doors.oracle import PRIVATE, Oracle, plain, shown, visible
+from tests.doors.oracle import PRIVATE, Oracle, first_threads, plain, shown, visible
 
 WORLDS = 100
 STEPS = 40
@@ -53,10 +53,12 @@ PERMISSIONS = [
 class Play:
     """Random actions in one test environment: its users, sessions and possible actions."""
 
+    oracle = Oracle
+
     def __init__(self, inside: Inside, rng: random.Random) -> None:
         self.inside = inside
         self.rng = rng
-        self.oracles = [Oracle(gateway) for gateway in inside.gateways]
+        self.oracles = [self.oracle(gateway) for gateway in inside.gateways]
         self.clients: list[tuple[Client, int]] = []
         self.told: dict[Session, list[tuple[int, str, Any]]] = {}
         self.cut: list[tuple[Session, int, int]] = []
@@ -429,6 +431,9 @@ def guilds_shown(monkeypatch: pytest.MonkeyPatch) -> list[str]:
         sees = {int(channel["id"]) for channel in shown(guild["channels"])}
         if sees != visible(snapshot, session.user_id):
             wrong.append(f"channels {sees}")
+        threads = {int(thread["id"]) for thread in shown(guild["threads"])}
+        if threads != set(first_threads(snapshot, session)):
+            wrong.append(f"threads {threads}")
         members = {int(member["user"]["id"]) for member in shown(guild["members"])}
         all_of_them = session.wants_all or session.intents & Intent.GUILD_PRESENCES
         if members != (set(snapshot.members) if all_of_them else {session.user_id}):
@@ -442,11 +447,13 @@ def guilds_shown(monkeypatch: pytest.MonkeyPatch) -> list[str]:
 
 
 @asynccontextmanager
-async def game(seed: int, worlds: int, guilds_shown: list[str]) -> AsyncIterator[Play]:
+async def game(
+    seed: int, worlds: int, guilds_shown: list[str], kind: type[Play] = Play
+) -> AsyncIterator[Play]:
     """Create a random environment with three clients, and check its history at the end."""
     inside = await Inside.build(worlds)
     try:
-        playing = Play(inside, random.Random(seed))
+        playing = kind(inside, random.Random(seed))
         await playing.begin()
         for _ in range(3):
             playing.connect()

@@ -55,8 +55,9 @@ ROUNDS = 12
 
 
 class House(Den):
-    """A guild with one open and two hidden channels, another guild, and a DM. Each has its own
-    words.
+    """A guild with one open and two hidden channels, a private thread, another guild, and a DM.
+
+    Each has its own words.
     """
 
     def __init__(self, server: Server) -> None:
@@ -75,6 +76,7 @@ class House(Den):
         self.messages: list[int] = []
         self.codes: list[str] = []
         self.roles: list[int] = []
+        self.thread = 0
         self.other, self.elsewhere = server.guild("Other", self.ann.name)
 
     async def do(self, method: str, path: str, body: Any = None, who: Client | None = None) -> Any:
@@ -93,6 +95,7 @@ class House(Den):
             self.roles.append(int(made["id"]))
             await self.do("PUT", f"/guilds/{self.guild}/members/{who.id}/roles/{made['id']}")
         await self.furnish(await self.closed("open", {}), members)
+        await self.aside(next(iter(self.words)))
         await self.furnish(await self.closed("closed", {self.guild: 0}), set())
         only = await self.closed("bobs", {self.guild: 0, self.bob.id: 1})
         await self.furnish(only, {self.bob.id})
@@ -130,6 +133,18 @@ class House(Den):
         made = await self.do("POST", f"/guilds/{guild or self.guild}/channels", body)
         return int(made["id"])
 
+    async def aside(self, parent: int) -> None:
+        """Create an archived private thread of ann and bob, from which cat was removed."""
+        self.thread = int(
+            (await self.do("POST", f"/channels/{parent}/threads", {"name": "t"}))["id"]
+        )
+        path = f"/channels/{self.thread}"
+        await self.furnish(self.thread, {self.bob.id, self.keeper.id})
+        self.messages.pop()  # One message is enough, and each one multiplies the requests.
+        await self.do("PUT", f"{path}/thread-members/{self.bob.id}")
+        await self.do("DELETE", f"{path}/thread-members/{self.cat.id}")
+        await self.do("PATCH", path, {"archived": True})
+
     async def lounge(self) -> int:
         """Create a voice channel that all members see, and that only bob can connect to."""
         made = await self.do("POST", f"/guilds/{self.guild}/channels", {"name": "l", "type": 2})
@@ -163,7 +178,7 @@ class House(Den):
             await self.do("PUT", f"{path}/pins/{each['id']}")
             await self.do("PUT", f"{path}/{each['id']}/reactions/👍/@me")
         self.messages += [int(first["id"]), int(second["id"])]
-        if not private:
+        if not private and channel != self.thread:
             made = await self.do("POST", f"/channels/{channel}/invites", {"unique": True})
             self.codes.append(made["code"])
 
@@ -200,7 +215,7 @@ class House(Den):
             if who.id not in self.sees[channel]:
                 shown = operation in BY_CODE
                 shown |= who is self.auditor and operation in EVERYTHING_LISTED
-                if not shown:
+                if not shown or channel == self.thread:
                     found |= {name, f'"{channel}"'}
         return found
 

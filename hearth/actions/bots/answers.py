@@ -119,7 +119,8 @@ class ByInteraction(InChannel, TokenInPath):
             raise Refused(self.invalid)
         own = app_permissions(self, claims.application_id)
         self._permissions = GRANTED | own & (P.MENTION_EVERYONE | P.SEND_VOICE_MESSAGES)
-        self._permissions |= own & P.MANAGE_THREADS  # for locked threads
+        if channel.locked:  # Only moderators can start an interaction there.
+            self._permissions |= P.MANAGE_THREADS
 
     def prove(self, interaction: Interaction) -> None:
         """Refuse unless the token is the one that was made for the interaction."""

@@ -44,9 +44,11 @@ def require_unlocked(here: InChannel) -> None:
 
 def may_invite(here: InChannel, thread: Channel) -> bool:
     """Return whether the caller may add others to a thread."""
-    if thread.type != ChannelType.PRIVATE_THREAD or here.may(P.MANAGE_THREADS):
+    if thread.type != ChannelType.PRIVATE_THREAD:
         return True
-    return here.member is not None and (thread.invitable or thread.owner_id == here.who.user_id)
+    if here.member is None:  # Webhooks and answers to interactions let nobody in.
+        return False
+    return thread.invitable or thread.owner_id == here.who.user_id or here.may(P.MANAGE_THREADS)
 
 
 def joining_by(here: InChannel, thread: Channel, message: Message) -> list[int]:

@@ -6,8 +6,9 @@ from typing import Any
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from hearth.actions.messages.automod import screen_title
 from hearth.actions.messages.channel_settings import forget_settings
-from hearth.actions.messages.consumers.unread import catch_up
+from hearth.actions.messages.consumers.unread import update_counters
 from hearth.actions.messages.in_threads import archived, room_for_one
 from hearth.actions.messages.reading import load_named, readable, referenced_by
 from hearth.core.errors import THREAD_ARCHIVED, THREAD_LOCKED, Refused, invalid_form
@@ -51,7 +52,7 @@ def thread_audit(before: Channel | None, after: Channel | None) -> Audit:
 
 async def current_thread(here: InChannel) -> ThreadObject:
     """Return the scope's thread for the caller, with the messages of the last second counted."""
-    await catch_up(here.world)
+    await update_counters(here.world)
     return shown_thread(here.home, here.thread, here.who.user_id)
 
 
@@ -64,6 +65,8 @@ async def update_thread(here: InChannel, body: ChannelPatch, **more: Any) -> Thr
     _may_change(here, before, values)
     if not values:
         return await current_thread(here)
+    if "name" in values:
+        await screen_title(here, values["name"])
     after = replace(before, **values)
     if after.archived and not before.archived:
         after = archived(replace(thread, channel=after), now_ms)

@@ -1,6 +1,6 @@
 """Lists of active and archived threads, and the search by name (Discord reference, "Threads")."""
 
-from hearth.actions.messages.consumers.unread import catch_up
+from hearth.actions.messages.consumers.unread import update_counters
 from hearth.core.errors import WRONG_CHANNEL_TYPE, Refused
 from hearth.core.events.threads import shown_thread
 from hearth.core.limits import Rate
@@ -37,7 +37,7 @@ ARCHIVED = "/channels/{channel_id}/threads/archived"
 @operation("GET", "/guilds/{guild_id}/threads/active")
 async def get_active_guild_threads(here: InGuild) -> ThreadsObject:
     """Return the active threads that the caller sees, newest first."""
-    await catch_up(here.world)
+    await update_counters(here.world)
     here.admit()  # The counters are newer now, and the caller may have left.
     threads = sorted(here.snapshot.threads.values(), key=lambda each: -each.channel.id)
     return _listed(here, _visible(here, threads))
@@ -117,7 +117,7 @@ def _archived(here: InChannel, query: ArchivedQuery, *, private: bool) -> Thread
 async def _page(
     here: InChannel, wanted: ThreadFilter, limit: int, offset: int = 0
 ) -> ThreadsObject:
-    await catch_up(here.world)
+    await update_counters(here.world)
     found = await here.world.directory.find_threads(wanted, limit + 1, offset)
     return _listed(here, _visible(here, found[:limit]), has_more=len(found) > limit)
 

@@ -10,6 +10,7 @@ from hearth.actions.messages.in_threads import (
 from hearth.core.errors import (
     MAX_THREAD_MEMBERS,
     MISSING_ACCESS,
+    MISSING_PERMISSIONS,
     UNKNOWN_MEMBER,
     Refused,
     lacking,
@@ -85,6 +86,8 @@ async def _add(here: InChannel, user_id: int) -> None:
     thread = here.thread
     here.require_unarchived()
     here.member_of(user_id)
+    if here.member is not None and here.member.only_reads(here.world.wall_ms()):
+        raise Refused(MISSING_PERMISSIONS)
     if user_id in thread.members:
         return
     if not can_join(here.snapshot, thread.channel, [user_id]):

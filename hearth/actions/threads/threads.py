@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from typing import Any
 
+from hearth.actions.messages.automod import screen_title
 from hearth.actions.messages.in_threads import MOST_MEMBERS, can_join, memberships, room_for_one
 from hearth.actions.messages.reading import load_named, message_of, referenced_by
 from hearth.actions.threads.changes import mark_message, thread_audit
@@ -148,6 +149,7 @@ async def start_thread(
     The caller and `user_ids` join. The message `starter_id` will open the thread.
     """
     slowed = _require_turn(here)
+    await screen_title(here, thread.name)
     joining = can_join(here.snapshot, thread, [here.who.user_id, *user_ids])[:MOST_MEMBERS]
     save, tell = room_for_one(here)
     save += [thread, ThreadCount(thread_id=thread.id, starter_id=starter_id)]

@@ -82,11 +82,12 @@ class ThreadDelete(ThreadEvent):
 
 @event("THREAD_MEMBERS_UPDATE", intent=Intent.GUILD_MEMBERS, to="channel", own=True)
 class ThreadMembersUpdate(ThreadEvent):
-    """Users joined or left a thread. `founding` ones joined together with its creation."""
+    """Users joined or left a thread."""
 
     added: tuple[int, ...] = ()
     removed: tuple[int, ...] = ()
     founding: bool = False
+    """Whether they joined with its creation, and so have THREAD_CREATE already."""
 
     def data(self, at: Context) -> Any:
         members = self.thread(at).members

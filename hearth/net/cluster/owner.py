@@ -11,15 +11,19 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.core.cluster.nodes import Address
+from hearth.core.commits import Commit
 from hearth.core.errors import SHUTTING_DOWN, Refused
+from hearth.core.models.channels import Channel
 from hearth.core.models.guilds import Snapshot
 from hearth.core.operations import OPERATIONS, Principal
+from hearth.core.visibility import Views
 from hearth.net.cluster.feed import Feed, Position
 from hearth.net.cluster.heads import head_of
 from hearth.net.cluster.missed import Missed, missed
 from hearth.net.gateway.connection import Gateway
 from hearth.net.workers.owner import Owner, Told
 from hearth.net.workers.wire import Kind, Wire
+from hearth.world.home import Home
 from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
@@ -95,6 +99,7 @@ class ClusterOwner(Owner):
         """Announced sessions whose connection has closed."""
         world.logging_hooks.append(lambda results: feed.begin_batch(world.log, results))
         world.logged_hooks.insert(0, feed.end_batch)
+        world.receivers.append(self._send_heads)
 
     def begin(self) -> None:
         """Answer workers from now on."""
@@ -167,6 +172,14 @@ class ClusterOwner(Owner):
         super()._follow(wire, key, snapshot)
         ids = (*snapshot.channels, *snapshot.threads, *snapshot.archived)
         wire.say(Kind.HEADS, _encode([head_of(self._world.log, i) for i in ids]))
+
+    def _send_heads(self, home: Home | None, before: Views | None, commit: Commit) -> None:
+        """Send the heads of channels that may be new in a snapshot, such as archived threads."""
+        if not commit.save or commit.is_presence:
+            return
+        if heads := [head_of(self._world.log, n.id) for n in commit.save if isinstance(n, Channel)]:
+            for wire in self._follows.get(commit.home, ()):
+                wire.say(Kind.HEADS, _encode(heads))
 
     def _gone(self, wire: Wire) -> None:
         self.workers.pop(wire, None)

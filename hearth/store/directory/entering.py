@@ -87,7 +87,9 @@ class EnteringQueries(Queries):
                 mfa=_FACTOR in found,
                 address=MAIL_ADDRESSES.one(connection, *mine) if _ADDRESS in found else None,
                 personal=(
-                    personal(connection, user_id) if has_ties or _OTHERS in found else Personal()
+                    personal(connection, user_id, archived=False)
+                    if has_ties or _OTHERS in found
+                    else Personal()
                 ),
                 watchers=watchers(connection, user_id) if has_ties or has_private else [],
             )

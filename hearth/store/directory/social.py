@@ -48,8 +48,16 @@ def watchers(connection: Connection, user_id: int) -> list[int]:
     return [row[0] for row in connection.bulk(["id"], source, parameters)]
 
 
-def personal(connection: Connection, user_id: int) -> Personal:
-    """Return everything stored about a user's view of others and of notifications."""
+_ACTIVE = (
+    "WHERE user_id = ? AND (SELECT archived FROM channels WHERE id = channel_id) = 0 ORDER BY 1, 2"
+)
+
+
+def personal(connection: Connection, user_id: int, *, archived: bool = True) -> Personal:
+    """Return everything stored about a user's view of others and of notifications.
+
+    Without `archived`, the read states of archived threads are left out.
+    """
     # Each of these tables begins with the columns of its key.
     mine = "WHERE user_id = ? ORDER BY 1, 2", (user_id,)
     return Personal(
@@ -57,7 +65,7 @@ def personal(connection: Connection, user_id: int) -> Personal:
         notes=NOTES.many(connection, *mine),
         settings=SETTINGS.few(connection, *mine),
         notification_settings=NOTIFICATION_SETTINGS.many(connection, *mine),
-        read_states=READ_STATES.many(connection, *mine),
+        read_states=READ_STATES.many(connection, mine[0] if archived else _ACTIVE, (user_id,)),
         pin_acks=PIN_ACKS.many(connection, *mine),
         dismissed_mentions=DISMISSED_MENTIONS.many(connection, *mine),
     )

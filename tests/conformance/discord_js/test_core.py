@@ -473,9 +473,6 @@ async def test_more_empty_lists(den: Den) -> None:
 
 async def test_creating_unsupported_objects_is_refused(den: Den) -> None:
     node = await den.node()
-    for code in (
-        "channel.threads.create({name: 'thread'})",
-        "guild.createTemplate('template')",
-    ):
+    for code in ("guild.createTemplate('template')",):
         refused = await node.ask("run", **den.at, code=f"return {code}", values={})
         assert (refused["error"]["code"], refused["error"]["status"]) == (40006, 403), code

@@ -87,14 +87,8 @@ async def test_lists_of_unsupported_features_are_empty(den: Den) -> None:
     assert await guild.vanity_invite() is None
 
 
-async def test_creating_unsupported_objects_is_refused(den: Den) -> None:
+async def test_an_unknown_webhook_is_refused(den: Den) -> None:
     bot = await den.bot()
-    for call in (
-        den.text(bot).create_thread(name="thread", type=discord.ChannelType.public_thread),
-    ):
-        with pytest.raises(discord.Forbidden) as caught:
-            await call
-        assert caught.value.code == 40006
     webhook = discord.Webhook.partial(5, "x" * 68, client=bot)
     with pytest.raises(discord.NotFound) as missing:
         await webhook.send("nobody reads this")

@@ -181,26 +181,32 @@ def _replied_to(world: World, message: Message) -> int | None:
 
 
 async def _build(world: World, search: Search, progress: Progress) -> int:
-    """Index the next page of the log, channel by channel; return its size, at least 1."""
-    channels = await world.log.channels()
-    channel_id = next((each for each in channels if each >= progress.channel_id), None)
-    if channel_id is None:
+    """Index about a page of the log, channel by channel; return its size, at least 1."""
+    channels = [each for each in await world.log.channels() if each >= progress.channel_id]
+    if not channels:
         await search.put((), (), Progress(progress.cursor, built=True))
         if documents := await search.count():
             logger.info("search index built documents=%d", documents)
         return 1
-    after = progress.message_id if channel_id == progress.channel_id else 0
-    records = await world.log.page(channel_id, PAGE, after=after)
-    messages = all_readable(records)
-    pins = frozenset(message_id for _, message_id in await world.log.pins(channel_id))
-    documents = await _documents(world, messages, pins)
-    if len(records) < PAGE:
-        reached = replace(progress, channel_id=channel_id + 1, message_id=0)
-    else:
-        last = max((each.id for each in messages), default=after)
-        reached = replace(progress, channel_id=channel_id, message_id=last)
-    await search.put(documents, (), reached)
-    return max(len(records), 1)
+    # Threads are many and small, so one step takes several channels.
+    documents: list[Document] = []
+    size = 0
+    for channel_id in channels:
+        after = progress.message_id if channel_id == progress.channel_id else 0
+        records = await world.log.page(channel_id, PAGE, after=after)
+        messages = all_readable(records)
+        pins = frozenset(message_id for _, message_id in await world.log.pins(channel_id))
+        documents += await _documents(world, messages, pins)
+        if len(records) < PAGE:
+            progress = replace(progress, channel_id=channel_id + 1, message_id=0)
+        else:
+            last = max((each.id for each in messages), default=after)
+            progress = replace(progress, channel_id=channel_id, message_id=last)
+        size += max(len(records), 1)
+        if size >= PAGE:
+            break
+    await search.put(documents, (), progress)
+    return size
 
 
 async def _end(world: World) -> int:

@@ -4,12 +4,15 @@ Rows are keyed by message, so processing a message again after a crash changes n
 counters of threads are stored along with them.
 """
 
+from contextlib import suppress
+
 from hearth.actions.messages.consumers import thread_counts
 from hearth.actions.messages.consumers.follow import keep_taking, messages_at, next_rows, places_of
 from hearth.core.commits import Noun
 from hearth.core.models.mentions import Mention
 from hearth.core.models.messages import WRITTEN, Message, MessageType
 from hearth.core.models.users import ReadState
+from hearth.core.ports.failures import StorageFull
 from hearth.core.ports.message_log import JournalRow, Kind
 from hearth.world.world import World
 
@@ -37,6 +40,12 @@ async def catch_up(world: World) -> None:
         if counting.due:
             counting.due = False
             await _count(world)
+
+
+async def update_counters(world: World) -> None:
+    """Bring the counters of threads up to date. On a full disk they stay as they are."""
+    with suppress(StorageFull):
+        await catch_up(world)
 
 
 async def step(world: World) -> int:

@@ -1,0 +1,125 @@
+"""Measures how fast a community with many threads opens, against one without."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from contextlib import ExitStack
+
+import aiohttp
+import harness
+import peers
+import seed
+from harness import Failed, Server, median, say, spread
+from msgspec import Struct
+from rows import Figure, Scale, Values, ratios, row
+
+from hearth.core.ids import first_id
+from hearth.core.models.channels import Channel
+from hearth.core.models.threads import ThreadCount, ThreadMember
+from hearth.core.models.users import ReadState
+from hearth.store.directory.directory import SqlDirectory
+
+MOST = 1.1
+MEMBERS, CHANNELS, JOINED = 1000, 20, 3
+"""The size of both communities, and the members of each thread."""
+
+
+async def _add_threads(made: seed.World, active: int, archived: int) -> None:
+    """Store threads, each fifth of them private. Their members have read them."""
+    now_ms = int(time.time() * 1000)
+    nouns: list[Struct] = []
+    for i in range(active + archived):
+        at_ms = now_ms - 1000 * i
+        id, people = (
+            first_id(at_ms) + 1,
+            [made.users[(i + 331 * n) % MEMBERS] for n in range(JOINED)],
+        )
+        thread = Channel(
+            id=id,
+            guild_id=made.guild,
+            type=11 if i % 5 else 12,
+            name=f"thread {i}",
+            name_words=f"thread {i}",
+            parent_id=made.channels[i % CHANNELS],
+            owner_id=people[0],
+            archived=i >= active,
+            auto_archive_duration=10080,
+            archive_changed_ms=at_ms,
+            created_at_ms=at_ms,
+        )
+        nouns += [thread, ThreadCount(thread_id=id)]
+        for user_id in people:
+            nouns += [
+                ThreadMember(
+                    thread_id=id, user_id=user_id, guild_id=made.guild, joined_at_ms=at_ms
+                ),
+                ReadState(user_id=user_id, channel_id=id, last_message_id=id),
+            ]
+    directory = await SqlDirectory.open(made.data / seed.DATABASE)
+    await directory.commit(nouns, [])
+    await directory.close()
+
+
+async def _read_channels(made: seed.World) -> None:
+    """Give each member a read marker in each channel, as people have who use a community."""
+    states = [
+        ReadState(user_id=user_id, channel_id=channel_id, last_message_id=channel_id)
+        for user_id in made.users
+        for channel_id in made.channels
+    ]
+    directory = await SqlDirectory.open(made.data / seed.DATABASE)
+    await directory.commit(states, [])
+    await directory.close()
+
+
+async def _open(server: Server, made: seed.World, token: str) -> float:
+    """Return the milliseconds until a client has the guild, and a person also its messages."""
+    base, is_bot = f"http://127.0.0.1:{server.port}", token == made.bot_token
+    async with aiohttp.ClientSession(base) as http:
+        begun = time.perf_counter()
+        async with http.ws_connect("/gateway?v=10&encoding=json") as socket:
+            await socket.receive()
+            more = {"intents": 1} if is_bot else {}
+            await socket.send_json({"op": 2, "d": {"token": token, "properties": {}, **more}})
+            while (await socket.receive_json())["t"] != ("GUILD_CREATE" if is_bot else "READY"):
+                pass
+            if not is_bot:
+                path = f"{seed.API}/channels/{made.channels[0]}/messages"
+                async with http.get(path, headers={"Authorization": token}) as reply:
+                    if await reply.json() != []:
+                        raise Failed("the first messages were refused")
+            return (time.perf_counter() - begun) * 1000
+
+
+@row("threads", "threads.first", "threads.bot")
+def threads(scale: Scale) -> list[Figure]:
+    worlds: dict[str, seed.World] = {}
+    for name in ("without", "with"):
+        say(f"  seeding the community {name} threads")
+        worlds[name] = seed.make(harness.BUILD / f"threads-{name}" / "data", MEMBERS, CHANNELS)
+        asyncio.run(_read_channels(worlds[name]))
+    asyncio.run(_add_threads(worlds["with"], scale.of(1000, 50), scale.of(50_000, 500)))
+    times: dict[str, dict[str, Values]] = {
+        key: {name: [] for name in worlds} for key in ("threads", "threads.first", "threads.bot")
+    }
+    for order in harness.rounds(scale.rounds, list(worlds)):
+        with ExitStack() as stack:
+            servers = {name: stack.enter_context(peers.hearth(worlds[name].data)) for name in order}
+            taken: dict[str, Values] = {name: [] for name in worlds}
+            for i in range(scale.of(200, 5)):
+                for name in order:
+                    token = worlds[name].tokens.read_text().split()[i]
+                    taken[name].append(asyncio.run(_open(servers[name], worlds[name], token)))
+            for name, made in worlds.items():
+                bot = [asyncio.run(_open(servers[name], made, made.bot_token)) for _ in range(5)]
+                times["threads.first"][name].append(taken[name][0])
+                times["threads"][name].append(median(taken[name][1:]))
+                times["threads.bot"][name].append(median(bot))
+    figures: list[Figure] = []
+    for key, both in times.items():
+        against = ratios(both["with"], both["without"])
+        result = f"{spread(against)}; {median(both['with']):.1f} ms"
+        goal, met = (f"≤ {MOST}", median(against) <= MOST) if key == "threads" else ("", None)
+        figures.append(Figure(key, result, goal, met, both))
+    return figures

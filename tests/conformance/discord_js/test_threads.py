@@ -1,0 +1,40 @@
+"""discord.js starts, changes, lists and deletes threads."""
+
+from tests.conformance.discord_js.conftest import Den
+
+
+async def test_threads_from_their_start_to_their_deletion(den: Den) -> None:
+    told = await den.run(
+        await den.node(),
+        """
+        const created = new Promise((resolve) => client.once("threadCreate", resolve));
+        const open = await (await channel.send("Tea?")).startThread({name: "Tea"});
+        const heard = (await created).name;
+        await open.send("Green");
+        await open.leave();
+        await open.join();
+        const aside = await channel.threads.create({name: "Aside", type: 12});
+        await aside.members.add(values.bob);
+        const bob = await aside.members.fetch({member: values.bob, withMember: true, force: true});
+        const members = (await aside.members.fetch()).size;
+        await aside.members.remove(values.bob);
+        const active = (await guild.channels.fetchActiveThreads()).threads.size;
+        for (const each of [open, aside]) await each.setArchived(true);
+        const archived = [];
+        for (const options of [{}, {type: "private"}, {type: "private", fetchAll: true}]) {
+          archived.push((await channel.threads.fetchArchived(options)).threads.first().name);
+        }
+        const starter = (await open.fetchStarterMessage()).content;
+        await open.delete();
+        return {heard, bob: bob.guildMember.id, members, active, archived, starter};
+        """,
+        bob=str(den.bob.id),
+    )
+    assert told == {
+        "heard": "Tea",
+        "bob": str(den.bob.id),
+        "members": 2,
+        "active": 2,
+        "archived": ["Tea", "Aside", "Aside"],
+        "starter": "Tea?",
+    }

@@ -1,0 +1,231 @@
+"""The random guilds of `test_leaks.py` with threads: events, lists and the audit log."""
+
+from contextlib import suppress
+from typing import Any
+
+import pytest
+
+from hearth.core.errors import Refused
+from hearth.core.events import threads as events
+from hearth.core.events.base import Event, Intent
+from hearth.core.events.guilds import AuditLogEntryCreate
+from hearth.core.models.guilds import Snapshot
+from hearth.core.models.threads import Thread
+from hearth.core.operations import Principal
+from hearth.core.permissions import EVERYONE, P, resolve
+from hearth.net.gateway.session import Session
+from hearth.world.home import Home
+from tests.doors.oracle import Oracle, Told, first_threads, may_see, sees_thread, shown
+from tests.doors.test_leaks import BOTS, GUILDS, SOAK, Play, game, guilds_shown
+
+assert guilds_shown
+
+WORLDS, STEPS = 10, 70
+
+pytestmark = pytest.mark.timeout(120 * SOAK)
+
+ROLES = [EVERYONE, *(EVERYONE | P.VIEW_AUDIT_LOG | more for more in (0, P.MANAGE_THREADS))]
+
+
+def sees_entry(snapshot: Snapshot, user_id: int, parent_id: int) -> bool:
+    """Return whether a member may know of all private threads of a channel."""
+    bits = resolve(snapshot, snapshot.members[user_id], None, 0)
+    return bool(bits & P.ADMINISTRATOR) or sees_thread(snapshot, user_id, parent_id, ())
+
+
+class ThreadOracle(Oracle):
+    """Knows the events of threads too."""
+
+    private: dict[int, int]
+    """The channel of each private thread that ever existed."""
+
+    def of_gained(self, home: Home, session: Session, channel_ids: list[int]) -> Told:
+        assert home.snapshot is not None
+        threads = first_threads(home.snapshot, session).values()
+        if gained := [each for each in threads if each.channel.parent_id in channel_ids]:
+            yield told(home, events.ThreadListSync(session.user_id, gained, channel_ids))
+
+    def of_event(self, home: Home, session: Session, sees: set[int], event: Event) -> Told:
+        snapshot, me = home.snapshot, session.user_id
+        assert snapshot is not None
+        if isinstance(event, events.ThreadEvent):
+            needed = self.of_thread(home, session, sees, event)
+            yield from (told(home, each) for intent, each in needed if session.intents & intent)
+            return
+        if isinstance(event, AuditLogEntryCreate):
+            parent_id = self.about_private(shown(event.data(home)))
+            if parent_id is not None and not sees_entry(snapshot, me, parent_id):
+                return
+        yield from super().of_event(home, session, sees, event)
+
+    def about_private(self, entry: dict[str, Any]) -> int | None:
+        """Return the channel of the private thread that an audit entry names, or None."""
+        named = entry.get("options", {}).get("channel_id") or entry["target_id"] or 0
+        return self.private.get(int(named))
+
+    def of_thread(
+        self, home: Home, session: Session, sees: set[int], event: events.ThreadEvent
+    ) -> list[tuple[int, Event]]:
+        """Return the events of a session for an event of a thread, each with its intent."""
+        snapshot, me, id = home.snapshot, session.user_id, event.thread_id
+        assert snapshot is not None
+        if isinstance(event, events.ThreadDelete):
+            members = {each.user_id for each in event.members} if id in self.private else None
+            saw = sees_thread(snapshot, me, event.channel.parent_id, members)
+            return [(Intent.GUILDS, event)] if saw else []
+        thread, found = event.thread(home), list[Event]()
+        if thread.channel.type == 12:
+            self.private[id] = thread.channel.parent_id or 0
+        if not may_see(snapshot, me, thread):
+            removed = isinstance(event, events.ThreadMembersUpdate) and me in event.removed
+            if removed and thread.channel.parent_id in sees:
+                found = [events.ThreadMembersUpdate(id, removed=(me,))]
+                found += [events.ThreadDelete(id, thread.channel)] * session.wants_all
+        elif isinstance(event, events.ThreadMembersUpdate):
+            if me not in (*event.added, *event.removed):
+                return [(Intent.GUILD_MEMBERS, event)]
+            found = [events.ThreadCreate(id, False, me)] * (
+                me in event.added and not event.founding
+            )
+            found.append(event)
+        elif isinstance(event, events.ThreadUpdate):
+            found = [event]
+            if event.unarchived and me in thread.members:
+                found.append(events.ThreadMemberUpdate(thread.members[me]))
+        else:
+            found = [events.ThreadCreate(id, True, me)]
+        return [(Intent.GUILDS, each) for each in found]
+
+
+def told(home: Home, event: Event) -> tuple[str, Any]:
+    return event.name, shown(event.data(home))
+
+
+def caller(user_id: int) -> Principal:
+    return Principal(kind="bot" if user_id in BOTS else "user", user_id=user_id)
+
+
+class ThreadPlay(Play):
+    """Most actions concern threads."""
+
+    oracle = ThreadOracle
+
+    async def begin(self) -> None:
+        self.private: dict[int, int] = {}
+        for oracle in self.oracles:
+            assert isinstance(oracle, ThreadOracle)
+            oracle.private = self.private
+        await super().begin()
+        for _ in range(4):
+            self.connect()
+
+    async def act_in_private(self) -> None:
+        await self.act()
+
+    async def stored(self, guild_id: int) -> list[Thread]:
+        """Return all threads of a guild."""
+        directory = self.inside.directory
+        return await directory.threads(guild_id, await directory.thread_ids(guild_id))
+
+    async def act(self) -> None:
+        rng, inside = self.rng, self.inside
+        if rng.random() < 0.25:
+            return await super().act()
+        guild_id = rng.choice(GUILDS)
+        threads = await self.stored(guild_id)
+        snapshot = (await inside.world.home(guild_id)).snapshot
+        assert snapshot is not None
+        if len(threads) < 2 or rng.random() < 0.1:
+            return await self.start(snapshot)
+        thread, other = rng.choice(threads), rng.choice(list(snapshot.members))
+        who = caller(rng.choice([11, *thread.members, rng.choice(list(snapshot.members))]))
+        at = {"channel_id": thread.channel.id}
+        last = inside.log.last_id(thread.channel.id) or 5
+        match rng.randrange(16):
+            case 0 | 1 | 2:
+                body = {"content": rng.choice(["hi", f"<@{other}>"])}
+                await inside.call("create_message", who, body, **at)
+            case 3:
+                name = rng.choice(["delete_message", "create_pin"])
+                await inside.call(name, who, message_id=last, **at)
+            case 4:
+                await inside.call("trigger_typing_indicator", who, **at)
+            case 5 | 6:
+                await inside.call("add_thread_member", who, user_id=other, **at)
+            case 7 | 8:
+                gone = rng.choice([other, *thread.members])
+                await inside.call("delete_thread_member", who, user_id=gone, **at)
+            case 9:
+                await inside.call(rng.choice(["join_thread", "leave_thread"]), who, **at)
+            case 10 | 11:
+                await inside.call("update_channel", who, {"archived": rng.random() < 0.6}, **at)
+            case 12 if rng.random() < 0.4:
+                await inside.call("delete_channel", who, **at)
+            case 13:
+                body = {"type": 1, rng.choice(["allow", "deny"]): str(P.VIEW_CHANNEL)}
+                at = {"channel_id": thread.channel.parent_id, "overwrite_id": other}
+                await inside.call("set_channel_permission_overwrite", caller(11), body, **at)
+            case _:
+                at = {"guild_id": guild_id, "role_id": rng.choice(list(snapshot.roles))}
+                body = {"permissions": str(rng.choice(ROLES))}
+                await inside.call("update_guild_role", caller(11), body, **at)
+        return None
+
+    async def start(self, snapshot: Snapshot) -> None:
+        """Start a thread, more often a private one."""
+        rng = self.rng
+        channel_id = rng.choice(
+            [each.id for each in snapshot.channels.values() if not each.type] or [5]
+        )
+        who, kind = caller(rng.choice(list(snapshot.members))), rng.choice([11, 12, 12])
+        body = {"name": "t", "type": kind}
+        await self.inside.call("create_thread", who, body, channel_id=channel_id)
+
+    async def check_reads(self, guild_id: int) -> int:
+        """Check the lists and the audit log of each member; count the hidden threads."""
+        threads, call = await self.stored(guild_id), self.inside.call
+        snapshot = (await self.inside.world.home(guild_id)).snapshot
+        assert snapshot is not None
+        oracle, hidden = self.oracles[0], 0
+        assert isinstance(oracle, ThreadOracle)
+        for user_id in [each for each in snapshot.members if snapshot.admits(each)]:
+            who = caller(user_id)
+            may = {each.channel.id for each in threads if may_see(snapshot, user_id, each)}
+            hidden += len(threads) - len(may)
+            active = shown(await call("get_active_guild_threads", who, guild_id=guild_id))
+            assert {int(each["id"]) for each in active["threads"]} == may & snapshot.threads.keys()
+            opened: set[int] = set()
+            for thread in threads:
+                with suppress(Refused):
+                    await call("list_messages", who, channel_id=thread.channel.id)
+                    opened.add(thread.channel.id)
+            assert opened == may
+            for parent_id in {each.channel.parent_id for each in threads}:
+                with suppress(Refused):
+                    found = shown(await call("thread_search", who, channel_id=parent_id))
+                    own = {t.channel.id for t in threads if t.channel.parent_id == parent_id} & may
+                    assert {int(each["id"]) for each in found["threads"]} == own
+            with suppress(Refused):
+                log = shown(await call("list_guild_audit_log_entries", who, guild_id=guild_id))
+                assert {int(each["id"]) for each in log["threads"]} <= may
+                for entry in log["audit_log_entries"]:
+                    parent_id = oracle.about_private(entry)
+                    assert parent_id is None or sees_entry(snapshot, user_id, parent_id)
+        return hidden
+
+
+@pytest.mark.parametrize("worlds", [1, 2])
+async def test_private_threads_stay_invisible_to_outsiders(
+    worlds: int, guilds_shown: list[str]
+) -> None:
+    names: set[str] = set()
+    hidden = 0
+    for seed in range(WORLDS * SOAK // worlds**2):
+        async with game(seed, worlds, guilds_shown, ThreadPlay) as playing:
+            assert isinstance(playing, ThreadPlay)
+            for _ in range(STEPS):
+                await playing.step()
+            hidden += sum([await playing.check_reads(guild_id) for guild_id in GUILDS])
+            names |= {t for told in playing.told.values() for _, t, _ in told}
+    assert hidden > 10, "the worlds hide too little to prove anything"
+    assert len({name for name in names if name.startswith("THREAD_")}) >= (6 if worlds == 1 else 4)
