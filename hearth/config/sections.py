@@ -13,6 +13,7 @@ from hearth.config.applications import Applications
 from hearth.config.backups import Backups
 from hearth.config.discovery import Discovery
 from hearth.config.interactions import Interactions
+from hearth.config.moderation import Moderation
 from hearth.config.reach import Setup, Tls
 from hearth.config.sso import Sso
 from hearth.config.values import (
@@ -472,6 +473,7 @@ class Config(Struct, frozen=True, kw_only=True):
     outside: Outside = field(default_factory=Outside)
     previews: Previews = field(default_factory=Previews)
     interactions: Interactions = field(default_factory=Interactions)
+    moderation: Moderation = field(default_factory=Moderation)
     mail: Mail = field(default_factory=Mail)
     updates: Updates = field(default_factory=Updates)
     cluster: Cluster = field(default_factory=Cluster)
@@ -498,6 +500,7 @@ SECTIONS: dict[str, type[Struct]] = {
     "outside": Outside,
     "previews": Previews,
     "interactions": Interactions,
+    "moderation": Moderation,
     "mail": Mail,
     "updates": Updates,
     "cluster": Cluster,

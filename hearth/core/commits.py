@@ -70,6 +70,13 @@ from hearth.core.models.sounds import Sound
 from hearth.core.models.stickers import Sticker
 from hearth.core.models.templates import Template
 from hearth.core.models.threads import ThreadCount, ThreadMember
+from hearth.core.models.undo import (
+    DeletedChannel,
+    KeptBlob,
+    KeptMember,
+    KeptMessage,
+    ModeratorAction,
+)
 from hearth.core.models.users import Application, Credential, ReadState, Token, User
 from hearth.core.models.voice import Call, StageInstance, VoiceChannel, VoiceState
 from hearth.core.models.webhooks import Webhook, WebhookUse
@@ -125,6 +132,11 @@ Noun = (
     | AutomodRule
     | Report
     | Appeal
+    | ModeratorAction
+    | DeletedChannel
+    | KeptMember
+    | KeptMessage
+    | KeptBlob
     | Arrival
     | FormerName
     | MemberFlag

@@ -29,6 +29,9 @@ UNKNOWN_UPLOAD = Error(
     "Unknown Upload",
     "Request a new upload URL. It expires after a day, and after the file was sent.",
 )
+UNKNOWN_ACTION = Error(
+    0, 404, "Unknown Action", "Check the ID. The time in which it could be undone may be over."
+)
 APPLICATIONS_CLOSED = Error(
     0, 403, "You cannot create applications here", "Ask the operator to create a bot for you."
 )

@@ -13,6 +13,7 @@ from hearth.actions.messages.consumers import attachments, search, unread
 from hearth.actions.messages.direct_uploads import collect_direct
 from hearth.actions.messages.polls import end_polls
 from hearth.actions.messages.scheduled import send_scheduled
+from hearth.actions.moderation.expiry import run_expiry
 from hearth.actions.notifications import running
 from hearth.actions.notifications.digests import run_digests
 from hearth.actions.notifications.saved import remind
@@ -80,6 +81,7 @@ def start_jobs(
         start(run_digests(world), name="digests")
     # Clean-up of stored data.
     start(_keep_exports(world), name="exports")
+    start(run_expiry(world), name="expiry")
     start(_trim(world), name="trim")
     start(_collect_blobs(world), name="blobs")
     start(_compare_blobs(world), name="comparison")

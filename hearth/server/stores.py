@@ -150,6 +150,7 @@ def settings_of(config: Config, key: bytes) -> Settings:
         origin=_origin(config),
         media=_media_limits(config),
         push_contact=push_contact(config),
+        keep_deleted_s=config.moderation.keep_deleted_hours * 3600,
         answer_s=config.interactions.answer_seconds,
     )
 

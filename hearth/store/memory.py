@@ -67,7 +67,7 @@ class MemoryLog:
     def put(self, entry: Entry) -> None:
         if self._closed:
             raise RuntimeError("the message log is closed")
-        writes = entry.kind in (Kind.CREATE, Kind.UPDATE)
+        writes = entry.kind in (Kind.CREATE, Kind.UPDATE, Kind.RESTORE)
         if (entry.value is None) is writes:
             raise ValueError("but for a create and an update, an entry has no value")
         if self.full and entry.kind not in REMOVALS:
@@ -229,7 +229,7 @@ class MemoryLog:
         """Apply an entry. Return why it cannot be applied, or None."""
         channel, id, value = entry.channel_id, entry.id, entry.value
         there = (channel, id) in self._values
-        if entry.kind is Kind.CREATE:
+        if entry.kind in (Kind.CREATE, Kind.RESTORE):
             if there:
                 return Exists()
             insort(self._ids.setdefault(channel, []), id)

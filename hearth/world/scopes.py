@@ -40,6 +40,7 @@ from hearth.core.patch import Change
 from hearth.core.permissions import ALL, GUARDED, P, has_message_access, resolve
 from hearth.world.home import Home
 from hearth.world.limits import count_call
+from hearth.world.recording import record_commit
 from hearth.world.world import World
 
 Params = Mapping[str, int | str]
@@ -54,6 +55,8 @@ class Audit(msgspec.Struct, frozen=True, gc=False):
     options: Mapping[str, str] | None = None
     thread: Channel | None = None
     """The thread that the entry is about, unless the snapshot has it as target or `channel_id`."""
+    id: int = 0
+    """The ID of the entry and of its `ModeratorAction`, if the caller must know it beforehand."""
 
 
 class Scope:
@@ -283,9 +286,9 @@ class InGuild(Scope):
     def require(self, needs: int) -> None:
         if self.permissions & needs != needs:
             raise lacking(needs & ~self.permissions)
-        self._ask_for_factor(needs)
+        self.require_factor(needs)
 
-    def _ask_for_factor(self, needs: int) -> None:
+    def require_factor(self, needs: int) -> None:
         """Raise 60003 if the guild demands a second factor for `needs` and the person has none."""
         guild = self.snapshot.guild
         if (
@@ -319,15 +322,24 @@ class InGuild(Scope):
         audit: Sequence[Audit] = (),
         tell: Sequence[Event] = (),
         beside: Sequence[Noun] = (),
+        hide: Sequence[Noun] = (),
+        recorded: bool = False,
     ) -> None:
-        """Commit a change with its audit entries, and tell everybody. See `World.commit`."""
+        """Commit a change with its audit entries, and tell everybody. See `World.commit`.
+
+        The change is recorded for an undo, unless the caller has `recorded` it in `beside`.
+        """
         entries = [self._entry(each) for each in audit]
+        if entries and not recorded:
+            before, gone = self.home.snapshot or self.snapshot, [*delete, *hide]
+            beside = [*beside, *await record_commit(self.world, before, entries, save, gone)]
         await self.world.commit(
             self.home,
             [*save, *entries],
             delete,
             [*tell, *(AuditLogEntryCreate(entry) for entry in entries)],
             beside,
+            hide,
         )
 
     async def write_audit(self, audit: Audit) -> None:
@@ -339,7 +351,7 @@ class InGuild(Scope):
     def _entry(self, audit: Audit) -> AuditEntry:
         changes = [change for change in audit.changes if change.moved]
         return AuditEntry(
-            id=self.world.make_id(),
+            id=audit.id or self.world.make_id(),
             guild_id=self.guild.id,
             user_id=self.who.user_id or None,
             action_type=audit.action,
@@ -425,7 +437,7 @@ class InChannel(InGuild):
             if self.snapshot.guild is None:
                 raise Refused(NOT_IN_DM)
             raise lacking(needs & ~self.permissions)
-        self._ask_for_factor(needs)
+        self.require_factor(needs)
 
 
 class InMessages(InChannel):

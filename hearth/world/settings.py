@@ -39,5 +39,7 @@ class Settings(Struct, kw_only=True):
     """The contact of the operator for push services: a `mailto:` or `https:` URL."""
     answer_s: int = 3
     """Time that a bot has for its first answer to an interaction."""
+    keep_deleted_s: int = 168 * 3600
+    """Time for which the actions of moderators can be undone."""
     guests_check_voice: bool = True
     """Whether people without an account can test their voice connection."""

@@ -3,6 +3,7 @@
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Iterable, Sequence
+from weakref import WeakValueDictionary
 
 from msgspec import Struct
 
@@ -137,6 +138,8 @@ class World:
         """Held while the key for ID tokens is created."""
         self.spending = asyncio.Lock()
         """Held while a ticket is marked as used, so that it works for one call only."""
+        self.keeping: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
+        """By guild: held while messages move between the log and their kept copies."""
         self.collecting = asyncio.Lock()
         """Held while unused files are deleted, and while a backup needs them."""
 
@@ -339,18 +342,20 @@ class World:
         delete: Sequence[Noun],
         tell: Sequence[Event],
         beside: Sequence[Noun] = (),
+        hide: Sequence[Noun] = (),
     ) -> None:
         """Store a change of a home in one SQL transaction, then publish it with its events.
 
         The caller holds the home's lock. Objects in `beside` are stored in the same transaction,
-        but not published, because no process keeps them in memory.
+        but not published, because no process keeps them in memory. Objects in `hide` are published
+        as deleted, but their rows stay for an undo.
         """
         if not home.busy.turn.locked():
             raise RuntimeError("a commit needs the lock of its home")
         # Shielded: if the caller disappears, memory must still follow the disk.
         refused = await asyncio.shield(
             self.tasks.start(
-                self._commit(home, save, delete, tell, beside), name=f"commit-{home.key}"
+                self._commit(home, save, delete, tell, beside, hide), name=f"commit-{home.key}"
             )
         )
         if refused is not None:
@@ -363,11 +368,13 @@ class World:
         delete: Sequence[Noun],
         tell: Sequence[Event],
         beside: Sequence[Noun],
+        hide: Sequence[Noun],
     ) -> Refused | None:
         try:
             await self.write([*save, *beside], delete)
         except Refused as refused:
             return refused
+        delete = [*delete, *hide]
         tell = with_left_threads(home.snapshot, delete, tell)
         self.publish(home, with_capped_bots(home.snapshot, save, delete), delete, tell)
         return None

@@ -30,6 +30,7 @@ from hearth.core.permissions import P
 from hearth.world.gate import Check, Sent, call
 from hearth.world.world import World
 from tests.actions.house import ANN, BOB, GUILD, HIDDEN, TEXT, House
+from tests.actions.undoing import expire
 from tests.contract.test_blobs import pieces
 from tests.pictures import SECRET, photograph
 from tests.sounds import box, mp4
@@ -200,6 +201,8 @@ async def test_files_are_deleted_with_their_message_and_blobs_later(house: House
     assert await world.blobs.size(file.blob) == 5
     await house.call("delete_channel", ANN, channel_id=TEXT)
     assert await stored(house, kept) == [None]
+    assert await collect_blobs(world) == 0
+    await expire(house)
     assert await collect_blobs(world) == 1
 
 

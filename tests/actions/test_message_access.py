@@ -58,7 +58,7 @@ def test_every_operation_on_messages_has_the_scope_that_checks_access() -> None:
 def test_every_event_about_messages_goes_to_those_with_access() -> None:
     own = {"MESSAGE_ACK", "MESSAGE_REMINDER_DUE"}
     expected = {name for name in EVENTS if name.startswith("MESSAGE_")} - own
-    expected |= {"CHANNEL_PINS_UPDATE", "TYPING_START"}
+    expected |= {"CHANNEL_PINS_UPDATE", "TYPING_START", "MESSAGES_RESTORE"}
     assert {name for name, kind in EVENTS.items() if kind.to == "messages"} == expected
 
 

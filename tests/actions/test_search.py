@@ -18,6 +18,7 @@ from hearth.store.search_fts import FtsSearch
 from hearth.world.upkeep import check
 from tests.actions.house import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, House, overwrite
 from tests.actions.test_attachments import sent
+from tests.actions.undoing import expire
 
 
 @pytest.fixture
@@ -451,6 +452,7 @@ async def test_deleting_a_channel_removes_its_messages_from_the_index(alone: Hou
     await search.catch_up(alone.owner)
     await alone.call("delete_channel", ANN, channel_id=TEXT)
     assert await found(alone) == [kept]
+    await expire(alone)
     assert await search.tidy(alone.owner) == 1
     assert await search.tidy(alone.owner) == 0
     assert alone.owner.search is not None

@@ -10,6 +10,7 @@ from hearth.actions.messages.channel_settings import forget_all_settings
 from hearth.core.errors import INVALID_FORM, UNKNOWN_GUILD, UNKNOWN_USER, USERS_ONLY, Refused
 from hearth.core.wire import timestamp
 from tests.actions.house import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, House
+from tests.actions.undoing import expire
 from tests.harness import until_yes
 
 LATER = "2030-01-01T00:00:00+00:00"
@@ -183,6 +184,7 @@ async def test_settings_of_a_channel_end_with_it(house: House):
         return await channels(ANN) == await channels(BOB) == {HIDDEN}
 
     await house.call("delete_channel", ANN, channel_id=TEXT)
+    await expire(house)
     await until_yes(is_forgotten)
     assert await channels(CAT) == {HIDDEN, lost}
     house.commits.clear()

@@ -10,6 +10,7 @@ from hearth.actions.messages.consumers import attachments, follow, unread
 from hearth.actions.notifications.notifier import Notifier
 from hearth.world.upkeep import check, purge_orphans, trim_journal
 from tests.actions.house import ANN, BOB, CAT, GUILD, MODS, TEXT, House
+from tests.actions.undoing import expire
 
 
 @pytest.fixture
@@ -131,6 +132,7 @@ async def test_purging_a_channel_deletes_its_mentions(house: House):
     await say(house, ANN, f"<@{BOB}>")
     await unread.step(house.owner)
     await house.call("delete_channel", ANN, channel_id=TEXT)
+    await expire(house)
     await purge_orphans(house.owner)
     assert await house.owner.log.channels() == []
     assert await check(house.owner) == []

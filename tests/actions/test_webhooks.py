@@ -26,6 +26,7 @@ from tests.actions.house import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, House
 from tests.actions.test_attachments import follow, sent
 from tests.actions.test_previews import Site, look_up, site
 from tests.actions.test_search import found
+from tests.actions.undoing import expire
 from tests.components import button, codes, link, row
 from tests.conformance.facts import reply_faults
 from tests.harness import until_yes
@@ -187,8 +188,9 @@ async def test_limits_and_the_end_of_a_channel(house: House, hook: Hook) -> None
         await house.call("delete_channel", ANN, channel_id=channel_id)
     house.told()
     assert (await house.snapshot()).webhooks == {}
-    assert await house.owner.directory.guild_of_webhook(hook.id) is None
     await hook.refused(errors.UNKNOWN_WEBHOOK, "execute_webhook", {"content": "x"})
+    await expire(house)
+    assert await house.owner.directory.guild_of_webhook(hook.id) is None
 
 
 async def test_wrong_tokens_do_not_use_up_the_rate_limit(house: House, hook: Hook) -> None:

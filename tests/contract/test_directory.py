@@ -29,6 +29,7 @@ from tests.contract.desks import CHANGED_DESKS, visit
 from tests.contract.events import CHANGED_EVENTS
 from tests.contract.polls import CHANGED_POLLS
 from tests.contract.threads import CHANGED_THREADS, THREADS
+from tests.contract.undos import CHANGED_UNDOS, deleted
 from tests.contract.welcomes import CHANGED_WELCOMES
 from tests.contract.worlds import (
     ANN,
@@ -97,6 +98,7 @@ async def test_saving_a_record_again_replaces_it(world: SqlDirectory) -> None:
         *CHANGED_EVENTS,
         replace(worlds.ban, reason=None),
         replace(worlds.invite, uses=2),
+        *CHANGED_UNDOS,
         *CHANGED_WELCOMES,
         *CHANGED_CASES,
         *CHANGED_THREADS,
@@ -622,7 +624,7 @@ async def test_settings_are_found_by_channel(world: SqlDirectory) -> None:
 
 
 async def test_totals_and_lists(world: SqlDirectory, directory: SqlDirectory) -> None:
-    nouns = [type(each).__name__ for each in WORLD if each not in THREADS]
+    nouns = [type(each).__name__ for each in WORLD if each not in (*THREADS, deleted)]
     totals = await world.totals()
     assert totals.users + totals.bots == nouns.count("User")
     assert totals.bots == len([each for each in WORLD if isinstance(each, User) and each.bot])

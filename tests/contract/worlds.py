@@ -67,6 +67,7 @@ from tests.contract.desks import DESKS, stored_desks
 from tests.contract.events import EVENTS, stored_events
 from tests.contract.polls import POLLS, stored_polls
 from tests.contract.threads import THREADS, stored_threads
+from tests.contract.undos import UNDOS, stored_undos
 from tests.contract.welcomes import WELCOMES, stored_welcomes
 
 GUILD, CATEGORY, CHANNEL, ROLE = 1000, 1001, 1002, 1003
@@ -424,7 +425,7 @@ harvest = Harvest(
     status=3,
     completed_at_ms=1_760_000_000_010,
 )
-ban_sweep = BanSweep(guild_id=GUILD, user_id=BOB, oldest=1, newest=1 << 62)
+ban_sweep = BanSweep(guild_id=GUILD, user_id=BOB, oldest=1, newest=1 << 62, action_id=950)
 
 alert = Alert(key="disk", text="It is full.", remedy="Free it.", raised_at_ms=5, mailed_at_ms=6)
 decision = Decision(
@@ -537,6 +538,7 @@ WORLD: list[Struct] = [
     *ASSETS,
     stored_file,
     upload,
+    *UNDOS,
     *WELCOMES,
     *CASES,
     *THREADS,
@@ -643,6 +645,7 @@ async def everything(directory: Directory) -> list[Struct]:
     found += [await directory.emoji_image(1004), *await directory.bans(GUILD, 10)]
     found += [await directory.asset(asset.path) for asset in ASSETS]
     found += [await directory.upload("xyz"), *await directory.files_of([501])]
+    found += await stored_undos(directory)
     found += [*await directory.invites_of(GUILD), *await stored_welcomes(directory)]
     for private in await directory.private_channels(ANN):
         found += [private.channel, *private.recipients]

@@ -237,6 +237,19 @@ async def a_channel(house: House) -> dict[str, Any]:
     return {"channel_id": await house.channel()}
 
 
+async def a_kick(house: House) -> dict[str, Any]:
+    kicked = house.server.person(f"kicked{next(_claimers)}")
+    house.server.join(house.guild, kicked.name)
+    await house.do("DELETE", f"/guilds/{house.guild}/members/{kicked.id}")
+    return {"json": {"action_type": 20, "user_ids": [kicked.id]}}
+
+
+async def a_deletion(house: House) -> dict[str, Any]:
+    await house.do("DELETE", f"/channels/{await house.channel()}")
+    listed = await house.owner.get(f"/guilds/{house.guild}/actions?limit=1")
+    return {"action_id": listed.body["actions"][0]["id"]}
+
+
 async def a_member_in_a_channel(house: House) -> dict[str, Any]:
     return await a_member(house) | await a_channel(house)
 
@@ -859,6 +872,13 @@ REST: dict[str, Row] = {
     "update_guild_incident_actions": Row(in_guild(200), P.MANAGE_GUILD, {}),
     "get_raid_protection": Row(in_guild(200), P.KICK_MEMBERS),
     "update_raid_protection": Row(in_guild(200), P.MANAGE_GUILD, {}),
+    "list_moderator_actions": Row(in_guild(200), P.VIEW_AUDIT_LOG, query={"limit": "5"}),
+    "undo_moderator_actions": Row(in_guild(200), P.VIEW_AUDIT_LOG, {"user_id": "1"}),
+    "undo_my_actions": Row(in_guild(404, 404) | {"owner": 200}, prepare=a_kick),
+    "erase_moderator_action": Row(
+        in_guild(50013) | {"owner": 204}, P.ADMINISTRATOR, prepare=a_deletion
+    ),
+    "delete_recent_messages": Row(in_guild(200), P.MANAGE_MESSAGES, {"user_id": "1"}),
     "list_raid_queue": Row(in_guild(200), P.KICK_MEMBERS),
     "decide_raid_queue": Row(in_guild(200), P.KICK_MEMBERS, {"action": "kick"}),
     "get_guild_welcome_screen": Row(in_guild(200, 200)),
@@ -1088,6 +1108,9 @@ INTERNAL = {
     "end_temporary_stay",
     "is_connected",
     "sweep_banned",
+    "erase_actions",
+    "finish_restoring",
+    "delete_hidden_messages_of",
     "judge_newcomers",
     "time_out_caught",
     "set_session_presence",

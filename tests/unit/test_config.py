@@ -109,6 +109,7 @@ TEXTS = {
     "refused_domains": "example.org,example.net",
     "by_http": "True",
     "answer_seconds": "10",
+    "keep_deleted_hours": "24",
     "server": "smtp.example.org",
     "port": "2525",
     "tls": "none",

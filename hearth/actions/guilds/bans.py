@@ -3,9 +3,8 @@
 from contextlib import suppress
 
 from hearth.actions.guilds.departing_bots import belongings
-from hearth.actions.messages.consumers.unread import catch_up
-from hearth.actions.messages.messages import delete_messages
-from hearth.actions.messages.reading import readable
+from hearth.actions.messages.keeping import new_action
+from hearth.actions.messages.sweeping import channels_since, sweep_channel
 from hearth.core.commits import Noun
 from hearth.core.errors import (
     MISSING_PERMISSIONS,
@@ -31,14 +30,13 @@ from hearth.core.models.bans import (
     ban_object,
 )
 from hearth.core.models.members import Member
+from hearth.core.models.messages import Message
+from hearth.core.models.undo import ModeratorAction
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.permissions import P, outranks
 from hearth.world.gate import call
 from hearth.world.scopes import Audit, InGuild
 from hearth.world.world import World
-
-PAGE = 100
-"""Number of messages that a sweep reads at a time."""
 
 ON_ITS_WAY_MS = 5000
 """Milliseconds after a ban in which messages that were already on their way are deleted too."""
@@ -76,7 +74,8 @@ async def ban_user_from_guild(here: InGuild, user_id: int, body: BanPut) -> None
     if not await here.world.directory.bans_among(here.guild.id, [user_id]):
         await _add(here, [user_id], sweeps, body.delete_s)
     elif sweeps:
-        await here.world.write(sweeps)
+        action = new_action(here, AuditAction.MEMBER_BAN_ADD, user_id, sweeps[0].action_id)
+        await here.world.write([*sweeps, *([action] if here.who.user_id else [])])
     _start(here, sweeps)
 
 
@@ -131,11 +130,12 @@ async def remove_with_messages(here: InGuild, members: list[Member], *, ban: boo
     if ban:
         await _add(here, user_ids, sweeps, seconds)
     else:
+        kicks = [Audit(AuditAction.MEMBER_KICK, s.user_id, id=s.action_id or 0) for s in sweeps]
         more = await belongings(here, user_ids)
         await here.commit(
             save=more.save,
             delete=[*members, *more.delete],
-            audit=[*(Audit(AuditAction.MEMBER_KICK, each) for each in user_ids), *more.audit],
+            audit=[*kicks, *more.audit],
             tell=[*(GuildMemberRemove(each, kicked=True) for each in members), *more.tell],
             beside=sweeps,
         )
@@ -184,7 +184,11 @@ async def _add(here: InGuild, user_ids: list[int], sweeps: list[BanSweep], delet
             delete.append(member)
             tell.append(GuildMemberRemove(member))
         tell.append(GuildBanAdd(ban))
-    audit = [Audit(AuditAction.MEMBER_BAN_ADD, user_id, options=options) for user_id in user_ids]
+    ids = {each.user_id: each.action_id or 0 for each in sweeps}
+    audit = [
+        Audit(AuditAction.MEMBER_BAN_ADD, user_id, options=options, id=ids.get(user_id, 0))
+        for user_id in user_ids
+    ]
     more = await belongings(here, user_ids)
     await here.commit(
         save=[*bans, *more.save],
@@ -202,7 +206,13 @@ def _sweeps(here: InGuild, user_ids: list[int], seconds: int) -> list[BanSweep]:
     now = here.world.wall_ms()
     oldest, newest = first_id(now - seconds * 1000), first_id(now + ON_ITS_WAY_MS)
     return [
-        BanSweep(guild_id=here.guild.id, user_id=each, oldest=oldest, newest=newest)
+        BanSweep(
+            guild_id=here.guild.id,
+            user_id=each,
+            oldest=oldest,
+            newest=newest,
+            action_id=here.world.make_id() if here.who.user_id else None,
+        )
         for each in user_ids
     ]
 
@@ -232,22 +242,18 @@ async def sweep_banned(here: InGuild) -> None:
 
 async def _sweep(here: InGuild, sweeps: list[BanSweep]) -> None:
     """Delete the messages that the sweeps name, page by page, and then the sweeps."""
-    log, of = here.world.log, {each.user_id: each for each in sweeps}
+    of = {each.user_id: each for each in sweeps}
+    ids = [each.action_id for each in sweeps if each.action_id]
+    actions = {a.id: a for a in await here.world.directory.moderator_actions(here.guild.id, ids)}
+
+    def wanted(message: Message) -> bool:
+        sweep = of.get(message.author_id)
+        return sweep is not None and sweep.oldest <= message.id <= sweep.newest
+
+    def action_of(message: Message) -> ModeratorAction | None:
+        return actions.get(of[message.author_id].action_id or 0)
+
     oldest = min(each.oldest for each in sweeps)
-    await catch_up(here.world)  # The counters of threads tell which of them have new messages.
-    thread_ids = await here.world.directory.thread_ids(here.guild.id, sent_after=oldest - 1)
-    for channel_id in {*here.snapshot.channels, *here.snapshot.threads, *thread_ids}:
-        before = log.last_id(channel_id)
-        before = None if before is None else before + 1
-        while before is not None and before > oldest:
-            page = await log.page(channel_id, PAGE, before=before)
-            messages = [each for each in map(readable, page) if each is not None]
-            gone = [
-                each.id
-                for each in messages
-                if (sweep := of.get(each.author_id)) is not None
-                and sweep.oldest <= each.id <= sweep.newest
-            ]
-            await delete_messages(here, channel_id, gone)
-            before = messages[-1].id if len(page) == PAGE and messages else None
+    for channel_id in await channels_since(here, oldest):
+        await sweep_channel(here, channel_id, oldest, wanted, action_of)
     await here.world.write([], sweeps)

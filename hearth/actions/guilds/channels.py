@@ -9,10 +9,10 @@ from msgspec.structs import replace
 from hearth.actions.guilds.forums import forum_changes, forum_values
 from hearth.actions.messages import private
 from hearth.actions.messages.assets import PICTURE_BODY_BYTES
-from hearth.actions.messages.channel_settings import forget_settings
 from hearth.actions.messages.reach import require_reachable
 from hearth.actions.threads.changes import current_thread, delete_thread, update_thread
 from hearth.core.commits import Noun
+from hearth.core.effects import NAMED_BY_GUILD
 from hearth.core.errors import (
     CANNOT_DELETE_CHANNEL,
     MAX_CHANNELS,
@@ -43,7 +43,7 @@ from hearth.core.models.channels import (
     name_for,
     topic_problems,
 )
-from hearth.core.models.guilds import Snapshot
+from hearth.core.models.guilds import Guild, Snapshot
 from hearth.core.models.private import PrivateChannelObject
 from hearth.core.models.threads import ThreadObject
 from hearth.core.models.webhooks import in_channel
@@ -51,23 +51,12 @@ from hearth.core.operations import operation
 from hearth.core.patch import Change, changes
 from hearth.core.permissions import ALL, P
 from hearth.world.scopes import Audit, InChannel, InGuild, InMessages
-from hearth.world.upkeep import purge
 
 AnyChannel = ChannelObject | ThreadObject | PrivateChannelObject
 
 MOST_CHANNELS = 500
 MOST_CHANNELS_PER_CATEGORY = 50
 MOST_OVERWRITES = 1000
-
-NAMED_BY_GUILD = (
-    "system_channel_id",
-    "afk_channel_id",
-    "widget_channel_id",
-    "rules_channel_id",
-    "public_updates_channel_id",
-    "safety_alerts_channel_id",
-)
-"""Fields of a guild that contain a channel ID."""
 
 AUDITED = (
     "name",
@@ -139,7 +128,7 @@ async def create_guild_channel(here: InGuild, body: ChannelCreate) -> ChannelObj
     channel = Channel(id=here.world.make_id(), guild_id=here.guild.id, **values)
     await here.commit(
         save=[channel],
-        audit=[Audit(AuditAction.CHANNEL_CREATE, channel.id, _shown(None, channel))],
+        audit=[existence_audit(None, channel)],
     )
     return channel_object(channel, None)
 
@@ -185,7 +174,8 @@ async def update_channel(here: InChannel, body: ChannelPatch) -> AnyChannel:
 async def delete_channel(here: InChannel) -> AnyChannel:
     """Delete a channel with MANAGE_CHANNELS or a thread, close a DM, or leave a group DM.
 
-    The channels of a deleted category stay, without a category.
+    The channels of a deleted category stay, without a category. A deleted channel can be restored
+    until its time is over.
     """
     if here.snapshot.guild is None:
         return await private.leave_private_channel(here)
@@ -193,13 +183,9 @@ async def delete_channel(here: InChannel) -> AnyChannel:
         return await delete_thread(here)
     here.require(P.MANAGE_CHANNELS)
     channel = here.channel
-    if "COMMUNITY" in here.guild.features and channel.id in (
-        here.guild.rules_channel_id,
-        here.guild.public_updates_channel_id,
-    ):
+    if is_needed(here.guild, channel.id):
         raise Refused(CANNOT_DELETE_CHANNEL)
     save: list[Noun] = []
-    delete: list[Noun] = [channel]
     tell: list[Event] = []
     named = {name: None for name in NAMED_BY_GUILD if getattr(here.guild, name) == channel.id}
     if named:
@@ -210,18 +196,19 @@ async def delete_channel(here: InChannel) -> AnyChannel:
             freed = replace(child, parent_id=None)
             save.append(freed)
             tell.append(ChannelUpdate(freed))
-    delete += in_channel(here.snapshot.webhooks.values(), channel.id)
-    thread_ids = await here.world.directory.thread_ids(here.guild.id, channel.id)
     await here.commit(
         save=save,
-        delete=delete,
-        audit=[Audit(AuditAction.CHANNEL_DELETE, channel.id, _shown(channel, None))],
+        hide=[channel, *in_channel(here.snapshot.webhooks.values(), channel.id)],
+        audit=[existence_audit(channel, None)],
         tell=tell,
     )
-    shown = _object(here, channel)
-    purge(here.world, [channel.id, *thread_ids])
-    forget_settings(here.world, None if thread_ids else channel.id)
-    return shown
+    return _object(here, channel)
+
+
+def is_needed(guild: Guild, channel_id: int) -> bool:
+    """Return whether a guild with the feature COMMUNITY cannot do without a channel."""
+    needed = guild.rules_channel_id, guild.public_updates_channel_id
+    return "COMMUNITY" in guild.features and channel_id in needed
 
 
 @operation(
@@ -323,6 +310,11 @@ def _effective(channel: Channel) -> frozenset[Overwrite]:
 def may_overwrite(here: InGuild, channel: Channel, after: Sequence[Overwrite]) -> None:
     """Raise 50013 unless the caller may give a channel these overwrites."""
     _may_overwrite(here, _givable(here, channel), channel.overwrites, after)
+
+
+def may_give(here: InGuild, channel: Channel, permissions: int) -> bool:
+    """Return whether the caller may allow and deny these permissions in a channel."""
+    return not permissions & ~_givable(here, channel)
 
 
 def _known(overwrites: Sequence[Overwrite]) -> tuple[Overwrite, ...]:
@@ -428,6 +420,14 @@ def _shown(before: Channel | None, after: Channel | None) -> list[Change]:
 
 def _text(key: str, value: Any) -> Any:
     return str(value) if key == "parent_id" and value is not None else value
+
+
+def existence_audit(before: Channel | None, after: Channel | None) -> Audit:
+    """Return the audit entry for a channel that is created or deleted."""
+    channel = before or after
+    assert channel is not None
+    action = AuditAction.CHANNEL_DELETE if before else AuditAction.CHANNEL_CREATE
+    return Audit(action, channel.id, _shown(before, after))
 
 
 def update_audits(before: Channel, after: Channel) -> list[Audit]:

@@ -56,7 +56,8 @@ async def belongings(here: InGuild, user_ids: Iterable[int]) -> Belongings:
             found.audit.append(integration_audit(AuditAction.INTEGRATION_DELETE, application))
             found.tell.append(IntegrationDelete(application.id))
             webhooks = [w for w in snapshot.webhooks.values() if w.application_id == application.id]
-            found.delete += webhooks
+            hidden = await here.world.directory.hidden_webhooks(here.guild.id)
+            found.delete += [*webhooks, *(w for w in hidden if w.application_id == application.id)]
             found.tell += map(WebhooksUpdate, {each.channel_id for each in webhooks})
         if bot_id not in snapshot.members:  # For members, each process tells its own sessions.
             found.tell.append(CommandIndexUpdate())

@@ -32,6 +32,7 @@ from hearth.core.models.guilds import (
 )
 from hearth.core.models.members import Member
 from hearth.core.models.roles import Role
+from hearth.core.models.undo import KeptMember
 from hearth.core.operations import operation
 from hearth.core.patch import Change, changes
 from hearth.core.permissions import ALL, EVERYONE, P
@@ -213,7 +214,10 @@ async def leave_guild(here: Leaving) -> None:
         raise Refused(INVALID_GUILD)
     more = await belongings(here, [member.user_id])
     tell = [GuildMemberRemove(member), *more.tell]
-    await here.commit(save=more.save, delete=[member, *more.delete], audit=more.audit, tell=tell)
+    # After this, no undo of an earlier kick brings the member back.
+    kept = KeptMember(action_id=0, guild_id=member.guild_id, user_id=member.user_id)
+    delete = [member, kept, *more.delete]
+    await here.commit(save=more.save, delete=delete, audit=more.audit, tell=tell)
 
 
 async def _delete(here: InGuild) -> None:
@@ -221,6 +225,7 @@ async def _delete(here: InGuild) -> None:
     if here.member is not None and here.member.user_id != guild.owner_id:
         raise Refused(MISSING_PERMISSIONS)
     channels = [*here.snapshot.channels, *await here.world.directory.thread_ids(guild.id)]
+    channels += [each.id for _, each in await here.world.directory.deleted_channels(guild.id)]
     # SQL deletes everything that belongs to the guild. The messages follow in the background; after
     # a crash, the next start continues.
     await here.commit(delete=[guild])

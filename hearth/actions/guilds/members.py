@@ -95,7 +95,7 @@ async def update_guild_member(here: InGuild, user_id: int, body: MemberPatch) ->
     after = await screen_profile(here, after, renamed=after.nick != member.nick)
     if after != member:
         audit: list[Audit] = []
-        shown = _shown(member, after)
+        shown = shown_changes(member, after)
         if shown:
             audit.append(Audit(AuditAction.MEMBER_UPDATE, user_id, shown))
         if given or taken:
@@ -147,7 +147,8 @@ def _must_outrank(here: InGuild, member: Member) -> None:
         raise Refused(MISSING_PERMISSIONS)
 
 
-def _shown(before: Member, after: Member) -> list[Change]:
+def shown_changes(before: Member, after: Member) -> list[Change]:
+    """Return the differences between two states of a member for the audit log."""
     shown = changes(before, after, ("nick", "flags", "mute", "deaf"))
     old, new = before.communication_disabled_until_ms, after.communication_disabled_until_ms
     shown.append(
@@ -206,7 +207,7 @@ async def _change_myself(
     after = replace(member, **values)
     after = await screen_profile(here, after, renamed=after.nick != member.nick)
     if after != member:
-        shown = _shown(member, after)
+        shown = shown_changes(member, after)
         audit = [Audit(AuditAction.MEMBER_UPDATE, member.user_id, shown)] if shown else []
         tell = [GuildMemberUpdate(after)]
         names, oldest = await former_names(here, member.user_id, [member.nick], [after.nick])

@@ -15,6 +15,7 @@ from hearth.actions.messages.automod import flag_message, screen_message
 from hearth.actions.messages.components import require_bot
 from hearth.actions.messages.forwards import compose_forward
 from hearth.actions.messages.in_threads import before_message, require_unlocked
+from hearth.actions.messages.keeping import deletion, erase_copies, keeping
 from hearth.actions.messages.new_polls import compose_poll, edited_poll, note_end
 from hearth.actions.messages.newcomers import count_message
 from hearth.actions.messages.reach import open_for_all, require_reachable
@@ -23,7 +24,6 @@ from hearth.actions.messages.reading import (
     all_readable,
     load_named,
     message_of,
-    messages_of,
     page,
     readable,
     reads_content,
@@ -37,7 +37,6 @@ from hearth.core.components.messages import asked_text, with_components
 from hearth.core.errors import (
     EMPTY_MESSAGE,
     INVALID_MESSAGE_TYPE,
-    MESSAGE_TOO_OLD,
     NO_REPLY_WITHOUT_HISTORY,
     NOT_A_TEXT_CHANNEL,
     NOT_THE_AUTHOR,
@@ -55,7 +54,6 @@ from hearth.core.events.messages import (
     MessageDeleteBulk,
     MessageUpdate,
 )
-from hearth.core.ids import created_ms
 from hearth.core.limits import Rate
 from hearth.core.mentions import Mentions, allowed, find
 from hearth.core.models.attachments import Attachment
@@ -70,7 +68,6 @@ from hearth.core.models.messages import (
     UNKNOWN_REFERENCE,
     WRITTEN,
     AllowedMentions,
-    BulkDelete,
     Message,
     MessageEdit,
     MessageFields,
@@ -92,9 +89,6 @@ from hearth.core.record import encode
 from hearth.world.scopes import Audit, InChannel, InGuild, InMessages
 
 logger = logging.getLogger(__name__)
-
-BULK_MS = 14 * 24 * 3_600_000
-"""Maximum age for bulk deletion. Older messages must be deleted one by one."""
 
 SETTABLE_FLAGS = (
     MessageFlag.SUPPRESS_EMBEDS | MessageFlag.SUPPRESS_NOTIFICATIONS | MessageFlag.IS_VOICE_MESSAGE
@@ -397,14 +391,27 @@ async def send_edit(here: InChannel, before: Message, after: Message) -> Message
     rate=Rate(5, per=1),
 )
 async def delete_message(here: InMessages, message_id: int) -> None:
-    """Delete your own message, or any message with MANAGE_MESSAGES."""
+    """Delete your own message, or any message with MANAGE_MESSAGES.
+
+    Messages of others are kept for an undo. Deleting your own also erases a kept copy.
+    """
+    gone = here.world.log.get(here.channel.id, message_id) is None
+    if gone and await erase_copies(here, message_id) and here.member is None:
+        return  # The operator learns of the success. For authors, the message was gone already.
     message = message_of(here, message_id)
     if message.type in LASTING:
         raise Refused(SYSTEM_MESSAGE)
     own = message.author_id == here.who.user_id
     if not own:
         here.require(P.MANAGE_MESSAGES)
-    await remove_message(here, message)
+    action_of = deletion(here, AuditAction.MESSAGE_DELETE, message.author_id)
+    async with keeping(here, [message], action_of) as doomed:
+        if not doomed:
+            raise Refused(UNKNOWN_MESSAGE)
+        await remove_message(here, doomed[0])
+    if own and here.snapshot.guild is not None:
+        # A crash can leave a copy of a message that is still there.
+        here.world.tasks.start(erase_copies(here, message_id), name="erase-copies")
     if not own and here.snapshot.guild is not None:
         options = {"channel_id": str(here.channel.id), "count": "1"}
         await here.write_audit(
@@ -417,33 +424,6 @@ async def remove_message(here: InChannel, message: Message) -> None:
     entry = Entry(Kind.DELETE, message.channel_id, message.id, None)
     await post_change(here, entry, MessageDelete(message.channel_id, message.id))
     await delete_files(here.world, message.attachments)
-
-
-@operation(
-    "POST",
-    "/channels/{channel_id}/messages/bulk-delete",
-    needs=P.MANAGE_MESSAGES,
-    rate=Rate(5, per=5),
-)
-async def bulk_delete_messages(here: InMessages, body: BulkDelete) -> None:
-    """Delete 2 to 100 messages of the last two weeks. Missing messages are ignored."""
-    world = here.world
-    oldest_ms = world.wall_ms() - BULK_MS
-    if any(created_ms(message_id) < oldest_ms for message_id in body.messages):
-        raise Refused(MESSAGE_TOO_OLD)
-    found = messages_of(here, body.messages)
-    if any(message.type in LASTING for message in found):
-        raise Refused(SYSTEM_MESSAGE)
-    # Shielded, because readers must hear of deleted messages even if the caller disconnects.
-    ids = [each.id for each in found]
-    task = world.tasks.start(delete_messages(here, here.channel.id, ids), name="bulk-delete")
-    gone = await asyncio.shield(task)
-    await delete_files(world, [a for each in found if each.id in gone for a in each.attachments])
-    if gone:
-        options = {"count": str(len(gone))}
-        await here.write_audit(
-            Audit(AuditAction.MESSAGE_BULK_DELETE, here.channel.id, options=options)
-        )
 
 
 async def delete_messages(here: InGuild, channel_id: int, message_ids: list[int]) -> list[int]:

@@ -54,6 +54,9 @@ PATH = "/channels/{channel_id}/polls/{message_id}"
 LOOK_S = 30.0
 """Maximum pause between two looks for polls to end. No poll is open for less than an hour."""
 
+KEPT_MS = 600_000
+"""Time after which a deleted poll that can be restored is tried again."""
+
 AT_ONCE = 100
 """Maximum polls that one look ends."""
 
@@ -233,5 +236,9 @@ async def end_due_polls(world: World) -> float:
         except Refused as refused:
             if refused.error.status >= 500:
                 raise
-            await world.write([], [poll])  # The poll was deleted, or never posted.
+            kept = await world.directory.kept_copies(poll.message_id)
+            if kept or await world.directory.is_deleted(poll.channel_id):
+                await world.write([replace(poll, ends_at_ms=world.wall_ms() + KEPT_MS)])
+            else:
+                await world.write([], [poll])  # The poll was deleted, or never posted.
     return 0 if len(polls) == AT_ONCE else LOOK_S

@@ -5,9 +5,7 @@ from contextlib import suppress
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.actions.guilds.bans import PAGE
-from hearth.actions.messages.messages import delete_messages
-from hearth.actions.messages.reading import readable
+from hearth.actions.messages.sweeping import PAGE, sweep_channel
 from hearth.actions.operator.admin import UserNamed, find_user
 from hearth.actions.operator.exports import forget_export
 from hearth.actions.operator.operator_log import write_down
@@ -37,7 +35,7 @@ from hearth.core.models.users import Credential, User
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
 from hearth.world.gate import call
 from hearth.world.home import Home
-from hearth.world.scopes import AsOperator, AsPerson, InChannel, OfUser
+from hearth.world.scopes import AsOperator, AsPerson, InChannel, InGuild, OfUser
 from hearth.world.world import World
 
 
@@ -113,10 +111,17 @@ async def delete_user(here: AsOperator, body: UserDelete) -> None:
     if not body.purge or user.username != _nameless(user.id):
         await call(world, OPERATIONS["erase_user"], SYSTEM, {"user_id": user.id})
     if body.purge:
+        while kept := await world.directory.kept_messages_by(user.id, 0, PAGE):
+            await world.write([], kept)
         for channel_id in await world.log.channels():
-            at = {"channel_id": channel_id, "user_id": user.id}
+            name, at = "delete_messages_of", {"channel_id": channel_id, "user_id": user.id}
+            if await world.directory.is_deleted(channel_id):
+                name, at["guild_id"] = (
+                    "delete_hidden_messages_of",
+                    await world.home_of(channel_id) or 0,
+                )
             try:
-                await call(world, OPERATIONS["delete_messages_of"], SYSTEM, at)
+                await call(world, OPERATIONS[name], SYSTEM, at)
             except Refused as refused:  # A channel that is gone meanwhile.
                 if refused.error.code == STORAGE_FULL.code:
                     raise
@@ -131,17 +136,20 @@ async def erase_user(here: OfUser) -> None:
 @operation()
 async def delete_messages_of(here: InChannel) -> None:
     """Delete a user's messages in a channel, a page at a time."""
+    await _delete_messages(here)
+
+
+@operation()
+async def delete_hidden_messages_of(here: InGuild) -> None:
+    """Delete a user's messages in a deleted channel, so that no undo brings them back."""
+    await _delete_messages(here)
+
+
+async def _delete_messages(here: InGuild) -> None:
     if here.who.kind != "system":
         raise Refused(UNAUTHORIZED)
-    log, channel_id, author = here.world.log, here.channel.id, int(here.params["user_id"])
-    last = log.last_id(channel_id)
-    before = None if last is None else last + 1
-    while before is not None:
-        page = await log.page(channel_id, PAGE, before=before)
-        messages = [each for each in map(readable, page) if each is not None]
-        own = [each.id for each in messages if each.author_id == author]
-        await delete_messages(here, channel_id, own)
-        before = messages[-1].id if len(page) == PAGE and messages else None
+    channel_id, author = int(here.params["channel_id"]), int(here.params["user_id"])
+    await sweep_channel(here, channel_id, 0, lambda each: each.author_id == author, lambda _: None)
 
 
 # Steps of a deletion

@@ -72,6 +72,7 @@ channels.json       the channels with your messages; without a name if you canno
 pictures/           your avatar and banner, those that you have in guilds, and your groups' icons
 messages.jsonl      your messages, one in each line, also from places that you have left
 files/ID/NAME       the files that you sent; ID is the attachment's id in messages.jsonl
+deleted.json        IDs of your messages that moderators deleted, while they can be restored
 missing_files.txt   files that the server has lost, if there are any
 
 Passwords, tokens and secrets are kept only as hashes or sealed, and are not here.
@@ -161,7 +162,21 @@ async def _kept(world: World, user_id: int) -> dict[str, Any]:
             thread_member_object(each) for each in await directory.thread_memberships(user_id)
         ],
         "dms": await _dms(world, user_id),
+        "deleted": await _deleted(world, user_id),
     }
+
+
+async def _deleted(world: World, user_id: int) -> list[dict[str, str]]:
+    """Return a person's messages that are kept for an undo. Their content stays hidden."""
+    found: list[dict[str, str]] = []
+    after = 0
+    while page := await world.directory.kept_messages_by(user_id, after, PAGE):
+        after = page[-1].id
+        for each in page:
+            erased_ms = created_ms(each.action_id) + world.settings.keep_deleted_s * 1000
+            ids = {"id": str(each.id), "channel_id": str(each.channel_id)}
+            found.append({**ids, "erased_at": timestamp(erased_ms)})
+    return found
 
 
 async def _guild(world: World, guild_id: int, user_id: int) -> dict[str, Any] | None:
@@ -223,8 +238,8 @@ async def _messages(world: World, archive: Archive, user: User) -> dict[int, "ar
     await archive.write(MESSAGES, b"")
     wrote: dict[int, array[int]] = {}
     for channel_id in await world.log.channels():
-        if await world.home_of(channel_id) is None:
-            continue  # A deleted channel, whose messages are being deleted.
+        if await world.home_of(channel_id) is None or await world.directory.is_deleted(channel_id):
+            continue  # A deleted channel, whose messages are hidden or being erased.
         after: int | None = 0
         while after is not None:
             page = await world.log.page(channel_id, PAGE, after=after)

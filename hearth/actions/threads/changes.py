@@ -7,7 +7,6 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from hearth.actions.messages.automod import screen_title
-from hearth.actions.messages.channel_settings import forget_settings
 from hearth.actions.messages.consumers.unread import update_counters
 from hearth.actions.messages.in_threads import archived, room_for_one
 from hearth.actions.messages.reading import load_named, readable, referenced_by
@@ -23,7 +22,6 @@ from hearth.core.permissions import P
 from hearth.core.ports.message_log import Entry, Kind, Missing
 from hearth.core.record import encode
 from hearth.world.scopes import Audit, InChannel, InGuild
-from hearth.world.upkeep import purge
 
 AUDITED = (
     "name",
@@ -112,17 +110,15 @@ def _may_change(here: InChannel, thread: Channel, values: dict[str, Any]) -> Non
 
 
 async def delete_thread(here: InChannel) -> ThreadObject:
-    """Delete a thread with its messages. The message that it started from stays."""
+    """Delete a thread, which can be restored for a time. The message that it started from stays."""
     here.require(P.MANAGE_THREADS)
     thread = here.thread
     channel, shown = thread.channel, shown_thread(here.home, thread)
     await here.commit(
-        delete=[channel],
+        hide=[channel],
         audit=[thread_audit(channel, None)],
         tell=[ThreadDelete(channel.id, channel, tuple(thread.members.values()))],
     )
-    purge(here.world, [channel.id])
-    forget_settings(here.world, channel.id)
     with suppress(Refused):  # The disk is full. A flag without a thread does no harm.
         await mark_message(here, channel.parent_id or 0, channel.id, has_thread=False)
     return shown

@@ -2,21 +2,17 @@
 
 import asyncio
 
-from hearth.actions.messages.attachments import delete_files
-from hearth.actions.messages.messages import delete_messages
-from hearth.actions.messages.reading import all_readable
+from hearth.actions.messages.keeping import deletion
+from hearth.actions.messages.sweeping import sweep_channel
 from hearth.actions.webhooks.scopes import OfWebhook
 from hearth.core.errors import MISSING_ACCESS, Refused
-from hearth.core.ids import created_ms
+from hearth.core.ids import first_id
 from hearth.core.limits import Rate
 from hearth.core.models.audit import AuditAction
 from hearth.core.models.webhooks import WebhookCleanup, WebhookCleanupObject
 from hearth.core.operations import operation
 from hearth.core.permissions import P
 from hearth.world.scopes import Audit
-
-PAGE = 100
-"""Messages that are read at a time. One event names at most as many deleted ones."""
 
 
 @operation(
@@ -42,17 +38,12 @@ async def bulk_delete_webhook_messages(
 
 async def _delete_since(here: OfWebhook, oldest_ms: int) -> int | Refused:
     """Return the number of deleted messages, or the reason why the deletion stopped."""
-    world, channel_id = here.world, here.channel.id
-    before, count = None, 0
+    channel_id, oldest = here.channel.id, first_id(oldest_ms)
+    action_of = deletion(here, AuditAction.MESSAGE_BULK_DELETE, channel_id)
     try:
-        while page := all_readable(await world.log.page(channel_id, PAGE, before=before)):
-            recent = [each for each in page if created_ms(each.id) >= oldest_ms]
-            own = [each for each in recent if each.author_id == here.webhook.id]
-            count += len(await delete_messages(here, channel_id, [each.id for each in own]))
-            await delete_files(world, [file for each in own for file in each.attachments])
-            if len(recent) < len(page):
-                break
-            before = page[-1].id
+        count = await sweep_channel(
+            here, channel_id, oldest, lambda each: each.author_id == here.webhook.id, action_of
+        )
         if count:
             options = {"count": str(count)}
             await here.write_audit(

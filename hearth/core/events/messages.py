@@ -4,7 +4,7 @@ from typing import Any
 
 from msgspec import UNSET, UnsetType
 
-from hearth.core.events.base import Context, Event, Intent, event, of_guild
+from hearth.core.events.base import PEOPLE, Context, Event, Intent, event, of_guild
 from hearth.core.events.threads import shown_thread
 from hearth.core.models.members import Member, member_object
 from hearth.core.models.messages import (
@@ -252,6 +252,11 @@ class MessageDeleteBulk(Event):
             "channel_id": str(self.channel),
             **of_guild(at),
         }
+
+
+@event("MESSAGES_RESTORE", intent=PEOPLE, to="messages")
+class MessagesRestore(MessageDeleteBulk):
+    """Deleted messages are back. Bots get no event, because they would run commands again."""
 
 
 @event("CHANNEL_PINS_UPDATE", intent=Intent.GUILDS, direct=Intent.DIRECT_MESSAGES, to="messages")

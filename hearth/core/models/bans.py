@@ -23,12 +23,16 @@ class Ban(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class BanSweep(Struct, frozen=True, gc=False, kw_only=True):
-    """A running deletion of a banned user's messages, with IDs from `oldest` to `newest`."""
+    """A running deletion of a banned user's messages, with IDs from `oldest` to `newest`.
+
+    The `ModeratorAction` with `action_id` keeps the messages. Without one, they are erased.
+    """
 
     guild_id: int
     user_id: int
     oldest: int
     newest: int
+    action_id: int | None = None
 
 
 class BanObject(Struct, gc=False, kw_only=True):

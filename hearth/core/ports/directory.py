@@ -29,6 +29,7 @@ from hearth.core.ports.saved import Saved
 from hearth.core.ports.scheduled import Scheduled
 from hearth.core.ports.sign_in import SignIn
 from hearth.core.ports.threads import Threads
+from hearth.core.ports.undo import Undoing
 from hearth.core.ports.unread import Unread
 from hearth.core.ports.webhooks import Webhooks
 from hearth.core.ports.welcome import Welcomes
@@ -55,6 +56,7 @@ class Directory(
     Scheduled,
     SignIn,
     Threads,
+    Undoing,
     Unread,
     Webhooks,
     Welcomes,

@@ -25,6 +25,8 @@ class Kind(IntEnum):
     CLEAR = 5
     PIN = 6
     UNPIN = 7
+    RESTORE = 8
+    """Like CREATE, for a message that was deleted. It is not new, so nobody is notified."""
 
 
 REMOVALS = frozenset({Kind.DELETE, Kind.UNMARK, Kind.CLEAR, Kind.UNPIN})
@@ -34,9 +36,9 @@ REMOVALS = frozenset({Kind.DELETE, Kind.UNMARK, Kind.CLEAR, Kind.UNPIN})
 class Entry(Struct, gc=False):
     """One change to the message log.
 
-    `value` is the record of a message, for CREATE and UPDATE only. With a CREATE, `nonce` is a key
-    that finds the message's ID for ten minutes. `note` belongs to the caller and comes back
-    unchanged.
+    `value` is the record of a message, for CREATE, RESTORE and UPDATE only. With a CREATE, `nonce`
+    is a key that finds the message's ID for ten minutes. `note` belongs to the caller and comes
+    back unchanged.
 
     `name` identifies a mark and has 2 to 100 bytes. Its first byte is its family, such as all
     reactions. A CLEAR with one byte removes the whole family. The first mark of a name also stores

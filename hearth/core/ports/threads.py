@@ -9,7 +9,9 @@ from hearth.core.models.threads import Thread, ThreadCount, ThreadFilter, Thread
 class Threads(Protocol):
     """Active and archived threads. Snapshots have the active ones."""
 
-    async def threads(self, guild_id: int, thread_ids: Iterable[int]) -> list[Thread]:
+    async def threads(
+        self, guild_id: int, thread_ids: Iterable[int], *, deleted: bool = False
+    ) -> list[Thread]:
         """Return those of a guild's threads that have these IDs, by ID."""
         ...
 

@@ -8,6 +8,8 @@ from itertools import islice
 import msgspec
 from msgspec import Struct
 
+from hearth.core.commits import Commit
+from hearth.core.models.channels import Channel
 from hearth.core.ports.message_log import Entry, MessageLog
 from hearth.core.ports.message_log import Kind as Change
 from hearth.net.cluster.heads import Head, head_of
@@ -47,6 +49,16 @@ class Feed(OwnerBus):
         self._kept: deque[tuple[float, Kind, bytes]] = deque()
         self._kept_bytes = 0
         self._batch: Logged | None = None
+        self.log: MessageLog | None = None
+
+    def publish(self, commit: Commit) -> None:
+        """Send the heads of saved channels first. A restored one has messages already."""
+        if commit.save and self.log is not None and self._batch is None:
+            heads = [head_of(self.log, each.id) for each in commit.save if type(each) is Channel]
+            if heads:
+                logged = Logged(self.position.row, heads, [])
+                self._send(Kind.LOGGED, msgspec.msgpack.encode(logged), 0.0)
+        super().publish(commit)
 
     def begin_batch(
         self, log: MessageLog, results: Sequence[tuple[Entry, Exception | None]]

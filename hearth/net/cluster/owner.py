@@ -87,6 +87,7 @@ class ClusterOwner(Owner):
         super().__init__(world, gateway, path, count=count, metrics=metrics, unready=unready)
         assert isinstance(world.bus, Feed)
         feed = self._feed = world.bus
+        feed.log = world.log
         self._address, self._migrations = address, migrations
         self._first_row = feed.position.row = world.log.last_row()
         self._began = world.clock.now()

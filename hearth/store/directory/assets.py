@@ -9,7 +9,7 @@ from hearth.store.sql.database import Connection
 
 ASSETS = Table(Asset, "assets", ["path"])
 
-HOLDERS = (("assets", "blob"), ("attachments", "blob"), ("uploads", "blob"))
+HOLDERS = (("assets", "blob"), ("attachments", "blob"), ("uploads", "blob"), ("kept_blobs", "blob"))
 """Every table and column that refers to a blob."""
 
 

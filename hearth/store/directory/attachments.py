@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 
 from hearth.core.models.attachments import PendingUpload, StoredFile
+from hearth.store.directory.channels import hidden
 from hearth.store.directory.queries import Queries
 from hearth.store.directory.tables import Table
 from hearth.store.sql.database import Connection
@@ -15,7 +16,9 @@ class AttachmentQueries(Queries):
     """Reads of attachments and uploads."""
 
     async def file(self, id: int) -> StoredFile | None:
-        return await self._one(ATTACHMENTS, "id = ?", id)
+        return await self._one(
+            ATTACHMENTS, f"id = ? AND NOT {hidden('attachments.channel_id')}", id
+        )
 
     async def files_of(self, message_ids: Iterable[int]) -> list[StoredFile]:
         wanted = list(message_ids)

@@ -11,6 +11,17 @@ from hearth.store.sql.database import Connection
 
 IS_THREAD = "type BETWEEN 10 AND 12"
 
+IS_DELETED = "EXISTS (SELECT 1 FROM deleted_channels WHERE channel_id = channels.id)"
+"""The condition that a row of `channels` is deleted and kept (`DeletedChannel`)."""
+
+
+def hidden(column: str) -> str:
+    """Return the condition that the channel in `column`, or its parent, is deleted and kept."""
+    return (
+        "EXISTS (SELECT 1 FROM channels h JOIN deleted_channels d"  # noqa: S608
+        f" ON d.channel_id IN (h.id, h.parent_id) WHERE h.id = {column})"
+    )
+
 
 class _Channels(Table[Channel]):
     """The table of channels. A deleted channel takes its threads along."""

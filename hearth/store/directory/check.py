@@ -109,6 +109,8 @@ def _parents(connection: Connection) -> list[str]:
     source = (
         "FROM channels c LEFT JOIN channels p ON p.id = c.parent_id"
         " WHERE c.parent_id IS NOT NULL AND (p.id IS NULL OR p.guild_id <> c.guild_id)"
+        # The category of a deleted channel may be erased before the channel.
+        " AND c.id NOT IN (SELECT channel_id FROM deleted_channels)"
         " ORDER BY c.id"
     )
     return [

@@ -43,6 +43,7 @@ from hearth.store.directory.social import SocialQueries
 from hearth.store.directory.stickers import StickerQueries
 from hearth.store.directory.templates import TemplateQueries
 from hearth.store.directory.threads import ThreadQueries
+from hearth.store.directory.undo import UndoQueries
 from hearth.store.directory.users import UserQueries
 from hearth.store.directory.webhooks import WebhookQueries
 from hearth.store.directory.welcome import WelcomeQueries
@@ -86,6 +87,7 @@ class SqlDirectory(
     StickerQueries,
     ThreadQueries,
     TemplateQueries,
+    UndoQueries,
     UserQueries,
     WebhookQueries,
     WelcomeQueries,

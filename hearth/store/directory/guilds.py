@@ -9,7 +9,7 @@ from hearth.core.models.roles import Role
 from hearth.core.models.sounds import Sound
 from hearth.core.models.stickers import Sticker
 from hearth.store.directory.automod import AUTOMOD_RULES
-from hearth.store.directory.channels import CHANNELS
+from hearth.store.directory.channels import CHANNELS, IS_DELETED
 from hearth.store.directory.emojis import EMOJIS
 from hearth.store.directory.members import of_guild
 from hearth.store.directory.oauth import INTEGRATIONS
@@ -41,7 +41,8 @@ def snapshot(connection: Connection, guild_id: int) -> Snapshot | None:
     members, users = of_guild(connection, guild_id)
     webhooks = WEBHOOKS.few(connection, "WHERE guild_id = ? ORDER BY id", (guild_id,))
     integrations = INTEGRATIONS.few(connection, "WHERE guild_id = ? ORDER BY bot_id", (guild_id,))
-    rows = CHANNELS.many(connection, "WHERE guild_id = ? AND archived = 0 ORDER BY id", (guild_id,))
+    rest = f"WHERE guild_id = ? AND archived = 0 AND NOT {IS_DELETED} ORDER BY id"
+    rows = CHANNELS.many(connection, rest, (guild_id,))
     channels = {row.id: row for row in rows if not row.is_thread}
     active = [row for row in rows if row.is_thread and row.parent_id in channels]
     return Snapshot(
@@ -58,7 +59,7 @@ def snapshot(connection: Connection, guild_id: int) -> Snapshot | None:
         automod_rules=parts(AUTOMOD_RULES),
         sounds=parts(SOUNDS),
         scheduled_events=open_events(connection, guild_id),
-        webhooks={each.id: each for each in webhooks},
+        webhooks={each.id: each for each in webhooks if each.channel_id in channels},
     )
 
 

@@ -2,6 +2,7 @@
 
 from hearth.core.models.operators import Alert, OperatorEntry
 from hearth.core.ports.overview import AccountLine, GuildLine, OperatorLine, Totals
+from hearth.store.directory.channels import IS_DELETED, hidden
 from hearth.store.directory.queries import Queries
 from hearth.store.directory.tables import Table
 
@@ -14,7 +15,7 @@ _TOTALS = ", ".join(
         "count(*) FROM users WHERE bot = 0",
         "count(*) FROM users WHERE bot = 1",
         "count(*) FROM guilds",
-        "count(*) FROM channels WHERE type NOT BETWEEN 10 AND 12",
+        f"count(*) FROM channels WHERE type NOT BETWEEN 10 AND 12 AND NOT {IS_DELETED}",
         "count(*) FROM members",
         "count(*) FROM invites",
         "count(*) FROM bans",
@@ -51,8 +52,8 @@ class OverviewQueries(Queries):
             "g.name",
             "g.owner_id",
             "(SELECT count(*) FROM members m WHERE m.guild_id = g.id)",
-            "(SELECT count(*) FROM channels c WHERE c.guild_id = g.id AND c.archived = 0"
-            " AND c.type NOT BETWEEN 10 AND 12)",
+            "(SELECT count(*) FROM channels c WHERE c.guild_id = g.id AND c.archived = 0"  # noqa: S608
+            f" AND c.type NOT BETWEEN 10 AND 12 AND NOT {hidden('c.id')})",
             f"(SELECT count(*) {_FILES})",
             f"(SELECT coalesce(sum(a.size), 0) {_FILES})",
         ]

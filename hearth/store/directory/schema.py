@@ -62,6 +62,7 @@ from hearth.store.directory.stickers import STICKERS
 from hearth.store.directory.tables import Table
 from hearth.store.directory.templates import TEMPLATES
 from hearth.store.directory.threads import THREAD_COUNTS, THREAD_MEMBERS
+from hearth.store.directory.undo import UNDO_TABLES
 from hearth.store.directory.users import USERS
 from hearth.store.directory.webhooks import CROSSPOSTS, WEBHOOK_USES, WEBHOOKS
 from hearth.store.directory.welcome import WELCOME_TABLES
@@ -111,6 +112,7 @@ TABLES: tuple[Table[Any], ...] = (
     AUTOMOD_RULES,
     REPORTS,
     APPEALS,
+    *UNDO_TABLES,
     *DESK_TABLES,
     INVITES,
     *WELCOME_TABLES,

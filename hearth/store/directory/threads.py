@@ -6,7 +6,7 @@ from hearth.core.ids import EPOCH_MS
 from hearth.core.models.channels import Channel
 from hearth.core.models.threads import PINNED, Thread, ThreadCount, ThreadFilter, ThreadMember
 from hearth.core.words import words
-from hearth.store.directory.channels import CHANNELS, IS_THREAD
+from hearth.store.directory.channels import CHANNELS, IS_DELETED, IS_THREAD, hidden
 from hearth.store.directory.queries import Queries
 from hearth.store.directory.tables import Table
 from hearth.store.sql.database import Connection, Value
@@ -44,7 +44,7 @@ def with_parts(connection: Connection, channels: Sequence[Channel]) -> list[Thre
 
 def _where(wanted: ThreadFilter) -> tuple[str, list[Value]]:
     """Return the condition for a filter, and its parameters."""
-    conditions: list[str] = [IS_THREAD]
+    conditions: list[str] = [IS_THREAD, f"NOT {IS_DELETED}"]
     parameters: list[Value] = []
     if wanted.private is not None:
         conditions.append("type = 12" if wanted.private else "type <> 12")
@@ -72,13 +72,16 @@ def _where(wanted: ThreadFilter) -> tuple[str, list[Value]]:
 class ThreadQueries(Queries):
     """Reads of threads."""
 
-    async def threads(self, guild_id: int, thread_ids: Iterable[int]) -> list[Thread]:
+    async def threads(
+        self, guild_id: int, thread_ids: Iterable[int], *, deleted: bool = False
+    ) -> list[Thread]:
         wanted = list(thread_ids)
+        shown = "" if deleted else f" AND NOT {IS_DELETED}"
 
         def read(connection: Connection) -> list[Thread]:
             condition, ids = connection.among("id", wanted)
             # The plus keeps SQLite from walking through all channels of the guild.
-            rest = f"WHERE {condition} AND +guild_id = ? AND {IS_THREAD} ORDER BY id"
+            rest = f"WHERE {condition} AND +guild_id = ? AND {IS_THREAD}{shown} ORDER BY id"
             return with_parts(connection, CHANNELS.many(connection, rest, (ids, guild_id)))
 
         return await self._database.read(read, one_moment=True)
@@ -118,7 +121,7 @@ class ThreadQueries(Queries):
             below, parent_parameter = connection.among("parent_id", parents)
             is_moderated, moderated_parameter = connection.among("+parent_id", moderated)
             source = (
-                f"FROM channels WHERE {below} AND archived = 1"
+                f"FROM channels WHERE {below} AND archived = 1 AND NOT {IS_DELETED}"
                 f" AND (type <> 12 OR {is_moderated} OR {_JOINED})"
             )
             parameters = (parent_parameter, moderated_parameter, user_id)
@@ -143,6 +146,6 @@ class ThreadQueries(Queries):
         source = (
             f"FROM channels WHERE archived = 0 AND {IS_THREAD} AND flags & {PINNED} = 0"
             f" AND archive_changed_ms <= {limit} AND ({_LAST_ID} >> 22) + {EPOCH_MS} <= {limit}"
-            " GROUP BY guild_id ORDER BY guild_id"
+            f" AND NOT {hidden('channels.id')} GROUP BY guild_id ORDER BY guild_id"
         )
         return await self._ids("guild_id", source, wall_ms, wall_ms)

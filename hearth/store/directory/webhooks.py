@@ -4,6 +4,7 @@ from collections.abc import Sequence
 
 from hearth.core.models.announcements import Crosspost
 from hearth.core.models.webhooks import Webhook, WebhookUse
+from hearth.store.directory.channels import hidden
 from hearth.store.directory.queries import Queries
 from hearth.store.directory.tables import Table
 
@@ -33,7 +34,8 @@ class WebhookQueries(Queries):
         return await self._value("SELECT guild_id FROM webhooks WHERE id = ?", webhook_id)
 
     async def webhooks_by(self, user_id: int) -> list[Webhook]:
-        return await self._few(WEBHOOKS, "WHERE user_id = ? ORDER BY id", user_id)
+        rest = f"WHERE user_id = ? AND NOT {hidden('webhooks.channel_id')} ORDER BY id"
+        return await self._few(WEBHOOKS, rest, user_id)
 
     async def webhook_uses(self, guild_id: int) -> dict[int, int]:
         rest = "WHERE webhook_id IN (SELECT id FROM webhooks WHERE guild_id = ?)"

@@ -62,7 +62,7 @@ class LmdbLog(LogReads):
         if self._closed:
             raise RuntimeError("the message log is closed")
         kind = entry.kind
-        writes = kind is Kind.CREATE or kind is Kind.UPDATE
+        writes = kind is Kind.CREATE or kind is Kind.UPDATE or kind is Kind.RESTORE
         if (entry.value is None) is writes:
             raise ValueError("but for a create and an update, an entry has no value")
         if (low := self._writer.low) is not None and kind not in REMOVALS:

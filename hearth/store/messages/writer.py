@@ -238,7 +238,7 @@ class Writer:
                         outcome.append((entry, why))
                         continue
                     done = True
-                elif kind is Kind.CREATE:
+                elif kind is not Kind.UPDATE:
                     done = put(key, protect(key, value), overwrite=False, db=messages)
                     if done and entry.nonce is not None:
                         expires_ms = expires_ms or int(self._wall() * 1000) + NONCE_MS
@@ -249,11 +249,12 @@ class Writer:
                 if done:
                     tables.damaged.discard(key)
                     row.append((int(kind), entry.channel_id, entry.id))
-                    if kind is Kind.CREATE or kind is Kind.DELETE:
+                    if kind is Kind.CREATE or kind is Kind.DELETE or kind is Kind.RESTORE:
                         moved[entry.channel_id] = None
                     outcome.append((entry, None))
                 else:
-                    outcome.append((entry, Exists() if kind is Kind.CREATE else Missing()))
+                    new = kind is Kind.CREATE or kind is Kind.RESTORE
+                    outcome.append((entry, Exists() if new else Missing()))
             if row:
                 n = journal.append(txn, tables.journal, row)
                 tables.newest.refresh(txn, moved, n)

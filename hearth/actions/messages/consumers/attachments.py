@@ -24,7 +24,7 @@ async def derive(world: World, rows: list[JournalRow]) -> tuple[list[Noun], list
     """Return the rows of all files that these messages have now, and the rows to delete."""
     save: list[Noun] = []
     has: set[int] = set()
-    touched = places_of(rows, {Kind.CREATE, Kind.UPDATE, Kind.DELETE})
+    touched = places_of(rows, {Kind.CREATE, Kind.UPDATE, Kind.DELETE, Kind.RESTORE})
     async for messages in messages_at(world, touched):
         for each in messages:
             if each.attachments:

@@ -31,7 +31,7 @@ PAUSE_S = 1.0
 FAILED_S = 5.0
 TIDY_S = 3600.0
 
-_CHANGES = frozenset({Kind.CREATE, Kind.UPDATE, Kind.DELETE, Kind.PIN, Kind.UNPIN})
+_CHANGES = frozenset({Kind.CREATE, Kind.UPDATE, Kind.DELETE, Kind.PIN, Kind.UNPIN, Kind.RESTORE})
 
 
 async def run(world: World) -> None:

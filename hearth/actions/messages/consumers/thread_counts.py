@@ -35,6 +35,8 @@ def _with(count: ThreadCount, kind: int, message_id: int) -> ThreadCount:
     if kind == Kind.CREATE:
         messages, sent = count.messages + step, count.sent + step
         return replace(count, messages=messages, sent=sent, last_id=max(count.last_id, message_id))
+    if kind == Kind.RESTORE:
+        return replace(count, messages=count.messages + step)
     if kind == Kind.DELETE:
         return replace(count, messages=max(0, count.messages - step))
     return count

@@ -77,7 +77,7 @@ async def derive(world: World, rows: list[JournalRow]) -> tuple[list[Noun], list
         for channel_id, message_id in places_of(rows, {Kind.DELETE})
     ]
     read: dict[tuple[int, int], int] = {}
-    async for messages in messages_at(world, places_of(rows, {Kind.CREATE})):
+    async for messages in messages_at(world, places_of(rows, {Kind.CREATE, Kind.RESTORE})):
         for message in messages:
             channel_id = message.channel_id
             home = world.known_home_of(channel_id) or await world.home_of(channel_id)

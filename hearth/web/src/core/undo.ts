@@ -10,9 +10,10 @@ export interface Effect {
   outlook: Outlook;
   id: Id;
   name?: string;
-  /** The changed field, or the name of the role or person in a channel's overwrite. */
+  /** The changed field, or the name of the role in a channel's overwrite. */
   key?: string;
   count?: number;
+  user_id?: Id;
   channel_type?: number;
   old_value?: unknown;
   new_value?: unknown;
@@ -25,7 +26,6 @@ export interface Action {
   target_id: Id | null;
   reason: string | null;
   expires_at: string;
-  undone: boolean;
   effects: Effect[];
 }
 
@@ -37,3 +37,6 @@ export interface Undone {
 
 /** The actions against people that their moderator can take back at once, as types of the audit log. */
 export const OWN_ACTIONS = { timeout: 24, kick: 20, ban: 22, messages: 72 } as const;
+
+/** Return whether an action must stay as a whole. */
+export const isBlocked = (action: Action): boolean => action.effects.some(({ outlook }) => outlook === "forbidden" || outlook === "limit");

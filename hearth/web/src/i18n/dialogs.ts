@@ -13,19 +13,19 @@ export const dialogs = texts("dialogs", {
     type: "Type “{name}” to confirm",
     channel: {
       title: "Delete {name}?",
-      text: "All messages and files in this channel are deleted for everyone. This can't be undone.",
-      voice: "Everyone in this channel is disconnected, and its chat is deleted for everyone. This can't be undone.",
+      text: "All messages and files in this channel are deleted for everyone. For a while, you can take this back under “Undo”.",
+      voice: "Everyone in this channel is disconnected, and its chat is deleted for everyone. For a while, you can take this back under “Undo”.",
       category: {
-        one: "Its channel stays, without a category. This can't be undone.",
-        other: "Its {count} channels stay, without a category. This can't be undone.",
+        one: "Its channel stays, without a category. For a while, you can take this back under “Undo”.",
+        other: "Its {count} channels stay, without a category. For a while, you can take this back under “Undo”.",
       },
-      empty: "It has no channels. This can't be undone.",
+      empty: "It has no channels. For a while, you can take this back under “Undo”.",
       action: "Delete channel",
       categoryAction: "Delete category",
     },
     role: {
       title: "Delete the role {name}?",
-      text: "All members lose this role and its permissions. This can't be undone.",
+      text: "All members lose this role and its permissions. For a while, you can take this back under “Undo”.",
       action: "Delete role",
     },
     group: {
@@ -56,6 +56,7 @@ export const dialogs = texts("dialogs", {
     message: {
       title: "Delete this message?",
       text: "It is deleted for everyone. This can't be undone.",
+      kept: "It is deleted for everyone. For a while, you can take this back under “Undo”.",
       action: "Delete",
     },
   },

@@ -36,6 +36,7 @@ export const settings = texts("settings", {
     webhooks: "Webhooks",
     members: "Members",
     bans: "Bans",
+    undo: "Undo",
     audit: "Audit log",
   },
   account: {

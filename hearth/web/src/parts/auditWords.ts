@@ -18,7 +18,7 @@ export const ACTIONS: [value: string, text: string][] = ORDER.map((type) => [Str
 const NOTHING = new Set<string>([text.no, text.noColour, text.off, text.unlimited]);
 /** Whole settings for newcomers, and changes that the sentence says already. */
 const WHOLE = /^(member_verification|welcome_(screen|message)|prompts|default_channel_ids|new_member_actions|resource_channels|target_user_ids|in_raid_queue|application_status)$/;
-const SILENT = new Set(["type", "uses", "inviter_id", "flags", "code", "id", "format_type", "token_replaced", "application_id", "flagged", "note_id"]);
+const SILENT = new Set(["type", "uses", "inviter_id", "flags", "code", "id", "format_type", "token_replaced", "application_id", "flagged", "note_id", "restored"]);
 
 function value(entry: AuditEntry, key: string, pick: "old_value" | "new_value"): unknown {
   return entry.changes?.find((one) => one.key === key)?.[pick];
@@ -44,6 +44,8 @@ export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(entry
   const rules = { by, channel: channelOf(id), target: options.type === "1" ? nameIn(guildId, options.id ?? "") : `@${options.role_name ?? "everyone"}` };
   const code = String(value(entry, "code", "old_value") ?? value(entry, "code", "new_value") ?? "");
   const where = channelOf(options.channel_id);
+  if (entry.changes?.[0]?.key === "restored_messages") return deeds.restored({ by });
+  if (entry.changes?.[0]?.key === "restored") return deeds.returned({ by, name });
   switch (entry.action_type) {
     case 167:
       return deeds.onboarding({ by });

@@ -119,6 +119,13 @@ function drop(channelId: Id): void {
   });
 }
 
+/** Have a channel's history loaded again. The one on screen stays meanwhile. */
+function outdate(channelId: Id): void {
+  const stretch = stretches[channelId];
+  if (stretch && channelId === viewed) setStretches(channelId, { stale: true, missed: stretch.ids.at(-1) });
+  else drop(channelId);
+}
+
 function change(id: Id, how: (message: Message) => void): void {
   changed.delete(id);
   changed.set(id, ++events);
@@ -180,10 +187,11 @@ export const reducers: Reducers = {
   READY() {
     // The server may have gone back to earlier data, which have these messages again.
     gone.clear();
-    for (const [id, stretch] of Object.entries(stretches)) {
-      if (id === viewed) setStretches(id, { stale: true, missed: stretch?.ids.at(-1) });
-      else if (stretch) drop(id);
-    }
+    Object.keys(stretches).forEach(outdate);
+  },
+  MESSAGES_RESTORE(d: { ids: Id[]; channel_id: Id }) {
+    for (const id of d.ids) gone.delete(id);
+    outdate(d.channel_id);
   },
   MESSAGE_CREATE(d: Message) {
     if (d.channel_id === viewed) setChanges((count) => count + 1);

@@ -4,6 +4,7 @@ import { remove } from "../../actions/messages.ts";
 import { brief } from "../../core/brief.ts";
 import type { Message } from "../../core/types.ts";
 import { dialogs as text } from "../../i18n/dialogs.ts";
+import { myId } from "../../store/session.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { attempt } from "../../ui/toast.tsx";
@@ -13,7 +14,7 @@ export default function DeleteMessage(props: { message: Message; onClose: () => 
   return (
     <Dialog
       title={text.confirm.message.title}
-      intro={text.confirm.message.text}
+      intro={text.confirm.message[props.message.author.id === myId() ? "text" : "kept"]}
       onClose={props.onClose}
       onSubmit={() => {
         const gone = props.message;

@@ -24,6 +24,7 @@ const PAGES: DeskPage[] = [
   { tab: "requests", name: names.requests, icon: "mail", needs: ["KICK_MEMBERS"], Page: lazy(() => import("./JoinRequests.tsx")) },
   { tab: "raids", name: names.raids, icon: "warning", needs: ["KICK_MEMBERS", "MANAGE_GUILD"], Page: lazy(() => import("./Raids.tsx")) },
   { tab: "bans", name: names.bans, icon: "lock", needs: ["BAN_MEMBERS"], Page: lazy(() => import("./Bans.tsx")) },
+  { tab: "undo", name: names.undo, icon: "reply", needs: [...MODERATORS, "MANAGE_CHANNELS", "MANAGE_THREADS", "VIEW_AUDIT_LOG"], Page: lazy(() => import("./Undo.tsx")) },
   { tab: "audit", name: names.audit, icon: "clock", needs: ["VIEW_AUDIT_LOG"], Page: lazy(() => import("../AuditLog.tsx")) },
 ];
 

@@ -1,0 +1,153 @@
+"""Lists the actions of moderators with their effects, and takes them back."""
+
+from collections.abc import Sequence
+
+from hearth.actions.messages.keeping import restore_messages
+from hearth.actions.messages.sweeping import shielded
+from hearth.actions.moderation.plan import draft_for, steps
+from hearth.actions.moderation.step import Step
+from hearth.actions.moderation.undo_commit import UndoCommit
+from hearth.core.errors import UNKNOWN_ACTION, Refused, invalid_form
+from hearth.core.ids import created_ms, first_id
+from hearth.core.limits import Rate
+from hearth.core.models.undo import ModeratorAction
+from hearth.core.models.undo_forms import (
+    ActionObject,
+    ActionsObject,
+    ActionsQuery,
+    Undo,
+    UndoMine,
+    UndoneObject,
+)
+from hearth.core.models.users import user_object
+from hearth.core.operations import operation
+from hearth.core.permissions import P
+from hearth.core.wire import timestamp
+from hearth.world.scopes import InGuild
+
+MOST_ACTIONS = 10_000
+"""Maximum actions of one undo. If an account has more, a repetition takes the next ones."""
+
+MINE_S = 300
+"""Seconds in which undo_my_actions finds an action."""
+
+
+@operation("GET", "/guilds/{guild_id}/actions", rate=Rate(20, per=10))
+async def list_moderator_actions(here: InGuild, query: ActionsQuery) -> ActionsObject:
+    """Return the actions that can be undone, each with what an undo would do.
+
+    Actions of others need VIEW_AUDIT_LOG.
+    """
+    world = here.world
+    if query.user_id != here.who.user_id:
+        here.require(P.VIEW_AUDIT_LOG)
+    actions = await world.directory.standing_actions(
+        here.guild.id,
+        query.limit,
+        after=oldest_id(here, query.seconds),
+        before=query.before,
+        user_id=query.user_id,
+        deleted=query.deleted,
+    )
+    draft = await draft_for(here, actions)
+    shown = [_object(step) async for step, _ in steps(here, draft, actions) if step.effects]
+    named = {int(each.user_id) for one in shown for each in (one, *one.effects) if each.user_id}
+    await world.load_users(named)
+    return ActionsObject(
+        actions=shown,
+        users=[user_object(user) for id in sorted(named) if (user := world.known_user(id))],
+        before=str(actions[-1].id) if len(actions) == query.limit else None,
+        keep_seconds=world.settings.keep_deleted_s,
+    )
+
+
+@operation("POST", "/guilds/{guild_id}/actions/undo", commits=True, rate=Rate(10, per=10))
+async def undo_moderator_actions(here: InGuild, body: Undo) -> UndoneObject:
+    """Take back chosen actions, or all recent ones of an account, in one step.
+
+    The caller needs the rights to make each change by hand, and VIEW_AUDIT_LOG for others' actions.
+    """
+    directory, me = here.world.directory, here.who.user_id
+    if (body.action_ids is None) == (body.user_id is None):
+        text = "Send either action_ids or user_id."
+        raise invalid_form((("action_ids",), "BASE_TYPE_REQUIRED", text))
+    if body.action_ids is None:
+        if body.user_id != me:
+            here.require(P.VIEW_AUDIT_LOG)
+        after = oldest_id(here, body.seconds)
+        actions = await directory.standing_actions(
+            here.guild.id, MOST_ACTIONS, after=after, user_id=body.user_id
+        )
+        # Without this, a repetition would take the first undo back.
+        actions = [each for each in actions if each.user_id != me or each.undoes is None]
+    else:
+        actions = await directory.moderator_actions(here.guild.id, body.action_ids)
+        if any(each.user_id != me for each in actions):
+            here.require(P.VIEW_AUDIT_LOG)
+        oldest = oldest_id(here)
+        if {each.id for each in actions if each.id > oldest} != {*body.action_ids}:
+            raise Refused(UNKNOWN_ACTION)
+    return await _undo(here, actions, overwrite=body.overwrite)
+
+
+@operation("POST", "/guilds/{guild_id}/actions/@me/undo", commits=True, rate=Rate(10, per=10))
+async def undo_my_actions(here: InGuild, body: UndoMine) -> UndoneObject:
+    """Take back the caller's latest timeout, kick, ban or deletion of messages of each user.
+
+    Only actions of the last five minutes count.
+    """
+    after = oldest_id(here, MINE_S)
+    latest: dict[int | None, ModeratorAction] = {}
+    for each in await here.world.directory.actions_on(here.guild.id, body.user_ids, after):
+        mine = each.user_id == here.who.user_id and each.undoes is None
+        if mine and each.action_type == body.action_type:
+            latest.setdefault(each.target_id, each)
+    if not latest:
+        raise Refused(UNKNOWN_ACTION)
+    return await _undo(here, [*latest.values()], overwrite=False)
+
+
+def oldest_id(here: InGuild, seconds: int | None = None) -> int:
+    """Return the ID above which actions are kept, or are younger than `seconds`."""
+    keep_s = here.world.settings.keep_deleted_s
+    return first_id(here.world.wall_ms() - min(seconds or keep_s, keep_s) * 1000)
+
+
+async def _undo(
+    here: InGuild, actions: Sequence[ModeratorAction], *, overwrite: bool
+) -> UndoneObject:
+    """Take back the actions that still stand, in one commit. Their messages follow."""
+    standing = [each for each in actions if not each.undone]
+    draft = await draft_for(here, standing)
+    commit = UndoCommit(here, draft)
+    reply = UndoneObject(undone=[], left=[])
+    used = 0
+    async for step, accepted in steps(here, draft, standing, overwrite=overwrite):
+        if accepted:
+            await commit.add(step)
+            used |= step.used
+            reply.undone.append(str(step.action.id))
+        if step.blocked or step.collided:
+            reply.left.append(_object(step))
+    if reply.undone:
+        here.require_factor(used)
+        await commit.run()
+    # Actions that were undone before may have messages left, after a full disk.
+    ids = [*map(int, reply.undone), *(each.id for each in actions if each.undone)]
+    await shielded(here.world, restore_messages(here, ids))
+    return reply
+
+
+def _object(step: Step) -> ActionObject:
+    action = step.action
+    return ActionObject(
+        id=str(action.id),
+        user_id=None if action.user_id is None else str(action.user_id),
+        action_type=action.action_type,
+        target_id=None if action.target_id is None else str(action.target_id),
+        reason=action.reason,
+        expires_at=timestamp(
+            created_ms(action.id) + step.here.world.settings.keep_deleted_s * 1000
+        ),
+        effects=step.effects,
+    )

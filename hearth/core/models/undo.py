@@ -1,0 +1,163 @@
+"""Recorded actions of moderators, and what is kept so that they can be undone.
+
+New fields need a default, because effects are stored as JSON.
+"""
+
+from typing import Any, Literal
+
+from msgspec import Struct
+
+from hearth.core.models.assets import Asset
+from hearth.core.models.bans import Ban
+from hearth.core.models.channels import Overwrite
+from hearth.core.models.members import Member
+from hearth.core.models.roles import Role
+
+Subject = Literal["guild", "channel", "role", "member"]
+
+
+class FieldChanged(Struct, frozen=True, tag="field"):
+    """One field of a stored object, with both values as JSON has them."""
+
+    subject: Subject
+    id: int
+    field: str
+    old: Any
+    new: Any
+
+
+class OverwriteChanged(Struct, frozen=True, tag="overwrite"):
+    """The overwrite of a channel for the role or member `id`. None means that there is none."""
+
+    channel_id: int
+    id: int
+    old: Overwrite | None
+    new: Overwrite | None
+
+
+class HoldersChanged(Struct, frozen=True, tag="holders"):
+    """The members who were `given` a role, or who lost it."""
+
+    role_id: int
+    given: bool
+    user_ids: tuple[int, ...]
+
+
+class ChannelCreated(Struct, frozen=True, tag="channel_created"):
+    """A channel that was created or restored."""
+
+    id: int
+    name: str
+
+
+class ChannelDeleted(Struct, frozen=True, tag="channel_deleted"):
+    """A deleted channel or thread. Its row stays, marked by a `DeletedChannel`."""
+
+    id: int
+
+
+class RoleCreated(Struct, frozen=True, tag="role_created"):
+    """A role that was created or restored."""
+
+    id: int
+    name: str
+
+
+class RoleDeleted(Struct, frozen=True, tag="role_deleted"):
+    """A deleted role. Its members and overwrites are effects of their own."""
+
+    role: Role
+
+
+class MembersRemoved(Struct, frozen=True, tag="removed"):
+    """Members who were kicked, banned or pruned. Each person has a `KeptMember`."""
+
+    user_ids: tuple[int, ...]
+
+
+class BanChanged(Struct, frozen=True, tag="ban"):
+    """A ban that was `added` or lifted."""
+
+    ban: Ban
+    added: bool
+
+
+Effect = (
+    FieldChanged
+    | OverwriteChanged
+    | HoldersChanged
+    | ChannelCreated
+    | ChannelDeleted
+    | RoleCreated
+    | RoleDeleted
+    | MembersRemoved
+    | BanChanged
+)
+
+
+class ModeratorAction(Struct, frozen=True, kw_only=True):
+    """One action in a guild with its effects. Deleted messages are rows of `KeptMessage`.
+
+    `action_type` and `target_id` are those of the audit log. `user_id` is None for the operator and
+    the server. `undoes` is the action that this one took back.
+    """
+
+    id: int
+    guild_id: int
+    user_id: int | None
+    action_type: int
+    target_id: int | None
+    reason: str | None = None
+    effects: tuple[Effect, ...] = ()
+    undoes: int | None = None
+    undone: bool = False
+
+
+class DeletedChannel(Struct, frozen=True, gc=False, kw_only=True):
+    """Marks a channel as deleted. Its row, and every row that belongs to it, stays hidden."""
+
+    channel_id: int
+    action_id: int
+
+
+class KeptMember(Struct, frozen=True, gc=False, kw_only=True):
+    """A membership as it was before its removal."""
+
+    action_id: int
+    guild_id: int
+    user_id: int
+    member: Member | None = None
+
+
+class KeptMark(Struct, frozen=True, gc=False, array_like=True):
+    """The users who set one mark on a message, such as a reaction."""
+
+    name: bytes
+    label: bytes
+    user_ids: tuple[int, ...]
+
+
+class KeptMessage(Struct, frozen=True, gc=False, kw_only=True):
+    """The copy of a deleted message. `author_id` is None for a webhook."""
+
+    id: int
+    action_id: int
+    channel_id: int
+    author_id: int | None
+    record: bytes
+    pinned_at_ms: int | None = None
+    marks: tuple[KeptMark, ...] = ()
+
+
+class KeptBlob(Struct, frozen=True, gc=False, kw_only=True):
+    """Keeps the file of a deleted message, or a picture, which has its `asset`.
+
+    `name` is the ID of the attachment or the path of the picture. `user_id` owns the picture.
+    """
+
+    action_id: int
+    name: str
+    blob: bytes
+    message_id: int | None = None
+    user_id: int | None = None
+    asset: Asset | None = None
