@@ -1,5 +1,6 @@
 """The examples in the module of discordgo."""
 
+import asyncio
 import signal
 
 import pytest
@@ -123,3 +124,47 @@ async def test_modals(stage: Stage) -> None:
     modal = await stage.bob.run("modals-survey")
     assert is_private(await stage.bob.submit(modal, "They work well", "Nothing"))
     await stage.ann.reads("**Opinion**:\nThey work well\n\n**Suggestions**:\nNothing")
+
+
+async def new_channel(stage: Stage, type: int) -> str:
+    """Create a channel of this type, and return its ID."""
+    wish = {"name": "hall", "type": type}
+    return (await stage.ann.call("POST", f"/guilds/{stage.guild_id}/channels", wish))["id"]
+
+
+async def test_auto_moderation(stage: Stage) -> None:
+    program = await start(stage, "auto_moderation")
+    path, bob = f"/channels/{stage.channel_id}/messages", stage.bob
+    assert (await bob.client.post(path, {"content": "locate"})).body["code"] == 200000
+    await bob.reads("Congratulations")
+    await asyncio.sleep(1)  # The example adds its second handler after that message.
+    await bob.client.post(path, {"content": "a cat"})
+    await bob.reads("you've made it")
+    await program.ends()
+    member = await stage.ann.call("GET", f"/guilds/{stage.guild_id}/members/{bob.id}")
+    assert member["communication_disabled_until"]
+
+
+async def test_scheduled_events(stage: Stage) -> None:
+    program = await start(stage, "scheduled_events", "-voice", await new_channel(stage, 2))
+    await program.prints("Created scheduled event", times=2)
+    [event] = await stage.bob.call("GET", f"/guilds/{stage.guild_id}/scheduled-events")
+    assert (event["entity_type"], event["channel_id"]) == (3, None)
+
+
+async def test_stage_instance(stage: Stage) -> None:
+    program = await start(stage, "stage_instance", "-stage", await new_channel(stage, 13))
+    await program.prints("New amazing topic has been successfully deleted")
+
+
+async def test_threads(stage: Stage) -> None:
+    stage.start(installed(EXAMPLES) / "threads", "-token", stage.bot.token)
+    await stage.online()
+    # The example lacks the intent for content, so it reads only messages that mention it.
+    asked = await stage.bob.say(f"ping <@{stage.bot_id}>")
+    await stage.bob.notices(
+        lambda thread: thread["id"] == asked["id"] and thread["thread_metadata"]["locked"],
+        "THREAD_UPDATE",
+    )
+    said = await stage.bob.call("GET", f"/channels/{asked['id']}/messages")
+    assert said[0]["content"] == "pong"
