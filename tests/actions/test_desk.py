@@ -157,6 +157,13 @@ async def test_requests_and_connections_count_as_activity(house: House) -> None:
     assert await world.directory.visits([BOB, DAN]) == {BOB: first, DAN: first + 8}
 
 
+async def test_bots_need_the_intent_for_lists_of_members(house: House) -> None:
+    await mods(house, P.KICK_MEMBERS | P.MANAGE_GUILD)
+    house.bots.add(CAT)
+    for name in ("find_guild_members", "list_prunable_members"):
+        await house.refused(errors.MISSING_ACCESS, name, CAT, guild_id=GUILD)
+
+
 # Actions on many
 
 
@@ -276,6 +283,22 @@ async def test_notes_are_for_the_other_moderators(
     assert [int(each["id"]) for each in (await person(house, CAT, BOB))["notes"]] == [by_ann]
 
 
+async def test_a_deleted_account_leaves_only_the_notes_that_it_wrote(house: House) -> None:
+    for nick in "ab":
+        await rename(house, CAT, nick)
+    await act(house, ANN, "flag", CAT)
+    for who, about in ((ANN, CAT), (CAT, BOB)):
+        await house.call(
+            "create_moderator_note", who, {"content": "x"}, guild_id=GUILD, user_id=about
+        )
+    await write_visits(house.owner)
+    await call(house.owner, OPERATIONS["erase_user"], SYSTEM, {"user_id": CAT})
+    left = await person(house, ANN, CAT)
+    assert (left["former_names"], left["notes"], left["signals"]) == ([], [], [])
+    assert await house.owner.directory.visits([CAT]) == {}
+    assert len((await person(house, ANN, BOB))["notes"]) == 1
+
+
 # Prune
 
 
@@ -319,3 +342,16 @@ async def test_a_prune_removes_exactly_the_members_that_it_named(
     body = {"days": 1, "compute_prune_count": False}
     assert await house.call("prune_guild", CAT, body, guild_id=GUILD) == {"pruned": None}
     assert (await house.snapshot()).members.keys() == {ANN, CAT, 3004, 3006, 3007}
+
+
+async def test_a_prune_and_actions_on_many_can_be_undone(house: House) -> None:
+    await add(house, DAN, "dan", nick="D")
+    before = dict((await house.snapshot()).members)
+    await act(house, ANN, "timeout", BOB, DAN, duration_seconds=600)
+    await act(house, ANN, "flag", BOB)
+    body = {"action_type": 24, "user_ids": [BOB, DAN]}
+    await house.call("undo_my_actions", ANN, body, guild_id=GUILD)
+    assert (await house.snapshot()).members == before
+    assert await house.call("prune_guild", ANN, {}, guild_id=GUILD) == {"pruned": 2}
+    await house.call("undo_moderator_actions", ANN, {"user_id": ANN}, guild_id=GUILD)
+    assert (await house.snapshot()).members == before

@@ -11,6 +11,8 @@ import msgspec
 import pytest
 import sqlite_utils
 
+from hearth.core.ids import first_id
+from hearth.core.models.desk import DAY_MS
 from hearth.core.ports.failures import StorageFull
 from hearth.store.directory import SqlDirectory
 from hearth.store.sql.migrate import (
@@ -21,7 +23,7 @@ from hearth.store.sql.migrate import (
     statements,
 )
 from hearth.store.sql.sqlite import Sqlite, SqliteConnection
-from tests.contract.worlds import everything
+from tests.contract.worlds import ANN, BOB, CHANNEL, everything
 
 GOLDEN = Path(__file__).with_name("golden")
 NAMES = [migration.name for migration in migrations()]
@@ -197,3 +199,18 @@ async def test_a_full_disk_at_the_start_is_reported(
     monkeypatch.setattr(Sqlite, "connect", small)
     with pytest.raises(StorageFull):
         await SqlDirectory.open(tmp_path / "hearth.db")
+
+
+async def test_earlier_accounts_begin_with_their_latest_trace_as_visit(tmp_path: Path) -> None:
+    """Otherwise the first prune after an upgrade would remove people who come every day."""
+    old = sqlite3.connect(tmp_path / "old.db")
+    old.executescript((GOLDEN / "0036_welcome.sql").read_text("utf-8"))
+    old.execute("UPDATE token_uses SET used_at_ms = ?", (21_000 * DAY_MS,))
+    old.execute(
+        "INSERT INTO read_states VALUES (?, ?, ?)", (BOB, CHANNEL, first_id(20_500 * DAY_MS))
+    )
+    old.commit()
+    old.close()
+    directory = await SqlDirectory.open(tmp_path / "old.db")
+    assert await directory.visits([ANN, BOB]) == {ANN: 21_000, BOB: 20_500}
+    await directory.close()

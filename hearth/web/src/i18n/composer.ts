@@ -25,6 +25,7 @@ export const composer = texts("composer", {
   closed: {
     held: "You can only read for now.",
     channel: "Only some roles can post in {channel}.",
+    viewing: "They can't post in {channel}.",
     timedOut: "You're timed out until {time}. You can still read messages.",
   },
   slow: {

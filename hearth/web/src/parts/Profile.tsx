@@ -36,8 +36,6 @@ const text = shell.profile;
 const BotCard = lazy(() => import("./bots/BotCard.tsx"));
 const VoiceCard = lazy(() => import("./VoiceCard.tsx"));
 
-export { rankOf };
-
 export default function Profile(props: { shown: Shown }): JSX.Element {
   const { id, guildId, beside } = props.shown;
   const [menu, setMenu] = createSignal<Spot | null>(null);

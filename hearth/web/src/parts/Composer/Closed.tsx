@@ -6,12 +6,14 @@ import { language } from "../../i18n/index.ts";
 import { lost } from "../../i18n/lost.ts";
 import { memberOf } from "../../store/guilds.ts";
 import { myId } from "../../store/session.ts";
+import { viewing } from "../../store/viewAs.ts";
 import { Icon } from "../../ui/Icon.tsx";
 import { KeptText } from "../KeptText.tsx";
 import styles from "./Composer.module.css";
 
 export function Closed(props: { channel: Channel; label: string; text: string }): JSX.Element {
   const why = () => {
+    if (viewing()) return composer.closed.viewing({ channel: props.label });
     if (memberOf(props.channel.guild_id, myId())?.holds) return composer.closed.held;
     const until = memberOf(props.channel.guild_id, myId())?.communication_disabled_until;
     if (!until || Date.parse(until) <= Date.now()) return composer.closed.channel({ channel: props.label });
