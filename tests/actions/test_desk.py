@@ -1,5 +1,6 @@
 """The members page, actions on many, the panel for a person, and prune."""
 
+import asyncio
 import random
 from typing import Any
 
@@ -32,6 +33,7 @@ async def add(house: House, id: int, name: str, *, bot: bool = False, **member: 
     ]
     await house.owner.write(nouns)
     house.owner.publish(await house.owner.home(GUILD), nouns)
+    await asyncio.sleep(0)  # The second world gets the commit one step later.
 
 
 async def mods(house: House, permissions: int) -> None:
