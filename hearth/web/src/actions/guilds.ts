@@ -3,6 +3,7 @@ import { createEffect, createRoot } from "solid-js";
 import { request } from "../api/client.ts";
 import type { Move } from "../core/order.ts";
 import { followers } from "../core/sync.ts";
+import type { ThreadDefaults } from "../core/threads.ts";
 import { type Channel, ChannelType, type Guild, type Id, type Invite, type Overwrite, type Role, type User } from "../core/types.ts";
 import { channels } from "../store/channels.ts";
 import { guilds } from "../store/guilds.ts";
@@ -111,7 +112,7 @@ export function voiceRegions(guildId: Id): Promise<{ id: string; name: string }[
   return request("GET", `/guilds/${guildId}/regions`);
 }
 
-export async function changeChannel(channelId: Id, change: Partial<ChannelForm>): Promise<void> {
+export async function changeChannel(channelId: Id, change: Partial<ChannelForm> | ThreadDefaults): Promise<void> {
   apply("CHANNEL_UPDATE", await request<Channel>("PATCH", `/channels/${channelId}`, { body: change }));
 }
 

@@ -4,7 +4,7 @@ import { PAGE, takePage } from "../core/early.ts";
 import { Refusal } from "../core/refusal.ts";
 import { compare } from "../core/snowflake.ts";
 import { type Channel, type Emoji, type Id, isWebhook, type Message, MessageFlag, type User } from "../core/types.ts";
-import { channels } from "../store/channels.ts";
+import { channels, noteThreads } from "../store/channels.ts";
 import { guilds, memberOf } from "../store/guilds.ts";
 import { apply } from "../store/index.ts";
 import { moment, place, reactAtOnce, type Stretch, stretches } from "../store/messages.ts";
@@ -34,8 +34,9 @@ async function page(channelId: Id, query: Record<string, string | number>): Prom
   return found;
 }
 
-/** Ask for the members that wrote these messages: of a large guild, only some are known. */
+/** Ask for the members that wrote these messages, and note their threads: of both, only some are known. */
 function meet(guildId: Id | undefined, found: Message[]): void {
+  noteThreads(found.flatMap((message) => message.thread ?? []));
   meetMembers(guildId, found.flatMap(({ author }) => (isWebhook(author) ? [] : author.id)));
 }
 

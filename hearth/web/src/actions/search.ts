@@ -2,7 +2,8 @@
 import { request } from "../api/client.ts";
 import { reasonOf } from "../core/refusal.ts";
 import { asksAnything, queryOf } from "../core/search.ts";
-import type { Message } from "../core/types.ts";
+import type { Channel, Message } from "../core/types.ts";
+import { noteThreads } from "../store/channels.ts";
 import { guilds } from "../store/guilds.ts";
 import { type Search, search, setSearch } from "../store/search.ts";
 import { learn } from "../store/users.ts";
@@ -10,6 +11,7 @@ import { learn } from "../store/users.ts";
 interface Found {
   messages: Message[][];
   total_results: number;
+  threads?: Channel[];
 }
 
 /** Reply of a server that has no index yet. */
@@ -38,6 +40,7 @@ export async function find(change: Partial<Pick<Search, "text" | "filters" | "so
       setTimeout(() => run === last && search.phase === "indexing" && void find({ page }), reply.retry_after * 1000);
       return;
     }
+    noteThreads(reply.threads ?? []);
     const messages = reply.messages.flat();
     for (const message of messages) for (const user of [message.author, ...message.mentions]) learn(user);
     setSearch({ phase: "there", messages, total: reply.total_results });

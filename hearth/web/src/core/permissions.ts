@@ -72,7 +72,7 @@ export interface World {
   channel(id: Id): Place | undefined;
 }
 
-export type Place = Pick<Channel, "id" | "type" | "parent_id" | "owner_id" | "permission_overwrites">;
+export type Place = Pick<Channel, "id" | "type" | "parent_id" | "owner_id" | "permission_overwrites" | "member">;
 export type Who = Pick<Member, "roles" | "communication_disabled_until" | "holds"> & { user: { id: Id } };
 
 export type Rule =
@@ -143,7 +143,7 @@ export function resolve(
     bits = (bits & ~ownDeny) | ownAllow;
     bits = (bits & CHANNEL) | (base & GUILD_ONLY);
 
-    if (place.type === 12 && place.owner_id !== userId && !(bits & P.MANAGE_THREADS)) {
+    if (place.type === 12 && place.owner_id !== userId && place.member?.user_id !== userId && !(bits & P.MANAGE_THREADS)) {
       step("PRIVATE_THREAD", place.id, 0n, ALL);
       return 0n;
     }

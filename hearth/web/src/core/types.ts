@@ -1,5 +1,6 @@
 // Discord's objects as the client uses them, with the names of the API. IDs are strings.
 import type { Component } from "./components.ts";
+import type { ThreadFields } from "./threads.ts";
 
 export type Id = string;
 
@@ -72,7 +73,7 @@ export const ChannelType = {
   MEDIA: 16,
 } as const;
 
-export interface Channel {
+export interface Channel extends ThreadFields {
   id: Id;
   type: number;
   guild_id?: Id;
@@ -221,7 +222,9 @@ export interface Attachment {
   duration_secs?: number;
 }
 
-export const MessageFlag = { SUPPRESS_EMBEDS: 1 << 2, EPHEMERAL: 1 << 6, LOADING: 1 << 7, SILENT: 1 << 12, VOICE: 1 << 13, COMPONENTS_V2: 1 << 15 } as const;
+export const MessageType = { THREAD_CREATED: 18, THREAD_STARTER: 21 } as const;
+
+export const MessageFlag = { SUPPRESS_EMBEDS: 1 << 2, HAS_THREAD: 1 << 5, EPHEMERAL: 1 << 6, LOADING: 1 << 7, SILENT: 1 << 12, VOICE: 1 << 13, COMPONENTS_V2: 1 << 15 } as const;
 
 /** A picture of an embed; `proxy_url` is this server's copy. */
 export interface EmbedPicture {
@@ -275,6 +278,8 @@ export interface Message {
   nonce?: string | number;
   message_reference?: { channel_id: Id; message_id: Id };
   referenced_message?: Message | null;
+  /** The thread that started from the message, as it was when the message was loaded. */
+  thread?: Channel;
   /** The application whose bot or webhook sent the message. */
   application_id?: Id;
   /** The interaction that the message answers. Commands have a `name`. */

@@ -2,7 +2,7 @@
 import { texts } from "./index.ts";
 
 export const permissions = texts("permissions", {
-  groups: { community: "Community", members: "Members", text: "Text channels", voice: "Voice channels" },
+  groups: { community: "Community", members: "Members", text: "Text channels", threads: "Threads and posts", voice: "Voice channels" },
   names: {
     ADMINISTRATOR: "Administrator",
     VIEW_CHANNEL: "View channels",
@@ -64,7 +64,7 @@ export const permissions = texts("permissions", {
     KICK_MEMBERS: "Remove members. They can come back with a new invite.",
     BAN_MEMBERS: "Remove members for good, and delete their recent messages.",
     MODERATE_MEMBERS: "Stop members from posting and speaking for a while.",
-    SEND_MESSAGES: "Post messages in text channels.",
+    SEND_MESSAGES: "Post messages in text channels, and create posts in forums.",
     READ_MESSAGE_HISTORY: "Read messages that were sent earlier. Without it, members see new messages only.",
     EMBED_LINKS: "Show previews of links they post.",
     ATTACH_FILES: "Post files and pictures.",
@@ -76,10 +76,10 @@ export const permissions = texts("permissions", {
     PIN_MESSAGES: "Pin and unpin messages.",
     MANAGE_MESSAGES: "Delete messages of other members.",
     BYPASS_SLOWMODE: "Post without waiting in channels with slow mode.",
-    SEND_MESSAGES_IN_THREADS: "Post messages in threads.",
+    SEND_MESSAGES_IN_THREADS: "Post messages in threads, and answer posts in forums.",
     CREATE_PUBLIC_THREADS: "Start threads that everyone in the channel can read.",
     CREATE_PRIVATE_THREADS: "Start threads for invited members only.",
-    MANAGE_THREADS: "Rename, close and delete threads, and see private ones.",
+    MANAGE_THREADS: "Rename, archive, lock and delete threads and posts, see private threads, and set moderated tags.",
     SEND_POLLS: "Create polls.",
     USE_APPLICATION_COMMANDS: "Use the commands of bots.",
     CONNECT: "Join voice channels.",

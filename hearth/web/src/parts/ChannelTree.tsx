@@ -1,9 +1,11 @@
 // The channels of a community by category. A folded category shows only channels with something new.
-import { createMemo, createSignal, For, type JSX, Show } from "solid-js";
+import { createMemo, createSignal, For, type JSX, lazy, Show, Suspense } from "solid-js";
 import { join } from "../actions/voice.ts";
-import { type Channel, ChannelType } from "../core/types.ts";
+import { isAside, isForum, isThread } from "../core/threads.ts";
+import { type Channel, ChannelType, type Id } from "../core/types.ts";
 import { shell } from "../i18n/shell.ts";
-import { type Branch, channelName, channelTree, isRestricted, isVoice, isWritten, may, mayIn } from "../store/channels.ts";
+import { threadLinks } from "../i18n/threadLinks.ts";
+import { type Branch, channelName, channels, channelTree, isRestricted, isVoice, isWritten, may, mayIn } from "../store/channels.ts";
 import { mutedChannel } from "../store/notify.ts";
 import { place, setPane } from "../store/place.ts";
 import { folded, setFolded } from "../store/prefs.ts";
@@ -24,21 +26,33 @@ import { readChannels } from "./reading.ts";
 import { UnreadPill } from "./UnreadPill.tsx";
 import { Voices } from "./Voices.tsx";
 
+const Joined = lazy(() => import("./threads/Joined.tsx"));
+
 const text = shell.channels;
 
 export function channelIcon(channel: Channel): IconName {
   if (channel.type === ChannelType.STAGE) return "stage";
   if (isVoice(channel)) return "volume";
   if (channel.type === ChannelType.ANNOUNCEMENT) return "megaphone";
-  return "hash";
+  if (isForum(channel)) return channel.type === ChannelType.MEDIA ? "picture" : "forum";
+  return isThread(channel) ? "thread" : "hash";
 }
 
 export function ChannelTree(props: { guildId: string }): JSX.Element {
   const fold = (id: string) =>
     setFolded(folded().includes(id) ? folded().filter((one) => one !== id) : [...folded(), id]);
+  /** The joined threads and the one on screen, by the ID of their channel. */
+  const threads = createMemo(() => {
+    const found: Record<Id, Channel[]> = {};
+    for (const one of Object.values(channels)) {
+      if (isThread(one) && one.guild_id === props.guildId && (!isAside(one) || mentionsIn(one) || one.id === place().channel)) (found[one.parent_id as Id] ??= []).push(one);
+    }
+    return found;
+  });
+  const matters = (one: Channel) => isUnread(one) || one.id === place().channel;
   const shown = (list: Channel[], category: Channel | null) =>
     category && folded().includes(category.id)
-      ? list.filter((one) => isUnread(one) || one.id === place().channel || voicesIn(one).length > 0)
+      ? list.filter((one) => matters(one) || voicesIn(one).length > 0 || threads()[one.id]?.some(matters))
       : list;
   const manage = () => mayIn(props.guildId, "MANAGE_CHANNELS");
   const tree = createMemo(() => channelTree(props.guildId));
@@ -62,7 +76,20 @@ export function ChannelTree(props: { guildId: string }): JSX.Element {
                   )}
                 </Show>
                 <ul>
-                  <For each={shown(branch().channels, branch().category)}>{(channel) => <Entry channel={channel} />}</For>
+                  <For each={shown(branch().channels, branch().category)}>
+                    {(channel) => (
+                      <>
+                        <Entry channel={channel} />
+                        <Show when={threads()[channel.id]}>
+                          {(joined) => (
+                            <Suspense>
+                              <Joined threads={joined()} />
+                            </Suspense>
+                          )}
+                        </Show>
+                      </>
+                    )}
+                  </For>
                 </ul>
               </section>
             </Show>
@@ -108,7 +135,7 @@ function Entry(props: { channel: Channel }): JSX.Element {
   };
   /** The label for screen readers: the name, the type, and what is new. */
   const spoken = () => {
-    const kind = stages[props.channel.id] ? text.stage : voice() ? text.voice : undefined;
+    const kind = stages[props.channel.id] ? text.stage : voice() ? text.voice : isForum(props.channel) ? threadLinks.forum : undefined;
     const typed = kind ? kind({ name: name() }) : name();
     const named = props.channel.nsfw ? text.adults({ name: typed }) : isRestricted(props.channel) ? text.private({ name: typed }) : typed;
     return count() ? text.mentions({ name: named, count: count() }) : unread() ? text.unread({ name: named }) : named;
@@ -150,7 +177,7 @@ function Entry(props: { channel: Channel }): JSX.Element {
       {...dragging(() => props.channel)}
     >
       <Show
-        when={isWritten(props.channel) || isVoice(props.channel)}
+        when={isWritten(props.channel) || isForum(props.channel)}
         fallback={
           <span class={styles.entry} data-off title={text.unsupported}>
             {inside()}

@@ -1,5 +1,6 @@
 // Renders the open dialog. Each dialog is loaded when it is first opened.
 import { type JSX, lazy, Match, Show, Suspense, Switch } from "solid-js";
+import { channels } from "../store/channels.ts";
 import { whenSettled } from "../store/settled.ts";
 import { closeDialog, dialog, question } from "./dialogs.ts";
 import { doomed, setDoomed } from "./messageMenu.ts";
@@ -20,6 +21,9 @@ const Person = lazy(() => import("./desk/Person.tsx"));
 const Access = lazy(() => import("./desk/Access.tsx"));
 const ViewAs = lazy(() => import("./desk/ViewAs.tsx"));
 const StageTopic = lazy(() => import("./dialogs/StageTopic.tsx"));
+const NewThread = lazy(() => import("./dialogs/NewThread.tsx"));
+const EditThread = lazy(() => import("./dialogs/EditThread.tsx"));
+const ThreadPeople = lazy(() => import("./dialogs/ThreadPeople.tsx"));
 const NewMessage = lazy(() => import("./dialogs/NewMessage.tsx"));
 const EditGroup = lazy(() => import("./dialogs/EditGroup.tsx"));
 const AddPeople = lazy(() => import("./dialogs/AddPeople.tsx"));
@@ -69,6 +73,9 @@ export function Dialogs(): JSX.Element {
         <Match when={of("access")} keyed>{(asked) => <Access {...asked} onClose={closeDialog} />}</Match>
         <Match when={of("viewAs")} keyed>{(asked) => <ViewAs {...asked} onClose={closeDialog} />}</Match>
         <Match when={of("stage")}>{(asked) => <StageTopic channelId={asked().channelId} onClose={closeDialog} />}</Match>
+        <Match when={channels[of("thread")?.channelId ?? ""]}>{(channel) => <NewThread channel={channel()} message={of("thread")?.message} onClose={closeDialog} />}</Match>
+        <Match when={channels[of("editThread")?.channelId ?? ""]}>{(thread) => <EditThread thread={thread()} onClose={closeDialog} />}</Match>
+        <Match when={channels[of("threadPeople")?.channelId ?? ""]}>{(thread) => <ThreadPeople thread={thread()} onClose={closeDialog} />}</Match>
         <Match when={of("dm")}>
           <NewMessage onClose={closeDialog} />
         </Match>

@@ -3,7 +3,7 @@ import { createSignal, type JSX, Show } from "solid-js";
 import type { Permission } from "../core/permissions.ts";
 import type { Guild } from "../core/types.ts";
 import { shell } from "../i18n/shell.ts";
-import { channelTree, isVoice, isWritten, may, mayIn } from "../store/channels.ts";
+import { channelTree, isVoice, may, mayIn } from "../store/channels.ts";
 import { myId } from "../store/session.ts";
 import { Icon } from "../ui/Icon.tsx";
 import { below, Menu, type MenuItem, type Spot } from "../ui/Menu.tsx";
@@ -22,7 +22,7 @@ export function GuildHead(props: { guild: Guild }): JSX.Element {
   const id = () => props.guild.id;
   /** The channel that new members see first. */
   const door = () => {
-    const all = channelTree(id()).flatMap((branch) => branch.channels).filter((one) => isWritten(one) && may(one, "CREATE_INSTANT_INVITE"));
+    const all = channelTree(id()).flatMap((branch) => branch.channels).filter((one) => may(one, "CREATE_INSTANT_INVITE"));
     return all.find((one) => !isVoice(one)) ?? all[0];
   };
   const leave = () => void attempt(async () => (await import("./questions.ts")).askToLeaveGuild(props.guild));

@@ -1,10 +1,12 @@
 // The bar above the conversation: its name and topic, and buttons for calls, pins, members and search.
 import { type JSX, Show } from "solid-js";
 import { call } from "../actions/voice.ts";
+import { hasThreads, isForum, isThread } from "../core/threads.ts";
 import { type Channel, ChannelType } from "../core/types.ts";
 import { people } from "../i18n/people.ts";
 import { shell } from "../i18n/shell.ts";
-import { isPrivate, isVoice } from "../store/channels.ts";
+import { threadLinks } from "../i18n/threadLinks.ts";
+import { channels, isPrivate, isVoice, signedName } from "../store/channels.ts";
 import { chatting, pane, panel, setChatting, setPane, setPanel } from "../store/place.ts";
 import { shortcut } from "../store/keys.ts";
 import { membersOpen, setMembersOpen } from "../store/prefs.ts";
@@ -19,6 +21,7 @@ import { keysFor } from "./keyWords.ts";
 import styles from "./Header.module.css";
 import { HeaderMenu } from "./HeaderMenu.tsx";
 import { narrow, tight, touch } from "../ui/media.ts";
+import { follow } from "../ui/router.ts";
 import { openSwitcher } from "./switcher.ts";
 import { attempt } from "../ui/toast.tsx";
 
@@ -39,11 +42,19 @@ export function Header(props: { title: string; channel?: Channel; icon?: IconNam
           <span class={styles.dot} />
         </Show>
       </button>
+      <Show when={isThread(props.channel) && channels[props.channel?.parent_id ?? ""]}>
+        {(parent) => (
+          <a class={styles.parent} href={`/channels/${parent().guild_id}/${parent().id}`} aria-label={threadLinks.back({ channel: signedName(parent()) })} onClick={follow}>
+            <Icon name="back" size={18} />
+            <span class={`cut ${styles.wide}`}>{signedName(parent())}</span>
+          </a>
+        )}
+      </Show>
       <Show when={personal()} fallback={<Icon name={props.icon ?? (props.channel ? channelIcon(props.channel) : "people")} class={styles.icon} />}>
         {(channel) => <PrivateFace channel={channel()} size={24} />}
       </Show>
       <h1 class={`cut ${styles.title}`}>{props.title}</h1>
-      <Show when={props.channel?.topic}>
+      <Show when={!isForum(props.channel) && props.channel?.topic}>
         {(topic) => (
           <p class={`cut ${styles.topic}`} title={topic()}>
             {topic()}
@@ -60,8 +71,13 @@ export function Header(props: { title: string; channel?: Channel; icon?: IconNam
             <Show when={isVoice(channel())}>
               <IconButton icon="chat" label={chatting() ? text.room : text.chat} pressed={chatting()} onClick={() => setChatting(!chatting())} />
             </Show>
+            <Show when={hasThreads(channel())}>
+              <IconButton class={styles.go} icon="thread" label={threadLinks.list} pressed={panel() === "threads"} onClick={() => setPanel(panel() === "threads" ? "none" : "threads")} />
+            </Show>
             <IconButton class={styles.wide} icon="bell" label={shell.notifications} onClick={() => openDialog({ kind: "notify", guildId: channel().guild_id, channelId: channel().id })} />
-            <IconButton class={isVoice(channel()) && !chatting() ? styles.wide : styles.go} icon="pin" label={text.pins} pressed={panel() === "pins"} onClick={() => setPanel(panel() === "pins" ? "none" : "pins")} />
+            <Show when={!isForum(channel())}>
+              <IconButton class={isVoice(channel()) && !chatting() ? styles.wide : styles.go} icon="pin" label={text.pins} pressed={panel() === "pins"} onClick={() => setPanel(panel() === "pins" ? "none" : "pins")} />
+            </Show>
           </>
         )}
       </Show>

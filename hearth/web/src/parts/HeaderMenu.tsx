@@ -1,8 +1,10 @@
 // The menu at the end of the header on phones, with the commands that have no room beside the title.
 import { createSignal, type JSX, Show } from "solid-js";
+import { hasThreads, isForum } from "../core/threads.ts";
 import { type Channel, ChannelType } from "../core/types.ts";
 import { people } from "../i18n/people.ts";
 import { shell } from "../i18n/shell.ts";
+import { threadLinks } from "../i18n/threadLinks.ts";
 import { isPrivate } from "../store/channels.ts";
 import { setPanel } from "../store/place.ts";
 import { IconButton } from "../ui/Button.tsx";
@@ -19,6 +21,8 @@ export function HeaderMenu(props: { channel: Channel }): JSX.Element {
       { text: text.pins, icon: "pin", run: () => setPanel("pins") },
       { text: shell.notifications, icon: "bell", run: () => openDialog({ kind: "notify", guildId, channelId }) },
     ];
+    if (isForum(props.channel)) all.shift();
+    if (hasThreads(props.channel)) all.push({ text: threadLinks.list, icon: "thread", run: () => setPanel("threads") });
     if (isPrivate(props.channel)) all.push({ text: people.group.add, icon: "people", run: () => openDialog({ kind: "people", channelId }) });
     if (type === ChannelType.GROUP_DM) all.push({ text: text.group, icon: "gear", run: () => openDialog({ kind: "group", channelId }) });
     return all;

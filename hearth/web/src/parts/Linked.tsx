@@ -1,8 +1,10 @@
 // The place of embeds, and of cards for links to this server. Their code loads with the first of them.
 import { createMemo, type JSX, lazy, Show, Suspense } from "solid-js";
+import { meetThread } from "../actions/meeting.ts";
 import { linkedHere } from "../core/links.ts";
 import { type Message, MessageFlag } from "../core/types.ts";
 import { channels } from "../store/channels.ts";
+import { guilds } from "../store/guilds.ts";
 
 const Cards = lazy(() => import("./Cards.tsx"));
 const Embeds = lazy(async () => ({ default: (await import("./Embeds.tsx")).Embeds }));
@@ -16,6 +18,7 @@ export function Linked(props: { message: Message; guildId?: string }): JSX.Eleme
     return linkedHere(props.message.content, location.origin).filter((to) => {
       if ("invite" in to) return true;
       const channel = channels[to.channel ?? ""];
+      if (!channel && guilds[to.guild]) meetThread(() => to.channel);
       return channel !== undefined && (channel.guild_id ?? "@me") === to.guild;
     });
   });

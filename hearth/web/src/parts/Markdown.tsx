@@ -1,5 +1,6 @@
 // Markdown as elements. Text that people write becomes elements only here, and never HTML.
 import { createMemo, createSignal, For, type JSX, Match, Show, Switch, untrack } from "solid-js";
+import { meetThread } from "../actions/meeting.ts";
 import { emojiUrl } from "../core/cdn.ts";
 import { linkedApplication, linkedPlace, shorten } from "../core/links.ts";
 import { isBlock, type Node, onlyEmoji, parse, safeUrl } from "../core/markdown.ts";
@@ -149,6 +150,7 @@ function items(list: Node[][], how: How): JSX.Element {
 function Mention(props: { node: Extract<Node, { id: string }>; guildId?: string }): JSX.Element {
   const id = () => props.node.id;
   const channel = () => (props.node.type === "channel" ? channels[id()] : undefined);
+  if (props.node.type === "channel") meetThread(id);
   const name = () => <bdi>{nameOf(props.node, props.guildId)}</bdi>;
   return (
     <Switch fallback={<span class={styles.mention}>{name()}</span>}>

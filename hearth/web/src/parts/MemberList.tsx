@@ -93,14 +93,14 @@ export function MemberList(props: { channel: Channel }): JSX.Element {
     <aside ref={scroller} class={styles.list} aria-label={text.label} tabindex="0" onScroll={() => setTop(scroller.scrollTop)}>
       <div class={styles.all} style={{ height: `${items().length * ROW_PX}px` }}>
         <div class={styles.window} style={{ translate: `0 ${first() * ROW_PX}px` }}>
-          <For each={window()}>{(item) => <Row item={item} guildId={guildId()} />}</For>
+          <For each={window()}>{(item) => <MemberRow item={item} guildId={guildId()} />}</For>
         </div>
       </div>
     </aside>
   );
 }
 
-function Row(props: { item: Item | undefined; guildId: Id }): JSX.Element {
+export function MemberRow(props: { item: Item | undefined; guildId: Id }): JSX.Element {
   const item = () => props.item;
   const group = () => {
     const one = item();

@@ -1,8 +1,8 @@
 // The content of a message: text, files, stickers, embeds and reactions, or the editor.
-import { createMemo, createSignal, type JSX, Show, untrack } from "solid-js";
+import { createMemo, createSignal, type JSX, lazy, Show, Suspense, untrack } from "solid-js";
 import { createdMs } from "../core/snowflake.ts";
 import { full, stamp } from "../core/time.ts";
-import { type Channel, type Message, MessageFlag } from "../core/types.ts";
+import { type Channel, type Message, MessageFlag, MessageType } from "../core/types.ts";
 import { messages as words } from "../i18n/messages.ts";
 import { editing, setEditing } from "../store/place.ts";
 import { isBlocked } from "../store/relationships.ts";
@@ -19,6 +19,8 @@ import { Reactions } from "./Reactions.tsx";
 import { Stickers } from "./Stickers.tsx";
 import { systemText } from "./system.ts";
 import { isLeaving, keepMessage } from "./undo.ts";
+
+const UnderMessage = lazy(() => import("./threads/UnderMessage.tsx"));
 
 interface Place {
   id: string;
@@ -68,9 +70,10 @@ export function MessageBody(props: Place): JSX.Element {
       case "thinking":
         return <Thinking id={id} name={props.name} />;
       case "system":
+        if (untrack(() => props.message.type) === MessageType.THREAD_STARTER) return <Threaded {...props} />;
         return (
           <p class={styles.system} dir="auto">
-            {systemText(props.message, props.name, props.channel.guild_id)}{" "}
+            {systemText(props.message, props.name, props.channel)}{" "}
             <time class={styles.time} title={full(createdMs(id))}>
               {stamp(createdMs(id), Date.now())}
             </time>
@@ -80,11 +83,13 @@ export function MessageBody(props: Place): JSX.Element {
   };
   const onlyYou = untrack(() => props.message.flags & MessageFlag.EPHEMERAL) ? <OnlyYou message={props.message} /> : null;
   const reacted = createMemo(() => form() !== "leaving" && Boolean(props.message.reactions?.length));
+  const threaded = createMemo(() => Boolean(props.message.flags & MessageFlag.HAS_THREAD) || props.message.type === MessageType.THREAD_CREATED);
   return (
     <div class={styles.body} id={`b${id}`}>
       {shown(form())}
       {onlyYou}
       {reacted() ? <Reacted {...props} /> : null}
+      {threaded() ? <Threaded {...props} /> : null}
     </div>
   );
 }
@@ -118,6 +123,14 @@ function Text(props: Place): JSX.Element {
         </>
       ) : null}
     </>
+  );
+}
+
+function Threaded(props: Place): JSX.Element {
+  return (
+    <Suspense>
+      <UnderMessage message={props.message} channel={props.channel} />
+    </Suspense>
   );
 }
 

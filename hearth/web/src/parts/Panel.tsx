@@ -1,5 +1,6 @@
 // The panel beside the conversation: a heading and a list of messages, or the reason why the list is empty.
 import { For, type JSX, type Resource, Show, splitProps, Suspense } from "solid-js";
+import { meetThread } from "../actions/meeting.ts";
 import { brief } from "../core/brief.ts";
 import { createdMs } from "../core/snowflake.ts";
 import { stamp } from "../core/time.ts";
@@ -77,6 +78,7 @@ export function MessageCard(
   props: { message: Message; where?: string; marker?: Marker; children?: JSX.Element } & JSX.HTMLAttributes<HTMLElement>,
 ): JSX.Element {
   const [own, rest] = splitProps(props, ["message", "where", "marker", "children", "class"]);
+  meetThread(() => own.message.channel_id);
   const author = () => own.message.author;
   const guildId = () => channels[own.message.channel_id]?.guild_id;
   const name = () => authorName(guildId(), author());

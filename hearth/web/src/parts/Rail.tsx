@@ -27,7 +27,7 @@ export function guildPath(guildId: string): string {
   const kept = places()[guildId];
   if (kept && channels[kept]?.guild_id === guildId) return `/channels/${guildId}/${kept}`;
   const all = channelTree(guildId).flatMap((branch) => branch.channels);
-  const first = all.find((one) => isWritten(one) && !isVoice(one)) ?? all.find((one) => isWritten(one) || isVoice(one));
+  const first = all.find((one) => isWritten(one) && !isVoice(one)) ?? all[0];
   return first ? `/channels/${guildId}/${first.id}` : `/channels/${guildId}`;
 }
 

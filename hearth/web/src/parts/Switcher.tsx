@@ -2,6 +2,7 @@
 import { createMemo, createSignal, createUniqueId, For, type JSX, onCleanup, onMount, Show } from "solid-js";
 import { openDm } from "../actions/social.ts";
 import { fit } from "../core/fit.ts";
+import { isForum } from "../core/threads.ts";
 import { ChannelType, RelationshipType } from "../core/types.ts";
 import { shell } from "../i18n/shell.ts";
 import { channelName, channels, isPrivate, isVoice, isWritten } from "../store/channels.ts";
@@ -34,7 +35,7 @@ const MOST = 10;
 function aims(): Aim[] {
   const found: Aim[] = [];
   for (const channel of Object.values(channels)) {
-    if (!isWritten(channel) || isVoice(channel)) continue;
+    if (!(isWritten(channel) || isForum(channel)) || isVoice(channel)) continue;
     const direct = isPrivate(channel);
     const group = channel.type === ChannelType.GROUP_DM;
     found.push({

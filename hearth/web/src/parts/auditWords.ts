@@ -1,9 +1,11 @@
 // Entries of the audit log in words: what was done, and each change with its old and new value.
 import { allChannels, type Limit, TargetType } from "../core/commands.ts";
 import { names } from "../core/permissions.ts";
+import type { EmojiChoice } from "../core/threads.ts";
 import { clockTime, longDate } from "../core/time.ts";
 import type { AuditChange, AuditEntry, Id } from "../core/types.ts";
 import { audit as text } from "../i18n/audit.ts";
+import { forums } from "../i18n/forums.ts";
 import { channelName, channels } from "../store/channels.ts";
 import { guilds, nameIn, roles } from "../store/guilds.ts";
 import { users } from "../store/users.ts";
@@ -11,7 +13,7 @@ import { span } from "./durations.ts";
 import { wordsOf } from "./permissionWords.ts";
 
 /** The actions that the log can be filtered by, in the order of the menu. */
-const ORDER = [1, 10, 11, 12, 13, 14, 15, 20, 21, 22, 23, 24, 25, 28, 80, 81, 82, 30, 31, 32, 40, 41, 42, 50, 51, 52, 60, 61, 62, 90, 91, 92, 72, 73, 74, 75, 121] as const;
+const ORDER = [1, 10, 11, 12, 13, 14, 15, 110, 111, 112, 20, 21, 22, 23, 24, 25, 28, 80, 81, 82, 30, 31, 32, 40, 41, 42, 50, 51, 52, 60, 61, 62, 90, 91, 92, 72, 73, 74, 75, 121] as const;
 export const ACTIONS: [value: string, text: string][] = ORDER.map((type) => [String(type), text.kinds[type]]);
 
 /** Values that say nothing about something that was created or deleted. */
@@ -32,6 +34,8 @@ function target(entry: AuditEntry): string {
 
 const channelOf = (id: Id | null | undefined, otherwise: string = text.deletedChannel): string =>
   id && channels[id] ? `#${channelName(channels[id])}` : otherwise;
+
+const threadOf = (entry: AuditEntry): string => channels[entry.target_id ?? ""]?.name ?? target(entry);
 
 type Deeds = typeof text.deeds;
 
@@ -67,6 +71,12 @@ export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(entry
       return deeds.rulesChanged(rules);
     case 15:
       return deeds.rulesRemoved(rules);
+    case 110:
+      return deeds.threadCreated({ by, name: threadOf(entry) });
+    case 111:
+      return deeds.threadChanged({ by, name: threadOf(entry) });
+    case 112:
+      return deeds.threadDeleted({ by, name: threadOf(entry) });
     case 20:
       return deeds.kicked({ by, name });
     case 21:
@@ -181,12 +191,28 @@ function bits(change: AuditChange): Line[] {
   return [...(come ? [{ what: added, is: come }] : []), ...(gone ? [{ what: removed, was: gone }] : [])];
 }
 
+const FORUM_CHOICES: Record<string, Record<string, string>> = {
+  default_sort_order: { 0: forums.byActivity, 1: forums.byCreation },
+  default_forum_layout: { 1: forums.list, 2: forums.gallery },
+  default_tag_setting: { match_some: forums.someTags, match_all: forums.allTags },
+};
+
+const tagName = (id: Id): string => Object.values(channels).flatMap((one) => one.available_tags ?? []).find((tag) => tag.id === id)?.name ?? text.deleted;
+
+const emojiName = ({ emoji_id, emoji_name }: EmojiChoice, guildId: Id): string =>
+  emoji_name ?? guilds[guildId]?.emojis.find((one) => one.id === emoji_id)?.name ?? text.deleted;
+
 function shown(key: string, given: unknown, guildId: Id): string | undefined {
   if (given === undefined || given === null || given === "") return undefined;
   if (typeof given === "boolean") return given ? text.yes : text.no;
+  if (key === "applied_tags") return (given as Id[]).map(tagName).join(", ") || undefined;
+  if (key === "default_reaction_emoji") return emojiName(given as EmojiChoice, guildId);
+  if (key.endsWith("auto_archive_duration")) return span(Number(given) * 60);
+  const choices = FORUM_CHOICES[key];
+  if (choices) return choices[String(given)];
   if (Array.isArray(given)) return given.map((one: { name?: string }) => one.name ?? "").join(", ");
   if (key === "color") return given === 0 ? text.noColour : `#${Number(given).toString(16).padStart(6, "0")}`;
-  if (key === "rate_limit_per_user") return given === 0 ? text.off : span(Number(given));
+  if (key.endsWith("rate_limit_per_user")) return given === 0 ? text.off : span(Number(given));
   if (key === "max_age") return given === 0 ? text.never : span(Number(given));
   if (key === "max_uses") return given === 0 ? text.unlimited : String(given);
   if (key === "owner_id") return nameIn(guildId, String(given));

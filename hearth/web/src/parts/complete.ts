@@ -1,7 +1,8 @@
 // Names that complete what a person started to type: people, roles, channels and emoji.
 import { loadEmoji } from "../actions/emojiNames.ts";
 import { emojiUrl } from "../core/cdn.ts";
-import { type Channel, ChannelType, type Id } from "../core/types.ts";
+import { isForum } from "../core/threads.ts";
+import { type Channel, type Id } from "../core/types.ts";
 import { emojiTag } from "../core/emoji/names.ts";
 import { composer } from "../i18n/composer.ts";
 import { channelName, channels, emojiGuilds, isPrivate, isWritten } from "../store/channels.ts";
@@ -79,7 +80,7 @@ export function people(channel: Channel, query: string, everyone: boolean): Choi
 export function places(channel: Channel, query: string): Choice[] {
   if (isPrivate(channel)) return [];
   const all = Object.values(channels).filter(
-    (one) => one.guild_id === channel.guild_id && (isWritten(one) || one.type === ChannelType.FORUM),
+    (one) => one.guild_id === channel.guild_id && (isWritten(one) || isForum(one)),
   );
   return best(all, query, (one) => [channelName(one)]).map((one) => ({ text: `<#${one.id}> `, label: `#${channelName(one)}` }));
 }

@@ -16,6 +16,9 @@ export type Asked =
   | { kind: "access"; guildId: Id; userId: Id }
   | { kind: "viewAs"; guildId: Id }
   | { kind: "stage"; channelId: Id }
+  | { kind: "thread"; channelId: Id; message?: Message }
+  | { kind: "editThread"; channelId: Id }
+  | { kind: "threadPeople"; channelId: Id }
   | { kind: "dm" }
   | { kind: "group"; channelId: Id }
   | { kind: "people"; channelId: Id }

@@ -1,4 +1,5 @@
 // Jumps to a message in any channel.
+import { isUnmet, loadThread } from "../actions/meeting.ts";
 import type { Message } from "../core/types.ts";
 import { channels } from "../store/channels.ts";
 import { setPane, setPanel } from "../store/place.ts";
@@ -7,6 +8,7 @@ import { navigate, path } from "../ui/router.ts";
 
 /** Open the channel of a message and highlight the message, also if it was highlighted before. */
 export function jumpTo(message: Pick<Message, "id" | "channel_id">): void {
+  if (isUnmet(message.channel_id)) return void loadThread(message.channel_id).then(() => jumpTo(message));
   const channel = `/channels/${channels[message.channel_id]?.guild_id ?? "@me"}/${message.channel_id}`;
   const to = `${channel}/${message.id}`;
   const again = path() === to;

@@ -1,11 +1,14 @@
 // Notice when the channel on screen disappears, and decide what takes its place.
-import { type Accessor, createEffect, createSignal, untrack } from "solid-js";
+import { type Accessor, createEffect, createSignal, on, untrack } from "solid-js";
+import { isUnmet, loadThread } from "../actions/meeting.ts";
+import { isAside } from "../core/threads.ts";
 import type { Channel, Id } from "../core/types.ts";
-import { channelName, isPrivate } from "../store/channels.ts";
+import { channels, signedName } from "../store/channels.ts";
 import { guilds } from "../store/guilds.ts";
 import { unsentIn } from "../store/outbox.ts";
 import { hasLeft, place } from "../store/place.ts";
 import { places } from "../store/prefs.ts";
+import { session } from "../store/session.ts";
 import { path } from "../ui/router.ts";
 
 /** A channel that was on screen, with the names that it had. */
@@ -21,6 +24,12 @@ export interface LostChannel {
   channelId: Id;
   /** Null if the channel was never shown here. */
   seen: Seen | null;
+}
+
+/** Return whether the path may name a thread that is still being loaded. */
+export function isSought(): boolean {
+  const { guild, channel } = place();
+  return Boolean(channel && /^\d+$/.test(channel) && guilds[guild ?? ""] && isUnmet(channel));
 }
 
 /**
@@ -40,14 +49,27 @@ export function lostChannel(current: Accessor<Channel | undefined>, onward: (gui
     // The page opens where the person was last. If that channel is gone since, any other will do.
     return seen?.id === id || path() !== places()[""];
   };
+  createEffect(() => isSought() && void loadThread(place().channel as Id));
+  // READY says nothing about a thread that is archived or not joined.
+  createEffect(
+    on(
+      () => session.sessionId,
+      () => {
+        const open = channels[place().channel ?? ""];
+        if (open && isAside(open)) void loadThread(open.id);
+      },
+      { defer: true },
+    ),
+  );
   createEffect(() => {
     const { guild, channel: id } = place();
     const channel = current();
     if (channel) {
-      const name = `${isPrivate(channel) ? "" : "#"}${channelName(channel)}`;
+      const name = signedName(channel);
       seen = { id: channel.id, name, guildId: channel.guild_id ?? null, guildName: guilds[channel.guild_id ?? ""]?.name ?? "" };
     }
     if (guild === null || channel) return void setLost(null);
+    if (isSought()) return void setLost(null);
     if (id && untrack(() => matters(id, guild))) return void setLost({ channelId: id, seen: seen?.id === id ? seen : null });
     setLost(null);
     onward(guild);

@@ -2,8 +2,10 @@
 import { createSignal } from "solid-js";
 import * as actions from "../actions/messages.ts";
 import { textOf } from "../core/components.ts";
+import { hasThreads, isArchived } from "../core/threads.ts";
 import { type Channel, type Emoji, type Id, isWebhook, type Message, MessageFlag } from "../core/types.ts";
 import { messages as words } from "../i18n/messages.ts";
+import { threadLinks } from "../i18n/threadLinks.ts";
 import { channels, may } from "../store/channels.ts";
 import { dismissMessage } from "../store/ephemeral.ts";
 import { setEditing, setReplyingTo } from "../store/place.ts";
@@ -45,6 +47,7 @@ export interface MessageActions {
   react?: (beside: Element) => void;
   quick?: (emoji: string) => void;
   reply?: () => void;
+  thread?: () => void;
   edit?: () => void;
   pin?: () => void;
   /** Removes the embeds, or shows them again. */
@@ -62,7 +65,9 @@ export function actionsOf(message: Message, of: Channel): MessageActions {
   const written = isWrittenByPerson(message);
   const add = (emoji: Emoji) => void attempt(() => actions.react(message, emoji, true));
   const found: MessageActions = {};
-  if (may(channel, "ADD_REACTIONS") && may(channel, "READ_MESSAGE_HISTORY")) {
+  // An archived thread takes new messages and deletions only.
+  const open = !isArchived(channel);
+  if (open && may(channel, "ADD_REACTIONS") && may(channel, "READ_MESSAGE_HISTORY")) {
     found.react = (beside) => openPicker(beside, of.guild_id, add);
     found.quick = (name) => add({ id: null, name });
   }
@@ -72,8 +77,11 @@ export function actionsOf(message: Message, of: Channel): MessageActions {
       document.querySelector<HTMLElement>("[data-composer]")?.focus();
     };
   }
-  if (own && written && !(message.flags & MessageFlag.VOICE)) found.edit = () => void setEditing(message.id);
-  if (written && may(channel, "PIN_MESSAGES")) found.pin = () => void attempt(() => actions.pin(message, !message.pinned));
+  if (written && hasThreads(channel) && !(message.flags & MessageFlag.HAS_THREAD) && may(channel, "CREATE_PUBLIC_THREADS")) {
+    found.thread = () => openDialog({ kind: "thread", channelId: of.id, message });
+  }
+  if (open && own && written && !(message.flags & MessageFlag.VOICE)) found.edit = () => void setEditing(message.id);
+  if (open && written && may(channel, "PIN_MESSAGES")) found.pin = () => void attempt(() => actions.pin(message, !message.pinned));
   if (may(channel, "READ_MESSAGE_HISTORY")) {
     found.unread = () => void attempt(() => actions.unread(message));
     found.later = () => void attempt(async () => {
@@ -83,7 +91,7 @@ export function actionsOf(message: Message, of: Channel): MessageActions {
   }
   if (own || may(channel, "MANAGE_MESSAGES")) {
     found.remove = (event) => (event?.shiftKey ? removeSoon(message) : attemptDelete(message));
-    if (written && message.content && (message.embeds.length || hidesEmbeds(message))) found.embeds = () => void attempt(() => actions.showEmbeds(message, hidesEmbeds(message)));
+    if (open && written && message.content && (message.embeds.length || hidesEmbeds(message))) found.embeds = () => void attempt(() => actions.showEmbeds(message, hidesEmbeds(message)));
   }
   return found;
 }
@@ -95,6 +103,7 @@ export function menuOf(message: Message, of: Channel, row: Element): MenuItem[] 
   if (can.react) list.push({ text: words.react, icon: "react", run: () => can.react?.(row) });
   if (message.reactions?.length) list.push({ text: words.reactors, icon: "people", run: () => openDialog({ kind: "reactors", message }) });
   if (can.reply) list.push({ text: words.reply, icon: "reply", run: can.reply });
+  if (can.thread) list.push({ text: threadLinks.start, icon: "thread", run: can.thread });
   if (can.edit) list.push({ text: words.edit, icon: "pencil", run: can.edit });
   if (can.pin) list.push({ text: message.pinned ? words.unpin : words.pin, icon: "pin", run: can.pin });
   if (can.embeds) list.push({ text: hidesEmbeds(message) ? words.showEmbeds : words.removeEmbeds, icon: hidesEmbeds(message) ? "eye" : "close", run: can.embeds });

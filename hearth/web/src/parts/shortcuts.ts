@@ -4,7 +4,7 @@ import { read, readGuild } from "../actions/messages.ts";
 import { setDeafened, setMuted } from "../actions/voice.ts";
 import { type Command, commandOf } from "../core/keys.ts";
 import type { Channel, Id } from "../core/types.ts";
-import { channelTree, isVoice, isWritten, privateList } from "../store/channels.ts";
+import { channelTree, isVoice, privateList } from "../store/channels.ts";
 import { chosenKeys } from "../store/keys.ts";
 import { pane, panel, place, setPane, setPanel } from "../store/place.ts";
 import { isUnread } from "../store/reads.ts";
@@ -24,7 +24,7 @@ const entrance = (region: HTMLElement) => ENTRANCES.map((one) => region.querySel
 /** Go to the next or previous channel in the list. */
 function step(guildId: Id | null, by: 1 | -1, unreadOnly: boolean): void {
   const list = guildId
-    ? channelTree(guildId).flatMap((branch) => branch.channels).filter((one) => isWritten(one) && !isVoice(one))
+    ? channelTree(guildId).flatMap((branch) => branch.channels).filter((one) => !isVoice(one))
     : privateList();
   const at = list.findIndex((one) => one.id === place().channel);
   for (let i = 1; i <= list.length; i += 1) {

@@ -1,6 +1,8 @@
 // Texts and icons of system messages.
-import type { Id, Message } from "../core/types.ts";
+import { isThread } from "../core/threads.ts";
+import type { Channel, Message } from "../core/types.ts";
 import { messages } from "../i18n/messages.ts";
+import { threadLinks } from "../i18n/threadLinks.ts";
 import { nameIn } from "../store/guilds.ts";
 import { myId } from "../store/session.ts";
 import type { IconName } from "../ui/Icon.tsx";
@@ -13,6 +15,8 @@ const SIGNS: Record<number, IconName> = {
   5: "pencil",
   6: "pin",
   7: "people",
+  18: "thread",
+  21: "thread",
   27: "stage",
   28: "stage",
   29: "mic",
@@ -27,8 +31,9 @@ const SIGNS: Record<number, IconName> = {
 export const systemSign = (message: Message): IconName => SIGNS[message.type] ?? "dots";
 
 /** Return the text of a system message; `name` is its author's. */
-export function systemText(message: Message, name: string, guildId: Id | undefined): string {
-  const words = messages.system;
+export function systemText(message: Message, name: string, channel: Channel | undefined): string {
+  const guildId = channel?.guild_id;
+  const words = isThread(channel) ? { ...messages.system, ...threadLinks.system } : messages.system;
   const text = message.content;
   const other = message.mentions[0] ? nameIn(guildId, message.mentions[0].id) : words.someone;
   switch (message.type) {
@@ -46,6 +51,9 @@ export function systemText(message: Message, name: string, guildId: Id | undefin
       return words.pinned({ name });
     case 7:
       return words.joined({ name });
+    case 18:
+    case 21:
+      return threadLinks.started({ name });
     case 27:
       return words.stageStart({ name, text });
     case 28:

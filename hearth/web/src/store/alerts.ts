@@ -2,6 +2,7 @@
 import { textOf } from "../core/components.ts";
 import { createStore, reconcile } from "solid-js/store";
 import { hasKeyword, isQuiet, type QuietHours } from "../core/quiet.ts";
+import { isThread } from "../core/threads.ts";
 import { type Id, type Message, MessageFlag } from "../core/types.ts";
 import { channels, isPrivate } from "./channels.ts";
 import { guilds, memberOf } from "./guilds.ts";
@@ -61,6 +62,7 @@ export function alertOf(message: Message, wallMs: number): "mention" | "message"
   const level = levelOf(channel, guilds[guildId ?? ""]?.default_message_notifications ?? Level.ALL);
   if (level === Level.NOTHING) return null;
   if (message.mentions.some((user) => user.id === myId())) return "mention";
+  if (isThread(channel) && !channel.member) return null;
   if (isPrivate(channel)) return level === Level.ALL ? "mention" : null;
   const held = memberOf(guildId, myId())?.roles ?? [];
   if (message.mention_roles.some((id) => held.includes(id)) && !suppressed(guildId, "roles")) return "mention";

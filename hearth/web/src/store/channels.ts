@@ -1,11 +1,15 @@
 // Channels of guilds, DMs and groups by ID, and the person's permissions in them.
+// Threads are here if the person has joined them, or once something has referred to them (actions/meeting.ts).
+import { batch } from "solid-js";
 import { createStore, produce, reconcile } from "solid-js/store";
 import { GROUP, GROUP_OWNER, P, type Permission, PRIVATE, resolve, type World } from "../core/permissions.ts";
 import { compare, newer } from "../core/snowflake.ts";
-import { type Channel, ChannelType, type Guild, type Id, type User } from "../core/types.ts";
+import { isForum, isThread, type ThreadMember } from "../core/threads.ts";
+import { type Channel, ChannelType, type Guild, type Id, type Message, MessageType, type User } from "../core/types.ts";
 import { shell } from "../i18n/shell.ts";
 import type { Reducers } from "./events.ts";
 import { guildList, guilds, memberOf, nameIn, roles } from "./guilds.ts";
+import { place } from "./place.ts";
 import { myId } from "./session.ts";
 import { keptWhileViewing } from "./viewAs.ts";
 
@@ -45,7 +49,7 @@ export interface Branch {
  * Channels of a category that the person can't see form a branch without a heading, so they stay together.
  */
 export function channelTree(guildId: Id): Branch[] {
-  const all = Object.values(channels).filter((one) => one.guild_id === guildId && (one.type < 10 || one.type > 12) && keptWhileViewing(guildId, one) !== 0n);
+  const all = Object.values(channels).filter((one) => one.guild_id === guildId && !isThread(one) && keptWhileViewing(guildId, one) !== 0n);
   const order = (a: Channel, b: Channel) =>
     Number(isVoice(a)) - Number(isVoice(b)) || (a.position ?? 0) - (b.position ?? 0) || compare(a.id, b.id);
   const categories = all.filter((one) => one.type === ChannelType.CATEGORY).sort(order);
@@ -78,6 +82,9 @@ export function channelName(channel: Channel): string {
   return others.join(", ") || shell.direct.onlyYou;
 }
 
+/** Return the name of a channel as it stands in a sentence: "#general", but no sign for threads and conversations. */
+export const signedName = (channel: Channel): string => `${isPrivate(channel) || isThread(channel) ? "" : "#"}${channelName(channel)}`;
+
 /** Return the guild in the form that the permission algorithm reads. */
 export function worldOf(guildId: Id): World | null {
   const guild = guilds[guildId];
@@ -109,6 +116,7 @@ export function isRestricted(channel: Channel): boolean {
 
 /** Return whether the person has a permission in a channel. */
 export function may(channel: Channel | undefined, permission: Permission): boolean {
+  if (permission === "SEND_MESSAGES" && channel?.thread_metadata?.locked && !may(channel, "MANAGE_THREADS")) return false;
   return channel !== undefined && (permissionsIn(channel.guild_id, channel, myId()) & keptWhileViewing(channel.guild_id, channel) & P[permission]) !== 0n;
 }
 
@@ -149,6 +157,40 @@ export function noteChannel(d: Told): void {
   setChannels(d.id, shown(d));
 }
 
+/** Note threads. One without the field `member` keeps the membership that is known. */
+export function noteThreads(list: Channel[]): void {
+  batch(() => {
+    for (const one of list) {
+      if (!channels[one.parent_id ?? ""]) continue;
+      const member = one.member && { member: { user_id: myId() } };
+      setChannels(one.id, (was) => ({ applied_tags: [], ...one, ...member, last_message_id: newer(one.last_message_id, was?.last_message_id) }));
+    }
+  });
+}
+
+function noteJoined(id: Id, joined: boolean): void {
+  if (channels[id]) setChannels(id, "member", joined ? { user_id: myId() } : undefined);
+}
+
+/** Remove a channel with its threads. */
+function remove({ id }: { id: Id }): void {
+  setChannels(
+    produce((all) => {
+      delete all[id];
+      for (const one of Object.values(all)) if (one.parent_id === id && isThread(one)) delete all[one.id];
+    }),
+  );
+}
+
+/** The last deleted message. The person's own deletion arrives twice, and must be counted once. */
+let uncounted: Id | undefined;
+
+function uncount(threadId: Id, ids: Id[]): void {
+  const gone = ids.filter((id) => id !== threadId && id !== uncounted).length;
+  uncounted = ids[0];
+  if (isThread(channels[threadId])) setChannels(threadId, "message_count", (count = 0) => Math.max(0, count - gone));
+}
+
 interface Whole {
   id: Id;
   unavailable?: boolean;
@@ -156,11 +198,16 @@ interface Whole {
   threads?: Told[];
 }
 
-const ofGuild = (d: Whole) => [...(d.channels ?? []), ...(d.threads ?? [])].map((one) => shown(one, d.id));
+const joined = (threads: Told[] = []) => threads.flatMap((one) => (one.member ? { ...one, member: { user_id: myId() } } : []));
+
+const ofGuild = (d: Whole) => [...(d.channels ?? []), ...joined(d.threads)].map((one) => shown(one, d.id));
 
 export const reducers: Reducers = {
   READY(d: { guilds: Whole[]; private_channels: Told[] }) {
     const all = [...d.guilds.flatMap(ofGuild), ...d.private_channels.map((one) => shown(one))];
+    // The thread on screen stays until the server has said whether it is still there.
+    const open = channels[place().channel ?? ""];
+    if (open && isThread(open) && all.some((one) => one.id === open.parent_id)) all.unshift({ ...open });
     setChannels(reconcile(Object.fromEntries(all.map((one) => [one.id, one]))));
   },
   GUILD_CREATE(d: Whole) {
@@ -175,20 +222,28 @@ export const reducers: Reducers = {
     );
   },
   CHANNEL_CREATE: noteChannel,
-  THREAD_CREATE: noteChannel,
+  THREAD_CREATE(d: Channel & { newly_created?: boolean }) {
+    noteThreads([d]);
+    if (d.newly_created && isForum(channels[d.parent_id ?? ""])) noteLast(d.parent_id as Id, d.id);
+  },
   CHANNEL_UPDATE(d: Told) {
     // The store merges, and a channel with previews lacks the field.
     setChannels(d.id, (was) => ({ link_previews: undefined, ...shown(d), last_message_id: newer(d.last_message_id, was?.last_message_id) }));
   },
-  THREAD_UPDATE(d: Told) {
-    if (channels[d.id]) setChannels(d.id, shown(d));
+  THREAD_UPDATE: (d: Channel) => noteThreads([d]),
+  THREAD_LIST_SYNC(d: { threads: Channel[]; members: ThreadMember[] }) {
+    const members = new Map(d.members.map((one) => [one.id, one]));
+    noteThreads(joined(d.threads.map((one) => ({ ...one, member: members.get(one.id) }))));
   },
-  CHANNEL_DELETE(d: { id: Id }) {
-    setChannels(produce((all) => void delete all[d.id]));
+  THREAD_MEMBER_UPDATE: (d: { id: Id }) => noteJoined(d.id, true),
+  THREAD_MEMBERS_UPDATE(d: { id: Id; added_members?: ThreadMember[]; removed_member_ids?: Id[] }) {
+    if (d.added_members?.some((one) => one.user_id === myId())) noteJoined(d.id, true);
+    if (!d.removed_member_ids?.includes(myId())) return;
+    noteJoined(d.id, false);
+    if (channels[d.id]?.type === ChannelType.PRIVATE_THREAD && !may(channels[d.id], "MANAGE_THREADS")) remove(d);
   },
-  THREAD_DELETE(d: { id: Id }) {
-    setChannels(produce((all) => void delete all[d.id]));
-  },
+  CHANNEL_DELETE: remove,
+  THREAD_DELETE: remove,
   CHANNEL_RECIPIENT_ADD(d: { channel_id: Id; user: User }) {
     if (channels[d.channel_id]) {
       setChannels(d.channel_id, "recipient_ids", (ids) => [...new Set([...(ids ?? []), d.user.id])]);
@@ -202,5 +257,14 @@ export const reducers: Reducers = {
   CHANNEL_PINS_UPDATE(d: { channel_id: Id; last_pin_timestamp?: string | null }) {
     if (channels[d.channel_id]) setChannels(d.channel_id, "last_pin_timestamp", d.last_pin_timestamp ?? null);
   },
-  MESSAGE_CREATE: (d: { channel_id: Id; id: Id }) => noteLast(d.channel_id, d.id),
+  MESSAGE_CREATE(d: Message) {
+    const thread = channels[d.channel_id];
+    // An own message arrives twice, and the first message of a thread does not count.
+    if (thread && isThread(thread) && d.type !== MessageType.THREAD_STARTER && compare(d.id, thread.last_message_id ?? thread.id) > 0) {
+      setChannels(thread.id, "message_count", (count = 0) => count + 1);
+    }
+    noteLast(d.channel_id, d.id);
+  },
+  MESSAGE_DELETE: (d: { channel_id: Id; id: Id }) => uncount(d.channel_id, [d.id]),
+  MESSAGE_DELETE_BULK: (d: { channel_id: Id; ids: Id[] }) => uncount(d.channel_id, d.ids),
 };

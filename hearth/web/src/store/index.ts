@@ -19,13 +19,14 @@ import * as session from "./session.ts";
 import * as settings from "./settings.ts";
 import * as slow from "./slow.ts";
 import * as typing from "./typing.ts";
+import * as unknown from "./unknown.ts";
 import * as users from "./users.ts";
 import * as voice from "./voice.ts";
 
 /** The stores in the order of their handlers: stores that others read come first. */
 const STORES: { reducers: Reducers }[] = [
   session, users, settings, guilds, channels, notify, relationships, notes, messages, reads, typing, outbox, slow, lists, search,
-  audit, voice, serverAlerts, ephemeral,
+  audit, voice, serverAlerts, ephemeral, unknown,
 ];
 
 /** Add a store that is loaded later. Its handlers run after all others. */

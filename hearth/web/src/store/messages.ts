@@ -2,7 +2,7 @@
 import { batch, createSignal } from "solid-js";
 import { createStore, produce } from "solid-js/store";
 import { compare } from "../core/snowflake.ts";
-import type { Emoji, Id, Message, Reaction } from "../core/types.ts";
+import { type Emoji, type Id, type Message, MessageFlag, type Reaction } from "../core/types.ts";
 import type { Reducers } from "./events.ts";
 import { myId } from "./session.ts";
 import { learn } from "./users.ts";
@@ -219,4 +219,11 @@ export const reducers: Reducers = {
       message.reactions = (message.reactions ?? []).filter((one) => !same(one.emoji, d.emoji));
     }),
   CHANNEL_DELETE: (d: { id: Id }) => drop(d.id),
+  THREAD_DELETE(d: { id: Id }) {
+    drop(d.id);
+    change(d.id, (message) => void (message.flags &= ~MessageFlag.HAS_THREAD));
+  },
+  THREAD_CREATE(d: { id: Id; parent_id: Id }) {
+    if (messages[d.id]?.channel_id === d.parent_id) change(d.id, (message) => void (message.flags |= MessageFlag.HAS_THREAD));
+  },
 };

@@ -33,4 +33,4 @@ export const [pane, setPane] = createSignal<"none" | "nav" | "members">("none");
 /** Whether a voice channel shows its chat instead of the room. */
 export const [chatting, setChatting] = createSignal(false);
 /** The panel beside the messages. */
-export const [panel, setPanel] = createSignal<"none" | "pins" | "inbox" | "search">("none");
+export const [panel, setPanel] = createSignal<"none" | "pins" | "inbox" | "search" | "threads">("none");

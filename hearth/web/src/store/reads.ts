@@ -1,6 +1,7 @@
 // The messages that the person has read, and the badges that follow.
 import { createStore, produce, reconcile } from "solid-js/store";
 import { compare, idAt, newer } from "../core/snowflake.ts";
+import { isAside, isForum, isThread } from "../core/threads.ts";
 import { type Channel, ChannelType, type Id, type Message, type ReadState } from "../core/types.ts";
 import { channels, hasMessageAccess, isPrivate, isWritten } from "./channels.ts";
 import type { Reducers } from "./events.ts";
@@ -33,9 +34,10 @@ export function mentionsIn(channel: Channel): number {
   return reads[channel.id]?.mentions ?? 0;
 }
 
-/** Return whether a channel has new messages, muted or not. */
+/** Return whether a channel has new messages or posts, muted or not. */
 export function hasNews(channel: Channel): boolean {
-  if (!isWritten(channel) || !channel.last_message_id || !hasMessageAccess(channel)) return false;
+  if (!(isWritten(channel) || isForum(channel)) || !channel.last_message_id || !hasMessageAccess(channel)) return false;
+  if (isAside(channel) && !mentionsIn(channel)) return false;
   return compare(channel.last_message_id, lastRead(channel)) > 0;
 }
 
@@ -107,8 +109,10 @@ export function standsOut(message: Message): boolean {
 /** Return whether a message counts as a mention in badges. */
 export function names(message: Message): boolean {
   const channel = channels[message.channel_id];
-  if (!channel || message.author.id === myId() || isBlocked(message.author.id)) return false;
+  if (message.author.id === myId() || isBlocked(message.author.id)) return false;
+  // A mention adds the person to a thread, which may arrive after the message.
   if (message.mentions.some((user) => user.id === myId())) return true;
+  if (!channel || (isThread(channel) && !channel.member)) return false;
   if (isPrivate(channel)) return !mutedChannel(channel);
   if (mutedGuild(channel.guild_id) || mutedChannel(channel)) return false;
   if (message.mention_everyone && !suppressed(channel.guild_id, "everyone")) return true;
@@ -146,6 +150,9 @@ export const reducers: Reducers = {
       const last = was?.last ?? (channel ? lastRead(channel) : "0");
       setReads(d.channel_id, { last, mentions: (was?.mentions ?? 0) + 1, named: d.id });
     }
+  },
+  THREAD_CREATE(d: Channel & { newly_created?: boolean }) {
+    if (d.newly_created && d.owner_id === myId() && isForum(channels[d.parent_id ?? ""])) noteRead(d.parent_id as Id, d.id);
   },
   CHANNEL_DELETE(d: { id: Id }) {
     setReads(produce((all) => void delete all[d.id]));

@@ -1,6 +1,7 @@
 // The main window: communities, channels, the conversation, and what stands beside it.
 import { createEffect, createSignal, on, type JSX, lazy, Match, onCleanup, Show, Suspense, Switch, untrack } from "solid-js";
 import { lookForCall } from "../actions/voice.ts";
+import { isForum, isThread } from "../core/threads.ts";
 import { common } from "../i18n/common.ts";
 import { shell } from "../i18n/shell.ts";
 import { Composer } from "../parts/Composer/Composer.tsx";
@@ -12,7 +13,7 @@ import { openDialog } from "../parts/dialogs.ts";
 import { EmojiPickerHost } from "../parts/EmojiPickerHost.tsx";
 import { GuildHead } from "../parts/GuildHead.tsx";
 import { Header } from "../parts/Header.tsx";
-import { lostChannel } from "../parts/lostChannel.ts";
+import { isSought, lostChannel } from "../parts/lostChannel.ts";
 import { MemberList } from "../parts/MemberList.tsx";
 import { PrivateList } from "../parts/PrivateList.tsx";
 import { ProfileHost } from "../parts/ProfileHost.tsx";
@@ -24,7 +25,7 @@ import { setSwitching, switching } from "../parts/switcher.ts";
 import { EarlySearch } from "../parts/Search/EarlySearch.tsx";
 import { Timeline } from "../parts/Timeline/Timeline.tsx";
 import { ViewerHost } from "../parts/ViewerHost.tsx";
-import { channelName, channels, isPrivate, isVoice, isWritten, mayIn } from "../store/channels.ts";
+import { channelName, channels, isPrivate, isVoice, isWritten, mayIn, signedName } from "../store/channels.ts";
 import { guilds } from "../store/guilds.ts";
 import { chatting, pane, panel, place, setChatting, setPane, setPanel, setPlace } from "../store/place.ts";
 import { membersOpen, places, setPlaces } from "../store/prefs.ts";
@@ -53,6 +54,10 @@ const Pins = lazy(() => import("../parts/Pins.tsx"));
 const loadSearch = () => import("../parts/Search/Search.tsx");
 const Search = lazy(loadSearch);
 const Inbox = lazy(() => import("../parts/Inbox.tsx"));
+const Forum = lazy(() => import("../parts/forum/Forum.tsx"));
+const ThreadBar = lazy(() => import("../parts/threads/ThreadBar.tsx"));
+const ThreadList = lazy(() => import("../parts/threads/ThreadList.tsx"));
+const ThreadMembers = lazy(() => import("../parts/threads/Members.tsx"));
 const Room = lazy(() => import("../parts/Room/Room.tsx"));
 const VoicePanel = lazy(() => import("../parts/VoicePanel.tsx"));
 const VoiceStrip = lazy(() => import("../parts/VoiceStrip.tsx"));
@@ -78,7 +83,7 @@ export default function Shell(): JSX.Element {
   const guild = () => (guildId() ? guilds[guildId() as string] : undefined);
   const channel = () => {
     const found = place().channel ? channels[place().channel as string] : undefined;
-    return found && (isWritten(found) || isVoice(found)) && (found.guild_id ?? "@me") === place().guild ? found : undefined;
+    return found && (isWritten(found) || isForum(found)) && (found.guild_id ?? "@me") === place().guild ? found : undefined;
   };
   /** The place that the search covers: the community, or the private conversation. */
   const searchScope = () => channel()?.guild_id ?? channel()?.id ?? null;
@@ -117,7 +122,7 @@ export default function Shell(): JSX.Element {
   );
   createEffect(() => {
     const one = channel();
-    const name = one ? `${isPrivate(one) ? "" : "#"}${channelName(one)}` : guild() ? guild()?.name : shell.friends;
+    const name = one ? signedName(one) : guild() ? guild()?.name : shell.friends;
     const count = totalMentions();
     document.title = `${count ? `(${count}) ` : ""}${name} · Hearth`;
   });
@@ -202,14 +207,12 @@ export default function Shell(): JSX.Element {
               return (
                 <>
                   <Header title={channelName(one())} channel={one()} />
-                  <Under />
+                  <Under>{isThread(one()) && <ThreadBar thread={one()} />}</Under>
                   <Show
-                    when={!isVoice(one()) || (chatting() && isWritten(one()))}
+                    when={isVoice(one()) ? chatting() : isWritten(one())}
                     fallback={
                       <div class={styles.room} data-fills data-region>
-                        <Suspense>
-                          <Room channel={one()} />
-                        </Suspense>
+                        <Suspense>{isForum(one()) ? <Forum forum={one()} /> : <Room channel={one()} />}</Suspense>
                       </div>
                     }
                   >
@@ -228,6 +231,10 @@ export default function Shell(): JSX.Element {
                 </>
               );
             }}
+          </Match>
+          <Match when={isSought()}>
+            <Header icon="home" title={guild()?.name ?? common.brand} />
+            <Under />
           </Match>
           <Match when={lost()} keyed>
             {(one) => (
@@ -253,7 +260,7 @@ export default function Shell(): JSX.Element {
         {(one) => (
           <div class={styles.members} data-region>
             <Show when={painted()}>
-              <MemberList channel={one()} />
+              <Suspense>{isThread(one()) ? <ThreadMembers thread={one()} /> : <MemberList channel={one()} />}</Suspense>
             </Show>
           </div>
         )}
@@ -270,6 +277,15 @@ export default function Shell(): JSX.Element {
           <div class={styles.panel} data-region>
             <Suspense>
               <Pins channel={one()} />
+            </Suspense>
+          </div>
+        )}
+      </Show>
+      <Show when={panel() === "threads" && channel()} keyed>
+        {(one) => (
+          <div class={styles.panel} data-region>
+            <Suspense>
+              <ThreadList channel={one} />
             </Suspense>
           </div>
         )}
@@ -303,7 +319,7 @@ export default function Shell(): JSX.Element {
 }
 
 /** Under the header: trouble with the connection or the server, on narrow screens a stay in voice, and hints. */
-function Under(): JSX.Element {
+function Under(props: { children?: JSX.Element }): JSX.Element {
   /** The community, if it greets newcomers or has paused anything. */
   const guarded = () => {
     const one = guilds[place().guild ?? ""];
@@ -311,6 +327,7 @@ function Under(): JSX.Element {
   };
   return (
     <div>
+      <Suspense>{props.children}</Suspense>
       <Connection />
       <Show when={viewing()}>
         <Suspense>

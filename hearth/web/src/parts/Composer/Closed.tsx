@@ -4,6 +4,7 @@ import type { Channel } from "../../core/types.ts";
 import { composer } from "../../i18n/composer.ts";
 import { language } from "../../i18n/index.ts";
 import { lost } from "../../i18n/lost.ts";
+import { threadLinks } from "../../i18n/threadLinks.ts";
 import { memberOf } from "../../store/guilds.ts";
 import { myId } from "../../store/session.ts";
 import { viewing } from "../../store/viewAs.ts";
@@ -16,7 +17,9 @@ export function Closed(props: { channel: Channel; label: string; text: string })
     if (viewing()) return composer.closed.viewing({ channel: props.label });
     if (memberOf(props.channel.guild_id, myId())?.holds) return composer.closed.held;
     const until = memberOf(props.channel.guild_id, myId())?.communication_disabled_until;
-    if (!until || Date.parse(until) <= Date.now()) return composer.closed.channel({ channel: props.label });
+    const thread = props.channel.thread_metadata;
+    if (thread?.locked) return threadLinks.locked;
+    if (!until || Date.parse(until) <= Date.now()) return thread ? threadLinks.closed : composer.closed.channel({ channel: props.label });
     const time = new Intl.DateTimeFormat(language, { dateStyle: "medium", timeStyle: "short" }).format(new Date(until));
     return composer.closed.timedOut({ time });
   };

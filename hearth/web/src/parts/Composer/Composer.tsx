@@ -9,7 +9,7 @@ import { compare } from "../../core/snowflake.ts";
 import { type Channel, ChannelType, type Emoji, type Id, type Message, MessageFlag } from "../../core/types.ts";
 import { composer } from "../../i18n/composer.ts";
 import { carried } from "../../store/carried.ts";
-import { channels, hasMessageAccess, isPrivate, may, stickerGuilds } from "../../store/channels.ts";
+import { channels, hasMessageAccess, isPrivate, may, signedName, stickerGuilds } from "../../store/channels.ts";
 import { messages, stretches } from "../../store/messages.ts";
 import { draft, draftOf } from "../../store/outbox.ts";
 import { editing, replyingTo, setEditing, setReplyingTo } from "../../store/place.ts";
@@ -82,7 +82,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   const guildId = () => props.channel.guild_id;
   const label = () => {
     if (props.channel.type === ChannelType.GROUP_DM) return props.name;
-    return (isPrivate(props.channel) ? "@" : "#") + props.name;
+    return isPrivate(props.channel) ? `@${props.name}` : signedName(props.channel);
   };
   const can = () => hasMessageAccess(channels[id]) && may(channels[id], "SEND_MESSAGES");
   const canAttach = () => can() && may(channels[id], "ATTACH_FILES");

@@ -5,12 +5,13 @@ import { asksAnything, marker, MOST, PAGE, type Sort } from "../../core/search.t
 import { type Channel, type Message, MessageFlag } from "../../core/types.ts";
 import { common } from "../../i18n/common.ts";
 import { search as words } from "../../i18n/search.ts";
-import { channelName, channels, isPrivate } from "../../store/channels.ts";
+import { channels } from "../../store/channels.ts";
 import { search, searchIn } from "../../store/search.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Choice } from "../../ui/Field.tsx";
 import { Attachments } from "../Attachments.tsx";
 import { Embeds } from "../Embeds.tsx";
+import { placeName } from "../inbox/unreadChannels.ts";
 import { jumpTo } from "../jump.ts";
 import { MessageCard, Nothing, Panel } from "../Panel.tsx";
 import panel from "../Panel.module.css";
@@ -72,7 +73,7 @@ export default function Search(props: { channel: Channel }): JSX.Element {
   const where = (channelId: string) => {
     const channel = channels[channelId];
     if (!channel) return "";
-    return isPrivate(channel) ? channelName(channel) : `#${channelName(channel)}`;
+    return placeName(channel);
   };
 
   return (

@@ -1,5 +1,6 @@
 // The head of a channel, above its first message.
 import { type JSX, Match, Show, Switch } from "solid-js";
+import { isThread } from "../../core/threads.ts";
 import { type Channel, ChannelType } from "../../core/types.ts";
 import { messages } from "../../i18n/messages.ts";
 import { may } from "../../store/channels.ts";
@@ -35,6 +36,12 @@ export function Beginning(props: { channel: Channel; name: string }): JSX.Elemen
           </>
         }
       >
+        <Match when={isThread(props.channel)}>
+          <span class={styles.sign}>
+            <Icon name="thread" size={32} />
+          </span>
+          <h2 dir="auto">{props.name}</h2>
+        </Match>
         <Match when={props.channel.type === ChannelType.DM}>
           <Face id={props.channel.recipient_ids?.[0] ?? "0"} size={64} />
           <h2 dir="auto">{props.name}</h2>

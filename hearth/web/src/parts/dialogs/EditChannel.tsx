@@ -1,25 +1,27 @@
 // Settings of a channel or category: name, topic, slow mode, region, link previews, permissions and webhooks.
 import { createMemo, createSignal, type JSX, lazy, onMount, Show, Suspense } from "solid-js";
 import { changeChannel, voiceRegions } from "../../actions/guilds.ts";
+import { hasThreads, isForum } from "../../core/threads.ts";
 import { ChannelType, type Id } from "../../core/types.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
+import { forums } from "../../i18n/forums.ts";
+import { threadLinks } from "../../i18n/threadLinks.ts";
 import { channelName, channels, isVoice, may } from "../../store/channels.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { Choice, SelectField, Switch, TextArea, TextField } from "../../ui/Field.tsx";
 import { attempt } from "../../ui/toast.tsx";
-import { span } from "../durations.ts";
+import { slowModes } from "../durations.ts";
 import { draftOf } from "../drafts.ts";
 import { askToDeleteChannel } from "../questions.ts";
 
 const Overwrites = lazy(() => import("../Overwrites.tsx"));
+const ThreadSettings = lazy(() => import("../forum/ThreadSettings.tsx"));
 const WebhookList = lazy(() => import("../webhooks/WebhookList.tsx"));
 
 const text = dialogs.channel;
 
-type Tab = "overview" | "permissions" | "webhooks";
-
-const SLOW_S = [5, 10, 30, 60, 300, 3600];
+type Tab = "overview" | "threads" | "permissions" | "webhooks";
 
 export default function EditChannel(props: { channelId: Id; onClose: () => void }): JSX.Element {
   const channel = () => channels[props.channelId];
@@ -43,15 +45,13 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
     return [["", text.automatic], ...regions(), ...away];
   };
   const category = () => channel()?.type === ChannelType.CATEGORY;
+  const forum = () => isForum(channel());
   const manage = () => may(channel(), "MANAGE_CHANNELS");
   const hasWebhooks = createMemo(() => !category() && may(channel(), "MANAGE_WEBHOOKS"));
   const tabs = (): [Tab, string][] => {
     const hooks: [Tab, string][] = hasWebhooks() ? [["webhooks", text.webhooks]] : [];
-    return [["overview", text.overview], ["permissions", text.permissions], ...hooks];
-  };
-  const slowModes = (): [string, string][] => {
-    const all = [...new Set([...SLOW_S, Number(slow())])].filter(Boolean).sort((a, b) => a - b);
-    return [["0", text.off], ...all.map((each): [string, string] => [String(each), span(each)])];
+    const threads: [Tab, string][] = manage() && (forum() || hasThreads(channel())) ? [["threads", forum() ? forums.posts : threadLinks.list]] : [];
+    return [["overview", text.overview], ...threads, ["permissions", text.permissions], ...hooks];
   };
   /** Send only what was changed here: somebody else may have changed the rest. */
   const save = async () => {
@@ -89,18 +89,24 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
           <Choice plain label={text.settings} value={tab()} options={tabs()} onChange={setTab} />
           <Show when={tab() === "overview"} fallback={
             <Suspense>
-              <Show when={tab() === "webhooks"} fallback={<Overwrites channelId={props.channelId} />}>
+              <Show when={tab() === "permissions"}>
+                <Overwrites channelId={props.channelId} />
+              </Show>
+              <Show when={tab() === "threads"}>
+                <ThreadSettings channel={one()} onDone={() => void save()} />
+              </Show>
+              <Show when={tab() === "webhooks"}>
                 <WebhookList guildId={one().guild_id as Id} channelId={props.channelId} />
               </Show>
             </Suspense>
           }>
             <TextField label={dialogs.name} maxlength="100" disabled={!manage()} value={name()} onInput={(event) => name.set(event.currentTarget.value)} />
             <Show when={!category()}>
-              <TextArea label={text.topic} maxlength="1024" disabled={!manage()} value={topic()} onInput={(event) => topic.set(event.currentTarget.value)} />
+              <TextArea label={forum() ? forums.guidelines : text.topic} maxlength={forum() ? 4096 : 1024} disabled={!manage()} value={topic()} onInput={(event) => topic.set(event.currentTarget.value)} />
               <SelectField
                 label={text.slow}
-                hint={text.slowHint}
-                options={slowModes()}
+                hint={forum() ? forums.settings.slowPosts : text.slowHint}
+                options={slowModes(Number(slow()))}
                 disabled={!manage()}
                 value={slow()}
                 onChange={(event) => slow.set(event.currentTarget.value)}

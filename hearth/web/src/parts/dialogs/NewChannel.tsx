@@ -12,13 +12,13 @@ import { sending } from "../../ui/sending.ts";
 
 const text = dialogs.channel;
 
-const KINDS = ["text", "voice", "stage", "news", "category"] as const;
+const KINDS = ["text", "voice", "stage", "news", "forum", "media", "category"] as const;
 
 export default function NewChannel(props: { guildId: Id; parentId: Id | null; onClose: () => void }): JSX.Element {
   const [kind, setKind] = createSignal<(typeof KINDS)[number]>("text");
   const [name, setName] = createSignal("");
   const [parent, setParent] = createSignal(props.parentId ?? "");
-  const types = { text: ChannelType.TEXT, voice: ChannelType.VOICE, stage: ChannelType.STAGE, news: ChannelType.ANNOUNCEMENT, category: ChannelType.CATEGORY };
+  const types = { text: ChannelType.TEXT, voice: ChannelType.VOICE, stage: ChannelType.STAGE, news: ChannelType.ANNOUNCEMENT, forum: ChannelType.FORUM, media: ChannelType.MEDIA, category: ChannelType.CATEGORY };
   const categories = () => channelTree(props.guildId).flatMap((branch) => (branch.category ? [branch.category] : []));
   const { busy, error, send } = sending(async () => {
     const parent_id = kind() === "category" ? undefined : parent() || undefined;

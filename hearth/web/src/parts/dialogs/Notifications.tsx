@@ -3,6 +3,7 @@ import { type JSX, Show } from "solid-js";
 import { mute } from "../../actions/mutes.ts";
 import { changeNotifications } from "../../actions/social.ts";
 import { MUTES } from "../../core/mutes.ts";
+import { isThread } from "../../core/threads.ts";
 import { ChannelType, type Id } from "../../core/types.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
 import { shell } from "../../i18n/shell.ts";
@@ -27,12 +28,12 @@ export default function Notifications(props: { guildId?: Id; channelId?: Id; onC
   const silence = (how: (typeof MUTES)[number] | null) => void attempt(() => mute(props.guildId, props.channelId, how));
   const until = () => mutedUntil(props.guildId, props.channelId);
   const standard = () => {
-    if (props.channelId && props.guildId) return text.same;
+    if (props.channelId && props.guildId) return isThread(channels[props.channelId]) ? text.sameAsChannel : text.same;
     return guilds[props.guildId ?? ""]?.default_message_notifications === Level.MENTIONS ? text.normalMentions : text.normalAll;
   };
   const name = () => {
     const channel = props.channelId ? channels[props.channelId] : undefined;
-    const written = channel && !isPrivate(channel) && channel.type !== ChannelType.CATEGORY;
+    const written = channel && !isPrivate(channel) && !isThread(channel) && channel.type !== ChannelType.CATEGORY;
     return channel ? `${written ? "#" : ""}${channelName(channel)}` : (guilds[props.guildId ?? ""]?.name ?? text.direct);
   };
   return (

@@ -5,7 +5,7 @@ import { avatarUrl } from "../../core/cdn.ts";
 import type { Id } from "../../core/types.ts";
 import { mentionsEveryone, type Webhook } from "../../core/webhooks.ts";
 import { webhooks as text } from "../../i18n/webhooks.ts";
-import { channels, channelTree, isVoice, isWritten, may } from "../../store/channels.ts";
+import { channels, channelTree, isVoice, may } from "../../store/channels.ts";
 import { roles } from "../../store/guilds.ts";
 import { Avatar } from "../../ui/Avatar.tsx";
 import { Button } from "../../ui/Button.tsx";
@@ -19,7 +19,7 @@ import styles from "./webhooks.module.css";
 
 /** Return the channels in which the person manages webhooks, text channels first. */
 export function managedChannels(guildId: Id): Id[] {
-  const all = channelTree(guildId).flatMap((branch) => branch.channels).filter((one) => isWritten(one) && may(one, "MANAGE_WEBHOOKS"));
+  const all = channelTree(guildId).flatMap((branch) => branch.channels).filter((one) => may(one, "MANAGE_WEBHOOKS"));
   return all.sort((a, b) => Number(isVoice(a)) - Number(isVoice(b))).map((one) => one.id);
 }
 

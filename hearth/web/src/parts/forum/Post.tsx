@@ -1,0 +1,93 @@
+// A post in the list or gallery of its forum: title, tags, the start of its first message, and a picture.
+import { type JSX, Show } from "solid-js";
+import { react } from "../../actions/messages.ts";
+import { hereUrl } from "../../core/cdn.ts";
+import { isPicture, isSpoiler } from "../../core/files.ts";
+import { isArchived } from "../../core/threads.ts";
+import type { Channel, Emoji, Message } from "../../core/types.ts";
+import { forums as text } from "../../i18n/forums.ts";
+import { messages as words } from "../../i18n/messages.ts";
+import { threads } from "../../i18n/threads.ts";
+import { channelName, may } from "../../store/channels.ts";
+import { authorName } from "../../store/guilds.ts";
+import { messages } from "../../store/messages.ts";
+import { isBlocked } from "../../store/relationships.ts";
+import { Icon } from "../../ui/Icon.tsx";
+import { follow } from "../../ui/router.ts";
+import { attempt } from "../../ui/toast.tsx";
+import { AppMark } from "../Face.tsx";
+import message from "../Message.module.css";
+import { firstLine } from "../plainText.ts";
+import { EmojiImage } from "../Reactions.tsx";
+import { Marks } from "../threads/Marks.tsx";
+import { menuAt } from "../threads/menuAt.tsx";
+import { lastActive, pathOf } from "../threads/rights.ts";
+import card from "../threads/threads.module.css";
+import styles from "./Forum.module.css";
+import { AppliedTags, emojiOf } from "./Tags.tsx";
+
+export function Post(props: { post: Channel; forum: Channel; gallery: boolean }): JSX.Element {
+  const menu = menuAt(() => props.post, card.more);
+  const guildId = props.forum.guild_id;
+  const first = () => messages[props.post.id];
+  const blocked = () => isBlocked(first()?.author.id ?? "");
+  const picture = () => (blocked() ? undefined : first()?.attachments.find((one) => isPicture(one) && !isSpoiler(one)));
+  return (
+    <li class={`${card.card} ${styles.post}`}>
+      <div class={styles.words}>
+        <h3>
+          <a class={card.title} href={pathOf(props.post)} onClick={follow} {...menu.handlers}>
+            {channelName(props.post)}
+          </a>
+        </h3>
+        <Show when={first()}>
+          {(one) => (
+            <p class={styles.preview}>
+              <bdi>{authorName(guildId, one().author)}</bdi> <AppMark author={one().author} /> {blocked() ? words.blocked : firstLine(one(), guildId)}
+            </p>
+          )}
+        </Show>
+        <div class={card.meta}>
+          <Show when={first()}>{(one) => <Reaction message={one()} post={props.post} forum={props.forum} />}</Show>
+          <AppliedTags post={props.post} />
+          <Marks thread={props.post} />
+          <span>{threads.messages({ count: props.post.message_count ?? 0 })}</span>
+          <span>{lastActive(props.post)}</span>
+        </div>
+      </div>
+      <Show when={picture() || props.gallery}>
+        <div class={styles.picture}>
+          <Show when={picture()} fallback={<Icon name="forum" size={40} />}>
+            {(file) => <img src={hereUrl(file().proxy_url ?? file().url)} alt={file().description ?? ""} loading="lazy" decoding="async" />}
+          </Show>
+        </div>
+      </Show>
+      <menu.Button />
+    </li>
+  );
+}
+
+/** The forum's default reaction, or else the first reaction to the post. */
+function Reaction(props: { message: Message; post: Channel; forum: Channel }): JSX.Element {
+  const emoji = () => emojiOf(props.forum.default_reaction_emoji, props.forum.guild_id) ?? props.message.reactions?.[0]?.emoji;
+  const given = () => props.message.reactions?.find((one) => (one.emoji.id ?? one.emoji.name) === (emoji()?.id ?? emoji()?.name));
+  const can = () => !isArchived(props.post) && (given() !== undefined || may(props.post, "ADD_REACTIONS"));
+  const toggle = ({ id, name }: Emoji) => void attempt(() => react(props.message, { id, name }, !given()?.me));
+  return (
+    <Show when={(can() || given()) && emoji()}>
+      {(one) => (
+        <button
+          type="button"
+          class={`${message.reaction} ${styles.reaction}`}
+          aria-pressed={given()?.me ?? false}
+          aria-label={text.react({ emoji: one().name ?? "", count: given()?.count ?? 0 })}
+          disabled={!can()}
+          onClick={() => toggle(one())}
+        >
+          <EmojiImage emoji={one()} />
+          {given()?.count}
+        </button>
+      )}
+    </Show>
+  );
+}

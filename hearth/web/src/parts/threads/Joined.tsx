@@ -1,0 +1,80 @@
+// The threads that the person has joined, below their channel in the channel list.
+import { createMemo, createSignal, For, type JSX, Show } from "solid-js";
+import { compare } from "../../core/snowflake.ts";
+import type { Channel } from "../../core/types.ts";
+import { shell } from "../../i18n/shell.ts";
+import { threads as text } from "../../i18n/threads.ts";
+import { channelName } from "../../store/channels.ts";
+import { mutedChannel } from "../../store/notify.ts";
+import { place, setPane } from "../../store/place.ts";
+import { isUnread, mentionsIn } from "../../store/reads.ts";
+import { Badge } from "../../ui/Badge.tsx";
+import { Icon } from "../../ui/Icon.tsx";
+import { follow } from "../../ui/router.ts";
+import tree from "../ChannelTree.module.css";
+import { menuAt } from "./menuAt.tsx";
+import { isSecret, pathOf } from "./rights.ts";
+import styles from "./threads.module.css";
+
+/** Threads below one channel, until the person asks for all. */
+const MOST = 8;
+
+export default function Joined(props: { threads: Channel[] }): JSX.Element {
+  const [all, setAll] = createSignal(false);
+  // Importance decides which threads are shown. Their order is that of their creation, so that no row jumps.
+  const shown = createMemo(() => {
+    const weight = (one: Channel) => (one.id === place().channel ? 3 : mentionsIn(one) ? 2 : Number(isUnread(one)));
+    const ranked = props.threads.map((one) => ({ one, weight: weight(one), last: one.last_message_id ?? one.id }));
+    ranked.sort((a, b) => b.weight - a.weight || compare(b.last, a.last));
+    return ranked.slice(0, all() ? undefined : MOST).map(({ one }) => one).sort((a, b) => compare(b.id, a.id));
+  });
+  return (
+    <>
+      <For each={shown()}>{(thread) => <Row thread={thread} />}</For>
+      <Show when={props.threads.length - shown().length}>
+        {(count) => (
+          <li class={`${tree.line} ${styles.branch}`}>
+            <button type="button" class={tree.entry} onClick={() => setAll(true)}>
+              {text.more({ count: count() })}
+            </button>
+          </li>
+        )}
+      </Show>
+    </>
+  );
+}
+
+function Row(props: { thread: Channel }): JSX.Element {
+  const menu = menuAt(() => props.thread, tree.more);
+  const count = () => mentionsIn(props.thread);
+  const spoken = () => {
+    const name = text.spoken({ name: channelName(props.thread) });
+    return count() ? shell.channels.mentions({ name, count: count() }) : isUnread(props.thread) ? shell.channels.unread({ name }) : name;
+  };
+  return (
+    <li class={`${tree.line} ${styles.branch}`}>
+      <a
+        class={tree.entry}
+        draggable={false}
+        href={pathOf(props.thread)}
+        aria-label={spoken()}
+        aria-current={place().channel === props.thread.id ? "page" : undefined}
+        data-unread={isUnread(props.thread) || undefined}
+        data-mentions={count() || undefined}
+        data-muted={mutedChannel(props.thread) || undefined}
+        onClick={(event) => {
+          follow(event);
+          setPane("none");
+        }}
+        {...menu.handlers}
+      >
+        <Show when={isSecret(props.thread)}>
+          <Icon name="lock" size={14} />
+        </Show>
+        <span class="cut grow">{channelName(props.thread)}</span>
+        <Badge count={count()} class={tree.count} />
+      </a>
+      <menu.Button />
+    </li>
+  );
+}

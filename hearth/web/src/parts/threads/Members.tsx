@@ -1,0 +1,72 @@
+// The members of a thread, in place of the member list of a channel.
+import { createEffect, createMemo, createSignal, type JSX, onCleanup, Show } from "solid-js";
+import { listThreadMembers, removeFromThread } from "../../actions/threads.ts";
+import { reasonOf } from "../../core/refusal.ts";
+import type { Channel, Id } from "../../core/types.ts";
+import { shell } from "../../i18n/shell.ts";
+import { threads as text } from "../../i18n/threads.ts";
+import { nameIn } from "../../store/guilds.ts";
+import { myId, session } from "../../store/session.ts";
+import { noteThreadMembers, threadMembers } from "../../store/threadMembers.ts";
+import { statusOf } from "../../store/users.ts";
+import { Button, IconButton } from "../../ui/Button.tsx";
+import { Gradual } from "../../ui/Gradual.tsx";
+import { attempt } from "../../ui/toast.tsx";
+import { openDialog } from "../dialogs.ts";
+import { MemberRow } from "../MemberList.tsx";
+import list from "../MemberList.module.css";
+import { mayAddPeople, mayRemovePeople, wordsFor } from "./rights.ts";
+import styles from "./threads.module.css";
+
+export default function Members(props: { thread: Channel }): JSX.Element {
+  const guildId = () => props.thread.guild_id as Id;
+  const [failure, setFailure] = createSignal("");
+  createEffect(() => {
+    const { id } = props.thread;
+    if (session.connection !== "ready") return;
+    let wanted = true;
+    setFailure("");
+    listThreadMembers(id, guildId()).then(
+      (ids) => wanted && noteThreadMembers(id, ids),
+      (error) => wanted && setFailure(reasonOf(error)),
+    );
+    onCleanup(() => {
+      wanted = false;
+      noteThreadMembers(id, undefined);
+    });
+  });
+  const order = new Intl.Collator();
+  const ids = createMemo(() =>
+    (threadMembers[props.thread.id] ?? [])
+      .map((id) => ({ id, away: Number(statusOf(id) === "offline"), name: nameIn(guildId(), id) }))
+      .sort((a, b) => a.away - b.away || order.compare(a.name, b.name))
+      .map(({ id }) => id),
+  );
+  return (
+    <aside class={list.list} aria-label={shell.members.label} tabindex="0">
+      <div class={list.row}>
+        <h2 class={list.group}>
+          {wordsFor(props.thread).members} <span>{ids().length || ""}</span>
+        </h2>
+      </div>
+      <Show when={failure()}>
+        <p class="bad small">{failure()}</p>
+      </Show>
+      <Gradual class={styles.people} each={ids()}>
+        {(id) => (
+          <>
+            <MemberRow item={{ member: id }} guildId={guildId()} />
+            <Show when={id !== myId() && mayRemovePeople(props.thread)}>
+              <IconButton icon="close" size={16} label={text.people.remove({ name: nameIn(guildId(), id) })} onClick={() => void attempt(() => removeFromThread(props.thread.id, id))} />
+            </Show>
+          </>
+        )}
+      </Gradual>
+      <Show when={mayAddPeople(props.thread)}>
+        <Button kind="quiet" icon="plus" onClick={() => openDialog({ kind: "threadPeople", channelId: props.thread.id })}>
+          {text.people.add}
+        </Button>
+      </Show>
+    </aside>
+  );
+}

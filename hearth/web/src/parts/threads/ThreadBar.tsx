@@ -1,0 +1,48 @@
+// The line below the header of a thread: its state or tags, the next step, and its menu.
+import { createSignal, type JSX, Match, Show, Switch } from "solid-js";
+import { isArchived } from "../../core/threads.ts";
+import type { Channel } from "../../core/types.ts";
+import { threads as text } from "../../i18n/threads.ts";
+import { nameIn } from "../../store/guilds.ts";
+import { users } from "../../store/users.ts";
+import { Button, IconButton } from "../../ui/Button.tsx";
+import { below, Menu, type Spot } from "../../ui/Menu.tsx";
+import { AppliedTags } from "../forum/Tags.tsx";
+import { isLocked, isSecret, mayReopen, wordsFor } from "./rights.ts";
+import { change, join, threadMenu } from "./threadMenu.ts";
+import styles from "./threads.module.css";
+
+export default function ThreadBar(props: { thread: Channel }): JSX.Element {
+  const [spot, setSpot] = createSignal<Spot | null>(null);
+  const words = () => wordsFor(props.thread);
+  const note = () => {
+    const { thread } = props;
+    if (isLocked(thread)) return words().locked;
+    if (isArchived(thread)) return words().archived;
+    if (!thread.member) return words().notJoined;
+    if (isSecret(thread)) return text.privateHint;
+    return users[thread.owner_id ?? ""] && text.startedBy({ name: nameIn(thread.guild_id, thread.owner_id as string) });
+  };
+  return (
+    <div class={styles.bar}>
+      <div class={styles.facts}>
+        <AppliedTags post={props.thread} />
+        <p class="soft small" role="status">
+          {note()}
+        </p>
+      </div>
+      <Switch>
+        <Match when={isArchived(props.thread)}>
+          <Show when={mayReopen(props.thread)}>
+            <Button onClick={() => change(props.thread, { archived: false })}>{words().reopen}</Button>
+          </Show>
+        </Match>
+        <Match when={!props.thread.member}>
+          <Button onClick={() => join(props.thread)}>{words().join}</Button>
+        </Match>
+      </Switch>
+      <IconButton icon="gear" label={words().menu} aria-haspopup="menu" aria-expanded={spot() !== null} onClick={(event) => setSpot(below(event.currentTarget, true))} />
+      <Show when={spot()}>{(at) => <Menu label={words().menu} at={at()} items={threadMenu(props.thread, at())} onClose={() => setSpot(null)} />}</Show>
+    </div>
+  );
+}

@@ -1,0 +1,77 @@
+// The link to a thread below its message in the channel, and that message at the beginning of the thread.
+import { type JSX, Show } from "solid-js";
+import { meetThread } from "../../actions/meeting.ts";
+import { brief } from "../../core/brief.ts";
+import { isArchived } from "../../core/threads.ts";
+import { type Channel, type Message, MessageType } from "../../core/types.ts";
+import { threads as text } from "../../i18n/threads.ts";
+import { channelName, channels, signedName } from "../../store/channels.ts";
+import { authorName } from "../../store/guilds.ts";
+import { isUnread, mentionsIn } from "../../store/reads.ts";
+import { isBlocked } from "../../store/relationships.ts";
+import { messages as words } from "../../i18n/messages.ts";
+import { Badge } from "../../ui/Badge.tsx";
+import { Icon } from "../../ui/Icon.tsx";
+import { follow } from "../../ui/router.ts";
+import { Attachments } from "../Attachments.tsx";
+import { AppMark, AuthorFace } from "../Face.tsx";
+import { Markdown } from "../Markdown.tsx";
+import { isLocked, lastActive, parentOf, pathOf } from "./rights.ts";
+import styles from "./threads.module.css";
+
+interface Props {
+  message: Message;
+  channel: Channel;
+}
+
+export default function UnderMessage(props: Props): JSX.Element {
+  return props.message.type === MessageType.THREAD_STARTER ? <Starter {...props} /> : <Link {...props} />;
+}
+
+function Link(props: Props): JSX.Element {
+  const id = () => (props.message.type === MessageType.THREAD_CREATED && props.message.message_reference?.channel_id) || props.message.id;
+  meetThread(id);
+  return (
+    <Show when={channels[id()]}>
+      {(thread) => (
+        <a class={styles.link} href={pathOf(thread())} data-unread={isUnread(thread()) || undefined} onClick={follow}>
+          <Icon name={isLocked(thread()) ? "lock" : isArchived(thread()) ? "archive" : "thread"} size={18} />
+          <b class="cut">{channelName(thread())}</b>
+          <span class={styles.count}>{text.messages({ count: thread().message_count ?? 0 })}</span>
+          <span class={`soft cut ${styles.when}`}>{lastActive(thread())}</span>
+          <Badge count={mentionsIn(thread())} />
+        </a>
+      )}
+    </Show>
+  );
+}
+
+function Starter(props: Props): JSX.Element {
+  const guildId = () => props.channel.guild_id;
+  return (
+    <Show when={props.message.referenced_message} fallback={<p class="soft">{text.starterGone}</p>}>
+      {(first) => (
+        <div class={styles.starter}>
+          <p class={styles.by}>
+            <AuthorFace author={first().author} guildId={guildId()} size={24} />
+            <b class="cut">{authorName(guildId(), first().author)}</b>
+            <AppMark author={first().author} />
+            <Show when={parentOf(props.channel)}>
+              {(parent) => (
+                <a class="small cut" href={`${pathOf(parent())}/${first().id}`} onClick={follow}>
+                  {text.toStarter({ channel: signedName(parent()) })}
+                </a>
+              )}
+            </Show>
+          </p>
+          <Show when={!isBlocked(first().author.id)} fallback={<p class="soft small">{words.blocked}</p>}>
+            <Show when={first().content || !first().attachments.length}>
+              <Markdown text={brief(first())} guildId={guildId()} />
+            </Show>
+            <Attachments list={first().attachments} />
+          </Show>
+        </div>
+      )}
+    </Show>
+  );
+}
