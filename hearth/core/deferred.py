@@ -34,12 +34,9 @@ class Deferred(Struct, frozen=True, gc=False):
 
 _ACTIVITIES = "there are no activities or games"
 _EVENTS = "events go through the gateway"
-_FORUMS = "forum and media channels come with threads"
 
 ROWS: tuple[Deferred, ...] = (
-    Deferred("execute_webhook", "applied_tags", "community", _FORUMS),
     Deferred("create_message", "shared_client_theme", "client", "themes belong to the client"),
-    Deferred("update_channel", "applied_tags", "community", _FORUMS),
     *(
         row
         for operation in ("update_application", "update_my_application")

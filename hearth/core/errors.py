@@ -253,6 +253,9 @@ MAX_STICKERS = Error(
     30039, 400, "Maximum number of stickers reached (60)", "Delete a sticker first."
 )
 MAX_SOUNDS = Error(30045, 400, "Maximum number of sounds reached (48)", "Delete a sound first.")
+MAX_PINNED_THREADS = Error(
+    30047, 400, "Maximum number of pinned threads in a forum channel reached (5)", "Unpin a post."
+)
 MAX_GUILD_WEBHOOKS = Error(
     30058, 400, "Maximum number of webhooks per guild reached (1000)", "Delete one first."
 )
@@ -516,6 +519,18 @@ FORWARD_OF_UNREADABLE = Error(
     400,
     "You cannot forward a message whose content you cannot read",
     "Turn on the message content intent for the bot.",
+)
+NO_THREAD_NAME = Error(
+    220001,
+    400,
+    "Webhooks posted to forum channels must have a thread_name or thread_id",
+    "Give `thread_name` for a new post, or `thread_id` in the query for an existing one.",
+)
+THREAD_NAME_AND_ID = Error(
+    220002,
+    400,
+    "Webhooks posted to forum channels cannot have both a thread_name and thread_id",
+    "Leave out one of them.",
 )
 NOT_A_FORUM = Error(
     220003, 400, "Webhooks can only create threads in forum channels", "Leave out `thread_name`."

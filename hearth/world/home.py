@@ -7,6 +7,7 @@ import msgspec
 from msgspec import Raw, Struct
 
 from hearth.core.models.attachments import Attachment, AttachmentObject
+from hearth.core.models.channels import FORUMS
 from hearth.core.models.guilds import Snapshot
 from hearth.core.models.members import Member, member_object
 from hearth.core.models.presence import Presence, Shown
@@ -181,8 +182,14 @@ class Home:
         return self._world.user(user_id)
 
     def last_id(self, channel_id: int) -> int | None:
-        """Return the ID of the newest message of a channel."""
-        return self._world.log.last_id(channel_id)
+        """Return the ID of the newest message of a channel, or of a forum's newest active post."""
+        last_id, snapshot = self._world.log.last_id(channel_id), self.snapshot
+        if last_id is None and snapshot is not None and snapshot.threads:
+            forum = snapshot.channels.get(channel_id)
+            if forum is not None and forum.type in FORUMS:
+                threads = snapshot.threads.items()
+                return max((i for i, t in threads if t.channel.parent_id == forum.id), default=None)
+        return last_id
 
     def files(
         self, channel_id: int, attachments: Sequence[Attachment]

@@ -29,7 +29,8 @@ logger = logging.getLogger(__name__)
 
 async def take_in_named(world: World, user_id: int, body: object) -> None:
     """Take in the user's direct uploads that the `attachments` of a request name."""
-    wishes: list[object] = getattr(body, "attachments", None) or []
+    message = getattr(body, "message", None) or body  # A post has its files in its first message.
+    wishes: list[object] = getattr(message, "attachments", None) or []
     for wish in wishes[:MOST_FILES]:
         if isinstance(wish, AttachmentRequest) and wish.uploaded_filename:
             try:

@@ -148,12 +148,26 @@ async def compose_message(
     return await _compose(here, body, (), via)
 
 
+async def compose_first_message(
+    here: InChannel, body: MessageCreateBody, via: Via | None
+) -> Message:
+    """Return the first message for a post of this forum. It can reply to nothing."""
+    body = msgspec.structs.replace(body, message_reference=None)
+    _check_parts(here, body, ())
+    return (await _compose(here, body, (), via))[0]
+
+
 def _check(here: InChannel, body: MessageCreateBody, files: tuple[Attachment, ...]) -> None:
-    """Refuse an empty message, and parts that the caller may not send."""
+    """Refuse a message that the channel does not take, or that has wrong parts."""
     if here.channel.type not in TEXT_CHANNELS:
         raise Refused(NOT_A_TEXT_CHANNEL)
     if here.channel.locked:
         require_unlocked(here)
+    _check_parts(here, body, files)
+
+
+def _check_parts(here: InChannel, body: MessageCreateBody, files: tuple[Attachment, ...]) -> None:
+    """Refuse an empty message, and parts that the caller may not send."""
     given = (trimmed(body.content), body.embeds, body.attachments, here.uploads, body.sticker_ids)
     if not any(given) and not (files or body.components or body.poll or _forwarded(body)):
         raise Refused(EMPTY_MESSAGE)

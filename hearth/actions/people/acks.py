@@ -81,7 +81,7 @@ async def ack_guild(here: InGuild) -> None:
     read = {state.channel_id: state.last_message_id for state in own.read_states}
     joined = [each.channel for each in here.snapshot.threads.values() if me in each.members]
     for channel in [*here.snapshot.channels.values(), *joined]:
-        last = world.log.last_id(channel.id)
+        last = here.home.last_id(channel.id)
         unread = last is not None and last > read.get(channel.id, 0)
         if last is not None and unread and here.has_message_access(channel):
             world.acknowledge(MessageAck(me, channel.id, last, world.wall_ms()))

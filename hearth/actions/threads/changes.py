@@ -10,6 +10,7 @@ from hearth.actions.messages.automod import screen_title
 from hearth.actions.messages.consumers.unread import update_counters
 from hearth.actions.messages.in_threads import archived, room_for_one
 from hearth.actions.messages.reading import load_named, readable, referenced_by
+from hearth.actions.threads.tags import post_values
 from hearth.core.errors import THREAD_ARCHIVED, THREAD_LOCKED, Refused, invalid_form
 from hearth.core.events.messages import MessageUpdate
 from hearth.core.events.threads import ThreadDelete, ThreadUpdate, shown_thread
@@ -17,7 +18,7 @@ from hearth.core.models.audit import AuditAction
 from hearth.core.models.channels import NAMELESS, Channel, ChannelPatch, ChannelType
 from hearth.core.models.messages import MessageFlag
 from hearth.core.models.threads import ThreadObject, searchable
-from hearth.core.patch import changes
+from hearth.core.patch import Change, changes
 from hearth.core.permissions import P
 from hearth.core.ports.message_log import Entry, Kind, Missing
 from hearth.core.record import encode
@@ -45,7 +46,12 @@ def thread_audit(before: Channel | None, after: Channel | None) -> Audit:
     action = AuditAction.THREAD_UPDATE
     if before is None or after is None:
         action = AuditAction.THREAD_DELETE if before else AuditAction.THREAD_CREATE
-    return Audit(action, thread.id, changes(before, after, AUDITED), thread=thread)
+    tags = Change("applied_tags", _tag_ids(before), _tag_ids(after))
+    return Audit(action, thread.id, [*changes(before, after, AUDITED), tags], thread=thread)
+
+
+def _tag_ids(post: Channel | None) -> list[str] | None:
+    return [str(tag_id) for tag_id in post.applied_tags] or None if post else None
 
 
 async def current_thread(here: InChannel) -> ThreadObject:
@@ -54,11 +60,11 @@ async def current_thread(here: InChannel) -> ThreadObject:
     return shown_thread(here.home, here.thread, here.who.user_id)
 
 
-async def update_thread(here: InChannel, body: ChannelPatch, **more: Any) -> ThreadObject:
-    """Change a thread. `more` are further fields of `Channel`, which the caller has checked."""
+async def update_thread(here: InChannel, body: ChannelPatch) -> ThreadObject:
+    """Change a thread or post."""
     thread, now_ms = here.thread, here.world.wall_ms()
     before = thread.channel
-    asked = _values(before, body) | more
+    asked = _values(before, body) | post_values(here, body)
     values = {name: value for name, value in asked.items() if value != getattr(before, name)}
     _may_change(here, before, values)
     if not values:

@@ -1,13 +1,14 @@
 """Lists of active and archived threads, and the search by name (Discord reference, "Threads")."""
 
 from hearth.actions.messages.consumers.unread import update_counters
+from hearth.actions.threads.posts import first_messages
 from hearth.core.errors import WRONG_CHANNEL_TYPE, Refused
 from hearth.core.events.threads import shown_thread
 from hearth.core.limits import Rate
-from hearth.core.models.channels import ChannelType
+from hearth.core.models.channels import FORUMS, ChannelType
+from hearth.core.models.posts import FoundPostsObject
 from hearth.core.models.threads import (
     ArchivedQuery,
-    FoundThreadsObject,
     JoinedQuery,
     Thread,
     ThreadFilter,
@@ -77,8 +78,12 @@ async def list_my_private_archived_threads(here: InChannel, query: JoinedQuery) 
     needs=P.READ_MESSAGE_HISTORY,
     rate=Rate(30, per=10),
 )
-async def thread_search(here: InChannel, query: ThreadSearchQuery) -> FoundThreadsObject:
-    """Search the threads of a channel that the caller sees, by name and tags."""
+async def thread_search(here: InChannel, query: ThreadSearchQuery) -> FoundPostsObject:
+    """Search the threads of a channel that the caller sees, by name and tags.
+
+    In a forum, pinned posts come first, and the reply has the first messages.
+    """
+    in_forum = here.channel.type in FORUMS
     sees_all = here.member is None or moderates(here.snapshot, here.member, here.channel)
     wanted = ThreadFilter(
         parent_id=_parent_id(here),
@@ -88,7 +93,8 @@ async def thread_search(here: InChannel, query: ThreadSearchQuery) -> FoundThrea
         after=query.min_id,
         name=query.name or "",
         tags=tuple(query.tag or ()),
-        all_tags=query.tag_setting == "match_all",
+        all_tags=(query.tag_setting or here.channel.default_tag_setting) == "match_all",
+        pinned_first=in_forum,
         sort_by="last_message_time" if query.sort_by == "relevance" else query.sort_by,
         ascending=query.sort_order == "asc",
     )
@@ -96,9 +102,12 @@ async def thread_search(here: InChannel, query: ThreadSearchQuery) -> FoundThrea
     total = query.offset + len(page.threads)
     if page.has_more or (query.offset and not page.threads):
         total = await here.world.directory.count_threads(wanted)
-    return FoundThreadsObject(
+    found = FoundPostsObject(
         threads=page.threads, members=page.members, has_more=page.has_more, total_results=total
     )
+    if in_forum:
+        found.first_messages = await first_messages(here, [int(each.id) for each in page.threads])
+    return found
 
 
 def _parent_id(here: InChannel) -> int:

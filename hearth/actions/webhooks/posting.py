@@ -3,7 +3,7 @@
 Webhooks and interactions share these paths. `Poster.kinds` is where interactions plug in.
 """
 
-from typing import ClassVar
+from typing import ClassVar, cast
 
 from msgspec import UNSET
 
@@ -16,11 +16,21 @@ from hearth.actions.messages.messages import (
     store_message,
 )
 from hearth.actions.messages.reading import message_of, page
+from hearth.actions.threads.posts import NewPost, compose_post, open_post
 from hearth.actions.webhooks.pictures import picture_at
 from hearth.actions.webhooks.scopes import ByWebhook, TokenInPath
-from hearth.core.errors import NOT_A_FORUM, UNKNOWN_MESSAGE, Refused
+from hearth.core.errors import (
+    NO_THREAD_NAME,
+    NOT_A_FORUM,
+    THREAD_NAME_AND_ID,
+    UNKNOWN_CHANNEL,
+    UNKNOWN_MESSAGE,
+    Refused,
+)
 from hearth.core.limits import Rate
+from hearth.core.models.channels import FORUMS
 from hearth.core.models.messages import Message, MessageFields, MessageObject, Via
+from hearth.core.models.posts import ThreadOrPostBody
 from hearth.core.models.webhooks import (
     EditQuery,
     ExecuteQuery,
@@ -28,8 +38,9 @@ from hearth.core.models.webhooks import (
     WebhookEdit,
     WebhookExecute,
 )
-from hearth.core.operations import Principal, operation
+from hearth.core.operations import OPERATIONS, Principal, operation
 from hearth.core.permissions import P
+from hearth.world.gate import call
 from hearth.world.home import Home
 from hearth.world.scopes import Params
 from hearth.world.world import World
@@ -109,8 +120,9 @@ class WebhookPoster(ByWebhook, Poster):
 
     async def post(self, body: WebhookExecute, query: ExecuteQuery) -> MessageObject | None:
         await self.enter_thread(query)
-        if body.thread_name:
-            raise Refused(NOT_A_FORUM)
+        if body.thread_name and self.channel.type not in FORUMS:
+            parent = self.snapshot.channels[self.webhook.channel_id]
+            raise Refused(THREAD_NAME_AND_ID if parent.type in FORUMS else NOT_A_FORUM)
         self._drop_components(body, asked=query.with_components)
         return await post_message(self, body, wait=bool(query.wait))
 
@@ -158,9 +170,33 @@ async def post_message(
     webhook, world = here.webhook, here.world
     name = body.username or webhook.name
     via = Via(webhook.id, webhook.application_id, name, avatar or webhook.avatar)
+    if here.channel.type in FORUMS:
+        first = await _create_post(here, body, via)
+        return first if wait else None
     message, _ = await compose_message(here, body.as_message(), via)
     world.webhooks.note_use(webhook.id, world.wall_ms())
     return await (send_message if wait else store_message)(here, message)
+
+
+async def _create_post(here: ByWebhook, body: WebhookExecute, via: Via) -> MessageObject:
+    """Create a post in the webhook's forum; return its first message."""
+    if not body.thread_name:
+        raise Refused(NO_THREAD_NAME)
+    asked = ThreadOrPostBody(
+        name=body.thread_name, message=body.as_message(), applied_tags=body.applied_tags
+    )
+    post = await compose_post(here, asked, via)
+    reply = await call(here.world, OPERATIONS["open_webhook_post"], here.who, here.params, post)
+    here.world.webhooks.note_use(here.webhook.id, here.world.wall_ms())
+    return cast("MessageObject", reply.value)
+
+
+@operation(commits=True)
+async def open_webhook_post(here: ByWebhook, body: NewPost) -> MessageObject:
+    """Store the post of a webhook. Other messages of webhooks need no lock."""
+    if here.channel.id != body.thread.parent_id:  # The webhook was moved meanwhile.
+        raise Refused(UNKNOWN_CHANNEL)
+    return (await open_post(here, body)).message
 
 
 @operation("POST", PATH, rate=RATE, files=P.ATTACH_FILES)

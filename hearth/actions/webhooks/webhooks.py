@@ -25,7 +25,7 @@ from hearth.core.errors import (
 from hearth.core.events.webhooks import WebhooksUpdate
 from hearth.core.limits import Rate
 from hearth.core.models.audit import AuditAction
-from hearth.core.models.channels import TEXT_CHANNELS, Channel
+from hearth.core.models.channels import FORUMS, TEXT_CHANNELS, Channel
 from hearth.core.models.users import user_object
 from hearth.core.models.webhooks import (
     MOST_IN_CHANNEL,
@@ -193,7 +193,7 @@ def require_room(here: InGuild, channel: Channel) -> None:
         raise lacking(
             missing, MISSING_PERMISSIONS if permissions & P.VIEW_CHANNEL else MISSING_ACCESS
         )
-    if channel.type not in TEXT_CHANNELS or channel.is_thread:
+    if channel.type not in TEXT_CHANNELS | FORUMS or channel.is_thread:
         raise Refused(WRONG_CHANNEL_TYPE)
     if len(in_channel(here.snapshot.webhooks.values(), channel.id)) >= MOST_IN_CHANNEL:
         raise Refused(MAX_WEBHOOKS)

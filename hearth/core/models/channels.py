@@ -9,6 +9,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from hearth.core.display_names import limits, text_channel_name
 from hearth.core.member_lists import member_list_id, viewers
 from hearth.core.models.forums import (
+    AppliedTags,
     EmojiChoice,
     EmojiChoiceObject,
     Tag,
@@ -384,7 +385,7 @@ class ChannelPatch(ChannelFields, kw_only=True):
     locked: bool | UnsetType | None = UNSET
     invitable: bool | UnsetType | None = UNSET
     auto_archive_duration: ArchiveMinutes | UnsetType | None = UNSET
-    applied_tags: Any = UNSET
+    applied_tags: AppliedTags | UnsetType | None = UNSET
 
     def values(self) -> dict[str, Any]:
         """Return the requested fields of `Channel`."""

@@ -16,9 +16,8 @@ MOST_APPLIED_TAGS = 5
 
 
 class ChannelFlag(IntFlag):
-    """Discord's flags of forums and their posts."""
+    """Discord's flags of forums and media channels."""
 
-    PINNED = 1 << 1
     REQUIRE_TAG = 1 << 4
     HIDE_MEDIA_DOWNLOAD_OPTIONS = 1 << 15
 

@@ -278,3 +278,4 @@ class ThreadFilter(Struct, frozen=True, kw_only=True):
     all_tags: bool = False
     sort_by: str = "archive_time"
     ascending: bool = False
+    pinned_first: bool = False

@@ -1,11 +1,12 @@
 """Webhooks as they are stored, asked for and shown (Discord reference, "Webhook resource")."""
 
 from collections.abc import Iterable
-from typing import Annotated, Any, Literal
+from typing import Annotated, Literal
 
 from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.display_names import limits
+from hearth.core.models.forums import AppliedTags
 from hearth.core.models.messages import FieldsWithPoll, MessageCreate
 from hearth.core.models.users import UserObject
 from hearth.core.wire import Snowflake
@@ -184,8 +185,8 @@ class WebhookExecute(FieldsWithPoll, kw_only=True):
     username: Annotated[str, limits(0, NAME_LENGTH)] | None = None
     avatar_url: Annotated[str, Meta(max_length=2048)] | None = None
     tts: bool | None = None
-    thread_name: Annotated[str, Meta(max_length=100)] | None = None
-    applied_tags: Any = UNSET
+    thread_name: Annotated[str, limits(0, 100)] | None = None
+    applied_tags: AppliedTags | None = None
 
     def as_message(self) -> MessageCreate:
         """Return the same message as a body of create_message."""

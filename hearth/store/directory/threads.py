@@ -90,7 +90,9 @@ class ThreadQueries(Queries):
         where, parameters = _where(wanted)
         way = "ASC" if wanted.ascending else "DESC"
         columns = [_ORDERS[wanted.sort_by], "id"] if wanted.sort_by != "id" else ["id"]
-        rest = f"{where} ORDER BY {', '.join(f'{each} {way}' for each in columns)} LIMIT ? OFFSET ?"
+        order = [f"flags & {PINNED} DESC"] if wanted.pinned_first else []
+        order += [f"{each} {way}" for each in columns]
+        rest = f"{where} ORDER BY {', '.join(order)} LIMIT ? OFFSET ?"
 
         def read(connection: Connection) -> list[Thread]:
             rows = CHANNELS.few(connection, rest, (*parameters, limit, offset))

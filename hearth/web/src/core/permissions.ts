@@ -143,7 +143,7 @@ export function resolve(
     bits = (bits & ~ownDeny) | ownAllow;
     bits = (bits & CHANNEL) | (base & GUILD_ONLY);
 
-    if (place.type === 12 && place.owner_id !== userId && place.member?.user_id !== userId && !(bits & P.MANAGE_THREADS)) {
+    if (place.type === 12 && place.member?.user_id !== userId && !(bits & P.MANAGE_THREADS)) {
       step("PRIVATE_THREAD", place.id, 0n, ALL);
       return 0n;
     }

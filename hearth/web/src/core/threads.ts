@@ -3,6 +3,8 @@ import { type Channel, ChannelType, type Id } from "./types.ts";
 
 export interface ThreadMetadata {
   archived: boolean;
+  /** The last time at which the thread was archived or came back. */
+  archive_timestamp: string;
   locked: boolean;
   /** Minutes without a message until the thread is archived. */
   auto_archive_duration: number;

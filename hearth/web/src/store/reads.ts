@@ -1,6 +1,6 @@
 // The messages that the person has read, and the badges that follow.
 import { createStore, produce, reconcile } from "solid-js/store";
-import { compare, idAt, newer } from "../core/snowflake.ts";
+import { compare, createdMs, idAt, newer } from "../core/snowflake.ts";
 import { isAside, isForum, isThread } from "../core/threads.ts";
 import { type Channel, ChannelType, type Id, type Message, type ReadState } from "../core/types.ts";
 import { channels, hasMessageAccess, isPrivate, isWritten } from "./channels.ts";
@@ -151,8 +151,10 @@ export const reducers: Reducers = {
       setReads(d.channel_id, { last, mentions: (was?.mentions ?? 0) + 1, named: d.id });
     }
   },
-  THREAD_CREATE(d: Channel & { newly_created?: boolean }) {
-    if (d.newly_created && d.owner_id === myId() && isForum(channels[d.parent_id ?? ""])) noteRead(d.parent_id as Id, d.id);
+  THREAD_UPDATE(d: Channel) {
+    // READY has no read state of archived threads. When one comes back, its earlier messages count as read.
+    const { thread_metadata: state, last_message_id: last } = d;
+    if (state && last && !state.archived && !reads[d.id] && createdMs(last) < Date.parse(state.archive_timestamp)) noteRead(d.id, last);
   },
   CHANNEL_DELETE(d: { id: Id }) {
     setReads(produce((all) => void delete all[d.id]));
