@@ -3,7 +3,7 @@ import { texts } from "./index.ts";
 
 export const forums = texts("forums", {
   find: "Search posts",
-  findOrAsk: "Search, or enter a title",
+  replies: { one: "{count} reply", other: "{count} replies" },
   posts: "Posts",
   similar: "Similar posts",
   none: "No posts yet.",

@@ -94,7 +94,7 @@ export default function Forum(props: { forum: Channel }): JSX.Element {
         </Show>
         <Show when={!isWriting()} fallback={<NewPost forum={forum} title={title} onClose={stopWriting} />}>
           <div class={styles.row}>
-            <FindField label={mayPost() ? text.findOrAsk : text.find} value={title()} onInput={title.set} />
+            <FindField label={text.find} value={title()} onInput={title.set} />
             <Show when={mayPost()}>
               <Button kind="primary" icon="plus" onClick={() => setWriting(true)}>
                 {text.new.action}

@@ -32,6 +32,7 @@ export function NewPost(props: { forum: Channel; title: Draft; onClose: () => vo
   const { forum, title } = props;
   const { id } = forum;
   const [tags, setTags] = createSignal<Id[]>([]);
+  const [tried, setTried] = createSignal(false);
   let form!: HTMLFormElement;
   let picker!: HTMLInputElement;
   onMount(() => form.querySelector<HTMLElement>(title() ? "textarea" : "input")?.focus());
@@ -50,8 +51,8 @@ export function NewPost(props: { forum: Channel; title: Draft; onClose: () => vo
     return uploadsIn(id).some((one) => one.state !== "there") && text.uploading;
   };
   const { busy, error, send } = sending(async () => {
-    const wrong = problem();
-    if (wrong) throw new Error(wrong);
+    setTried(true);
+    if (problem()) return;
     const made = await createPost(forum, title().trim(), draftOf(id).trim(), existing(forum, tags()));
     draft(id, "");
     title.clear();
@@ -80,10 +81,12 @@ export function NewPost(props: { forum: Channel; title: Draft; onClose: () => vo
         <UploadTray channelId={id} />
       </Show>
       <PostTags forum={forum} chosen={tags()} onChange={setTags} />
-      <Show when={error()}>
-        <p class="bad small" role="alert">
-          {error()}
-        </p>
+      <Show when={(tried() && problem()) || error()}>
+        {(why) => (
+          <p class="bad small" role="alert">
+            {why()}
+          </p>
+        )}
       </Show>
       <div class={styles.row}>
         <Show when={may(forum, "ATTACH_FILES")}>

@@ -7,7 +7,6 @@ import { isArchived } from "../../core/threads.ts";
 import type { Channel, Emoji, Message } from "../../core/types.ts";
 import { forums as text } from "../../i18n/forums.ts";
 import { messages as words } from "../../i18n/messages.ts";
-import { threads } from "../../i18n/threads.ts";
 import { channelName, may } from "../../store/channels.ts";
 import { authorName } from "../../store/guilds.ts";
 import { messages } from "../../store/messages.ts";
@@ -19,9 +18,10 @@ import { AppMark } from "../Face.tsx";
 import message from "../Message.module.css";
 import { firstLine } from "../plainText.ts";
 import { EmojiImage } from "../Reactions.tsx";
+import { lastActive } from "../threads/lastActive.ts";
 import { Marks } from "../threads/Marks.tsx";
 import { menuAt } from "../threads/menuAt.tsx";
-import { lastActive, pathOf } from "../threads/rights.ts";
+import { pathOf } from "../threads/rights.ts";
 import card from "../threads/threads.module.css";
 import styles from "./Forum.module.css";
 import { AppliedTags, emojiOf } from "./Tags.tsx";
@@ -51,7 +51,7 @@ export function Post(props: { post: Channel; forum: Channel; gallery: boolean })
           <Show when={first()}>{(one) => <Reaction message={one()} post={props.post} forum={props.forum} />}</Show>
           <AppliedTags post={props.post} />
           <Marks thread={props.post} />
-          <span>{threads.messages({ count: props.post.message_count ?? 0 })}</span>
+          <span>{text.replies({ count: props.post.message_count ?? 0 })}</span>
           <span>{lastActive(props.post)}</span>
         </div>
       </div>

@@ -12,10 +12,11 @@ import { Panel } from "../Panel.tsx";
 import panel from "../Panel.module.css";
 import { FindField } from "./FindField.tsx";
 import { foundThreads } from "./found.ts";
+import { lastActive } from "./lastActive.ts";
 import { ListEnd } from "./ListEnd.tsx";
 import { Marks } from "./Marks.tsx";
 import { menuAt } from "./menuAt.tsx";
-import { lastActive, mayStartPrivate, pathOf } from "./rights.ts";
+import { mayStartPrivate, pathOf } from "./rights.ts";
 import styles from "./threads.module.css";
 
 export default function ThreadList(props: { channel: Channel }): JSX.Element {

@@ -16,7 +16,8 @@ import { follow } from "../../ui/router.ts";
 import { Attachments } from "../Attachments.tsx";
 import { AppMark, AuthorFace } from "../Face.tsx";
 import { Markdown } from "../Markdown.tsx";
-import { isLocked, lastActive, parentOf, pathOf } from "./rights.ts";
+import { lastActive } from "./lastActive.ts";
+import { isLocked, parentOf, pathOf } from "./rights.ts";
 import styles from "./threads.module.css";
 
 interface Props {

@@ -1,7 +1,5 @@
 // The actions that the person can take on a thread, and the words for its kind.
 import { ChannelFlag, isArchived, isForum } from "../../core/threads.ts";
-import { createdMs } from "../../core/snowflake.ts";
-import { ago } from "../../core/time.ts";
 import { type Channel, ChannelType } from "../../core/types.ts";
 import { threads as text } from "../../i18n/threads.ts";
 import { channels, may } from "../../store/channels.ts";
@@ -34,8 +32,5 @@ export function mayAddPeople(thread: Channel): boolean {
 export const mayRemovePeople = (thread: Channel): boolean => !isArchived(thread) && (moderates(thread) || (isSecret(thread) && mayEdit(thread)));
 
 export const pathOf = (channel: Channel): string => `/channels/${channel.guild_id}/${channel.id}`;
-
-/** Return "3 minutes ago" for the last message of a thread. The clock of this device may be behind the server's. */
-export const lastActive = (thread: Channel): string => ago(Math.min(createdMs(thread.last_message_id ?? thread.id), Date.now()), Date.now());
 
 export const mayStartPrivate = (channel: Channel): boolean => channel.type === ChannelType.TEXT && may(channel, "CREATE_PRIVATE_THREADS");
