@@ -68,6 +68,11 @@ class Post(Struct, frozen=True, gc=False, kw_only=True):
         """Whether the message mentions anybody."""
         return bool(self.users or self.roles or self.everyone)
 
+    @property
+    def opens_thread(self) -> bool:
+        """Whether this is the first message of a forum's post, which is news for the forum."""
+        return self.id == self.channel_id
+
 
 class Reader(Struct, kw_only=True):
     """A person at one moment, in the place of one message.

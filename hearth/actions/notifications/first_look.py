@@ -191,7 +191,9 @@ class FirstLook:
             await self._sort(home, each, each.post.users & people)
         for each in news:
             post = each.post
-            if (thread := snapshot.thread(post.channel_id)) is not None and not post.roles:
+            if post.opens_thread:
+                others = people.copy()
+            elif (thread := snapshot.thread(post.channel_id)) is not None and not post.roles:
                 others = people & (thread.members.keys() | self._readers.listeners)
             elif is_large and not post.roles and not post.everyone and not self.done:
                 crowd = self._crowd(home, post.channel_id, people, now_ms)
@@ -303,7 +305,7 @@ class FirstLook:
                 if self.done and post.id in self.done.get(user_id, ()):
                     continue
                 reader = readers.reader(user_id, post.guild_id, member.roles, may_read=True)
-                reader.follows = follows(snapshot, user_id, post.channel_id)
+                reader.follows = follows(snapshot, user_id, post)
                 verdict = decide(post, reader, now_ms)
             if has_device and verdict.when in ("now", "later"):
                 due_ms = now_ms if verdict.until_ms is None else verdict.until_ms

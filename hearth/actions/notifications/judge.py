@@ -17,9 +17,11 @@ EXISTS_S = 0.25
 """Time for which the answer is kept whether a message exists."""
 
 
-def follows(snapshot: Snapshot, user_id: int, channel_id: int) -> bool:
+def follows(snapshot: Snapshot, user_id: int, post: Post) -> bool:
     """Return False for a thread that a person has not joined, and True for everything else."""
-    return channel_id in snapshot.channels or snapshot.has_joined(user_id, channel_id)
+    if post.channel_id in snapshot.channels or post.opens_thread:
+        return True
+    return snapshot.has_joined(user_id, post.channel_id)
 
 
 class Judge:
@@ -111,7 +113,7 @@ class Judge:
             may_read=has_access,
             read_id=read_id,
         )
-        reader.follows = snapshot is None or follows(snapshot, user_id, post.channel_id)
+        reader.follows = snapshot is None or follows(snapshot, user_id, post)
         return decide(post, reader, self._world.wall_ms())
 
     def exists(self, post: Post) -> bool:

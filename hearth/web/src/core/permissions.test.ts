@@ -7,7 +7,8 @@ const NOW = 1_800_000_000_000;
 
 for (const [index, vector] of vectors.entries()) {
   test(`world ${index}`, () => {
-    const channels = vector.channels as unknown as Place[];
+    // The only member of each thread is its owner.
+    const channels = (vector.channels as unknown as Place[]).map((one) => ({ ...one, member: { user_id: one.owner_id } }));
     const world: World = {
       id: vector.guild,
       owner_id: vector.owner,

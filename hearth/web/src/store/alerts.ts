@@ -62,11 +62,12 @@ export function alertOf(message: Message, wallMs: number): "mention" | "message"
   const level = levelOf(channel, guilds[guildId ?? ""]?.default_message_notifications ?? Level.ALL);
   if (level === Level.NOTHING) return null;
   if (message.mentions.some((user) => user.id === myId())) return "mention";
-  if (isThread(channel) && !channel.member) return null;
   if (isPrivate(channel)) return level === Level.ALL ? "mention" : null;
   const held = memberOf(guildId, myId())?.roles ?? [];
   if (message.mention_roles.some((id) => held.includes(id)) && !suppressed(guildId, "roles")) return "mention";
-  if (message.mention_everyone && !suppressed(guildId, "everyone")) return "mention";
   if (hasKeyword(textOf(message), preferences.keywords)) return "mention";
+  // The first message of a post has its ID, and is news for the whole forum.
+  if (isThread(channel) && !channel.member && message.id !== channel.id) return null;
+  if (message.mention_everyone && !suppressed(guildId, "everyone")) return "mention";
   return level === Level.ALL ? "message" : null;
 }

@@ -4,10 +4,11 @@ import { compare } from "../../core/snowflake.ts";
 import type { Channel } from "../../core/types.ts";
 import { shell } from "../../i18n/shell.ts";
 import { threads as text } from "../../i18n/threads.ts";
-import { channelName } from "../../store/channels.ts";
+import { channelName, may } from "../../store/channels.ts";
 import { mutedChannel } from "../../store/notify.ts";
 import { place, setPane } from "../../store/place.ts";
 import { isUnread, mentionsIn } from "../../store/reads.ts";
+import { viewing } from "../../store/viewAs.ts";
 import { Badge } from "../../ui/Badge.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { follow } from "../../ui/router.ts";
@@ -21,17 +22,19 @@ const MOST = 8;
 
 export default function Joined(props: { threads: Channel[] }): JSX.Element {
   const [all, setAll] = createSignal(false);
+  /** "View as" hides the threads that the other role or member can't see. */
+  const visible = createMemo(() => (viewing() ? props.threads.filter((one) => may(one, "VIEW_CHANNEL")) : props.threads));
   // Importance decides which threads are shown. Their order is that of their creation, so that no row jumps.
   const shown = createMemo(() => {
     const weight = (one: Channel) => (one.id === place().channel ? 3 : mentionsIn(one) ? 2 : Number(isUnread(one)));
-    const ranked = props.threads.map((one) => ({ one, weight: weight(one), last: one.last_message_id ?? one.id }));
+    const ranked = visible().map((one) => ({ one, weight: weight(one), last: one.last_message_id ?? one.id }));
     ranked.sort((a, b) => b.weight - a.weight || compare(b.last, a.last));
     return ranked.slice(0, all() ? undefined : MOST).map(({ one }) => one).sort((a, b) => compare(b.id, a.id));
   });
   return (
     <>
       <For each={shown()}>{(thread) => <Row thread={thread} />}</For>
-      <Show when={props.threads.length - shown().length}>
+      <Show when={visible().length - shown().length}>
         {(count) => (
           <li class={`${tree.line} ${styles.branch}`}>
             <button type="button" class={tree.entry} onClick={() => setAll(true)}>

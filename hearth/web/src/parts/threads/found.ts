@@ -5,7 +5,7 @@ import { reasonOf } from "../../core/refusal.ts";
 import { compare } from "../../core/snowflake.ts";
 import { isArchived, isThread } from "../../core/threads.ts";
 import type { Channel, Id } from "../../core/types.ts";
-import { channels } from "../../store/channels.ts";
+import { channels, may } from "../../store/channels.ts";
 import { session } from "../../store/session.ts";
 import { isPinned } from "./rights.ts";
 
@@ -77,7 +77,7 @@ export function foundThreads(parentId: Id, query: Accessor<ThreadQuery>, onPage?
     const [listed, before] = [new Set(ids()), known()];
     const fresh = before ? below().filter((one) => !before.has(one.id) && !listed.has(one.id)) : [];
     return [...fresh.sort((a, b) => compare(b.id, a.id)), ...ids().flatMap((id) => channels[id] ?? [])]
-      .filter((one) => fits(one, query()))
+      .filter((one) => fits(one, query()) && may(one, "VIEW_CHANNEL"))
       .sort((a, b) => Number(isPinned(b)) - Number(isPinned(a)));
   });
   return { threads, phase, failure, more: () => void load() };
