@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import re
 from pathlib import Path
 from typing import Any
 
@@ -80,10 +81,9 @@ class Reader:
         late = message.location["url"].endswith(("/typing", "/ack"))
         late = late or "/application-command-index" in message.location["url"]
         # The page requests messages before it knows whether their channel is there.
-        early = (
-            message.location["url"].endswith("/messages?limit=50")
-            and "status of 40" in message.text
-        )
+        # It also asks whether an unknown channel is a thread.
+        asked = re.search(r"(/messages\?limit=50|/v10/channels/\d+)$", message.location["url"])
+        early = asked is not None and "status of 40" in message.text
         harmless = late or early or any(each in message.text for each in known)
         if message.type in ("error", "warning") and not harmless:
             self.faults.append(message.text)

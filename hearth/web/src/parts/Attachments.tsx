@@ -1,5 +1,5 @@
 // The files of a message: pictures in a grid, players for video and audio, and a link for each other file.
-import { createSignal, For, type JSX, Match, Show, Switch } from "solid-js";
+import { createSignal, For, type JSX, lazy, Match, Show, Suspense, Switch } from "solid-js";
 import { hereUrl, saveUrl } from "../core/cdn.ts";
 import { bytes } from "../core/duration.ts";
 import { fileName, fit, isPicture, isSpoiler } from "../core/files.ts";
@@ -9,7 +9,8 @@ import { blurred } from "../ui/blurred.ts";
 import { Icon } from "../ui/Icon.tsx";
 import styles from "./Attachments.module.css";
 import { setViewing } from "./viewer.ts";
-import { VoiceMessage } from "./VoiceMessage.tsx";
+
+const VoiceMessage = lazy(() => import("./VoiceMessage.tsx").then((loaded) => ({ default: loaded.VoiceMessage })));
 
 /** Largest size of a picture that stands alone, in CSS pixels. */
 const ALONE = { width: 420, height: 320 };
@@ -83,7 +84,11 @@ function Other(props: { file: Attachment }): JSX.Element {
     <Unhidden file={props.file}>
       <Switch fallback={<FileLink file={props.file} unplayable={kind() === "video" || kind() === "audio"} />}>
         <Match when={kind() === "audio" && props.file.waveform}>
-          {(waveform) => <VoiceMessage url={url()} seconds={props.file.duration_secs ?? 0} waveform={waveform()} />}
+          {(waveform) => (
+            <Suspense fallback={<div class={styles.awaited} />}>
+              <VoiceMessage url={url()} seconds={props.file.duration_secs ?? 0} waveform={waveform()} />
+            </Suspense>
+          )}
         </Match>
         <Match when={playable() && kind()}>
           {(now) => (

@@ -49,7 +49,7 @@ function computed(channel: Channel): Item[] {
     ]);
 }
 
-export function MemberList(props: { channel: Channel }): JSX.Element {
+export default function MemberList(props: { channel: Channel }): JSX.Element {
   const guildId = () => props.channel.guild_id as Id;
   const large = () => (guilds[guildId()]?.member_count ?? 0) > Object.keys(members[guildId()] ?? {}).length;
   const [top, setTop] = createSignal(0);

@@ -14,7 +14,6 @@ import { EmojiPickerHost } from "../parts/EmojiPickerHost.tsx";
 import { GuildHead } from "../parts/GuildHead.tsx";
 import { Header } from "../parts/Header.tsx";
 import { isSought, lostChannel } from "../parts/lostChannel.ts";
-import { MemberList } from "../parts/MemberList.tsx";
 import { PrivateList } from "../parts/PrivateList.tsx";
 import { ProfileHost } from "../parts/ProfileHost.tsx";
 import { guildPath, Rail } from "../parts/Rail.tsx";
@@ -58,6 +57,9 @@ const Forum = lazy(() => import("../parts/forum/Forum.tsx"));
 const ThreadBar = lazy(() => import("../parts/threads/ThreadBar.tsx"));
 const ThreadList = lazy(() => import("../parts/threads/ThreadList.tsx"));
 const ThreadMembers = lazy(() => import("../parts/threads/Members.tsx"));
+const loadMembers = () => import("../parts/MemberList.tsx");
+const MemberList = lazy(loadMembers);
+const [membersLoaded, setMembersLoaded] = createSignal(false);
 const Room = lazy(() => import("../parts/Room/Room.tsx"));
 const VoicePanel = lazy(() => import("../parts/VoicePanel.tsx"));
 const VoiceStrip = lazy(() => import("../parts/VoiceStrip.tsx"));
@@ -131,6 +133,10 @@ export default function Shell(): JSX.Element {
   whenSettled(() => Promise.all([loadSearch(), loadFriends(), loadLost()]));
   whenSettled(() => loadHints().then(() => setHintsLoaded(true)));
   whenSettled(() => import("../parts/share/arrivals.ts").then((arrivals) => arrivals.askForPlace()));
+  // The member list follows the first messages, also without a server. After a failure it waits for a connection.
+  const showMembers = () => loadMembers().then(() => setMembersLoaded(true));
+  createEffect(() => painted() && showMembers().catch(() => {}));
+  whenSettled(showMembers);
   useShortcuts(guildId, channel);
   tellOfRemovals();
 
@@ -259,7 +265,7 @@ export default function Shell(): JSX.Element {
       <Show when={channel()?.guild_id ? channel() : undefined}>
         {(one) => (
           <div class={styles.members} data-region>
-            <Show when={painted()}>
+            <Show when={membersLoaded()}>
               <Suspense>{isThread(one()) ? <ThreadMembers thread={one()} /> : <MemberList channel={one()} />}</Suspense>
             </Show>
           </div>
