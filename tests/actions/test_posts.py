@@ -13,8 +13,12 @@ from hearth.core.models.forums import ChannelFlag
 from hearth.core.models.threads import PINNED
 from hearth.core.permissions import P
 from tests.actions.house import ANN, BOB, CAT, GUILD, TEXT, House
+from tests.actions.test_attachments import sent
 from tests.actions.test_forums import make_forum, patch
+from tests.actions.test_notifying import Phones, phones
 from tests.actions.threads import change, member_ids, put_away, say
+
+assert phones
 
 
 class Forum:
@@ -183,6 +187,27 @@ async def test_a_new_post_makes_its_forum_unread(house: House, forum: Forum) -> 
     assert (await read_up_to(BOB), await read_up_to(CAT)) == ([post], [])
     await house.call("ack_guild", CAT, guild_id=GUILD)
     assert await read_up_to(CAT) == [post]
+
+
+async def test_a_new_post_notifies_the_forum_and_a_reply_its_followers(
+    house: House, forum: Forum, phones: Phones
+) -> None:
+    post = await forum.post()
+    assert CAT in [to for to, _ in await phones.new(600)]
+    await say(house, ANN, post)
+    assert [to for to, _ in await phones.new(600)] == [BOB]
+
+
+async def test_a_post_takes_the_files_that_were_sent_to_its_forum(
+    house: House, forum: Forum
+) -> None:
+    body = {"name": "Help", "message": {}}
+    upload = await sent(house)
+    made = await house.call("create_thread", BOB, body, uploads=[upload], channel_id=forum.id)
+    (file,) = made["message"]["attachments"]
+    stored = await house.owner.directory.file(int(file["id"]))
+    assert stored is not None
+    assert stored.channel_id == int(made["id"])
 
 
 async def test_a_webhook_creates_a_post_and_answers_in_it(house: House, forum: Forum) -> None:
