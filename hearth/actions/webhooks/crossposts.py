@@ -1,5 +1,8 @@
 """Follows the journal, and makes the copies of published messages equal to their originals."""
 
+import asyncio
+from itertools import groupby
+
 from msgspec import Struct
 from msgspec.structs import replace
 
@@ -29,6 +32,9 @@ NAME = "crossposts"
 _IGNORED = frozenset({Kind.CREATE, Kind.MARK, Kind.UNMARK, Kind.CLEAR, Kind.PIN, Kind.UNPIN})
 """Changes that no copy follows. Publishing is an UPDATE."""
 
+AT_ONCE = 16
+"""Copies of one message that are written together, so that they share flushes to disk."""
+
 PAGE = 100
 """Messages that are read at a time in the search for a copy."""
 
@@ -53,22 +59,36 @@ async def step(world: World) -> int:
 async def derive(world: World, rows: list[JournalRow]) -> tuple[list[Noun], list[Noun]]:
     """Bring the copies of all changed messages up to date. Each delivery stores its own row."""
     changed = {id for row in rows for kind, _, id in row.entries if kind not in _IGNORED}
-    for each in await world.directory.crossposts(sorted(changed)) if changed else ():
-        record = world.log.get(each.source_channel_id, each.message_id)
+    copies = await world.directory.crossposts(sorted(changed))
+    for place, group in groupby(copies, lambda each: (each.source_channel_id, each.message_id)):
+        record = world.log.get(*place)
         original = readable(record)
         if record is None or (original and original.flags & MessageFlag.CROSSPOSTED):
-            await _deliver(world, Delivery(each, original))
+            deliveries = [Delivery(each, original) for each in group]
+            for start in range(0, len(deliveries), AT_ONCE):
+                await _deliver(world, deliveries[start : start + AT_ONCE])
     return [], []
 
 
-async def _deliver(world: World, delivery: Delivery) -> None:
-    params = {"channel_id": delivery.crosspost.channel_id}
-    try:
-        await call(world, OPERATIONS["deliver_crosspost"], SYSTEM, params, delivery)
-    except Refused as refused:
-        # Other refusals mean that the follower has deleted the channel or the copy.
-        if refused.error.status >= 500:
-            raise StorageFull(refused.error.text) from refused
+async def _deliver(world: World, deliveries: list[Delivery]) -> None:
+    """Run deliveries side by side. All of them end before a failure lets the consumer try again."""
+    calls = (
+        call(
+            world,
+            OPERATIONS["deliver_crosspost"],
+            SYSTEM,
+            {"channel_id": each.crosspost.channel_id},
+            each,
+        )
+        for each in deliveries
+    )
+    for outcome in await asyncio.gather(*calls, return_exceptions=True):
+        if isinstance(outcome, Refused):
+            # Other refusals mean that the follower has deleted the channel or the copy.
+            if outcome.error.status >= 500:
+                raise StorageFull(outcome.error.text) from outcome
+        elif isinstance(outcome, BaseException):
+            raise outcome
 
 
 @operation()

@@ -36,7 +36,7 @@ from hearth.world.gate import call
 from hearth.world.scopes import InChannel, InMessages
 
 PUBLISH_RATE = Rate(10, per=3600)
-"""Maximum messages that one member publishes in a channel. Refused calls do not count."""
+"""Maximum messages that one member publishes in a guild. Refused calls do not count."""
 
 _TARGETS = frozenset({ChannelType.GUILD_TEXT, ChannelType.GUILD_ANNOUNCEMENT})
 

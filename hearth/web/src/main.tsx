@@ -5,7 +5,7 @@ import { tellOfLimits } from "./actions/limits.ts";
 import { keepStatus } from "./actions/presence.ts";
 import { resume } from "./actions/session.ts";
 import { duration } from "./core/duration.ts";
-import { entry as text } from "./i18n/entry.ts";
+import { common as text } from "./i18n/common.ts";
 import { refusals } from "./i18n/refusals.ts";
 import { watchUpdates } from "./parts/update.ts";
 import { Authorize, Entry, entryOf, Invite, isOpen, MailPage, Settings, Setup, Shell, Sso, Trust, VoiceCheck, Welcome, withoutSecret } from "./routes.ts";

@@ -5,8 +5,11 @@ import { type Message, MessageFlag } from "./types.ts";
 
 /** Return a message's text in Markdown, or words for what it has instead. */
 export function brief(message: Message): string {
+  const forwarded = message.message_snapshots?.[0]?.message;
+  if (forwarded) return brief({ ...message, ...forwarded, message_snapshots: undefined });
   const text = textOf(message);
   if (text) return text;
+  if (message.poll) return messages.brief.poll({ question: message.poll.question.text });
   const sticker = message.sticker_items?.[0];
   if (sticker) return messages.brief.sticker({ name: sticker.name });
   if (message.flags & MessageFlag.LOADING) return messages.brief.thinking;

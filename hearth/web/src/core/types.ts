@@ -1,4 +1,5 @@
 // Discord's objects as the client uses them, with the names of the API. IDs are strings.
+import type { Poll } from "./polls.ts";
 import type { Component } from "./components.ts";
 import type { ThreadFields } from "./threads.ts";
 
@@ -158,6 +159,18 @@ export interface Sticker extends StickerItem {
   user?: User;
 }
 
+/** A sound of the soundboard. Default sounds have no guild. */
+export interface Sound {
+  sound_id: Id;
+  guild_id?: Id;
+  name: string;
+  volume: number;
+  emoji_id: Id | null;
+  emoji_name: string | null;
+  /** The creator, sent only to people who can manage it. */
+  user?: User;
+}
+
 export interface AuditChange {
   key: string;
   old_value?: unknown;
@@ -188,6 +201,7 @@ export interface Guild {
   unavailable?: boolean;
   emojis: Emoji[];
   stickers: Sticker[];
+  sounds: Sound[];
   mfa_level: number;
   features?: string[];
   home_header?: string | null;
@@ -224,7 +238,7 @@ export interface Attachment {
 
 export const MessageType = { THREAD_CREATED: 18, THREAD_STARTER: 21 } as const;
 
-export const MessageFlag = { SUPPRESS_EMBEDS: 1 << 2, HAS_THREAD: 1 << 5, EPHEMERAL: 1 << 6, LOADING: 1 << 7, SILENT: 1 << 12, VOICE: 1 << 13, COMPONENTS_V2: 1 << 15 } as const;
+export const MessageFlag = { PUBLISHED: 1, FOLLOWED: 1 << 1, SUPPRESS_EMBEDS: 1 << 2, HAS_THREAD: 1 << 5, EPHEMERAL: 1 << 6, LOADING: 1 << 7, SILENT: 1 << 12, VOICE: 1 << 13, COMPONENTS_V2: 1 << 15 } as const;
 
 /** A picture of an embed; `proxy_url` is this server's copy. */
 export interface EmbedPicture {
@@ -280,6 +294,9 @@ export interface Message {
   referenced_message?: Message | null;
   /** The thread that started from the message, as it was when the message was loaded. */
   thread?: Channel;
+  poll?: Poll;
+  /** The content of a forward. */
+  message_snapshots?: { message: Pick<Message, "content" | "timestamp" | "edited_timestamp" | "mentions" | "attachments" | "embeds" | "flags"> }[];
   /** The application whose bot or webhook sent the message. */
   application_id?: Id;
   /** The interaction that the message answers. Commands have a `name`. */

@@ -13,7 +13,13 @@ export interface Webhook {
   /** Missing if an application owns the webhook. */
   token?: string;
   last_used_at: string | null;
+  /** 2 follows an announcement channel. Its source is missing while following is paused. */
+  type: number;
+  source_guild?: { name: string };
+  source_channel?: { name: string };
 }
+
+export const isFollower = (webhook: Webhook): boolean => webhook.type === 2;
 
 /** The end of an address, which says in which form its sender posts. */
 export type Sender = "" | "/slack" | "/github";

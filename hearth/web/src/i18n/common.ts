@@ -6,6 +6,8 @@ export const common = texts("common", {
   copied: "Copied.",
   notCopied: "This browser doesn't let the page copy. Select the text and press Ctrl C.",
   tryAgain: "Try again",
+  loading: "Loading",
+  waiting: "The server doesn't answer yet. Trying again…",
   close: "Close",
   cancel: "Cancel",
   brand: "Hearth",

@@ -69,6 +69,4 @@ export const entry = texts("entry", {
     leave: "Continue",
   },
   awaited: "An application asks for access. Log in first, then you can decide.",
-  loading: "Loading",
-  waiting: "The server doesn't answer yet. Trying again…",
 });

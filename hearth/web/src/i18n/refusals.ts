@@ -17,6 +17,7 @@ export const refusals = texts("refusals", {
     10014: "This emoji was deleted.",
     10026: "They aren't banned any more.",
     10060: "This sticker was deleted.",
+    10097: "This sound was deleted.",
     20013: "This account is disabled. Ask the person who runs this server.",
     20016: "Slow mode is on. Wait a moment before you post again.",
     20024: "You need an invite link to create an account here. Ask a member for one.",
@@ -48,6 +49,7 @@ export const refusals = texts("refusals", {
     160004: "This message has a thread already.",
     160005: "This thread is locked.",
     160006: "This community has the maximum number of active threads. Archive one first.",
+    520001: "This poll has ended.",
   },
   field: {
     INVALID_LOGIN: "Wrong name or password.",

@@ -31,6 +31,7 @@ export const settings = texts("settings", {
     roles: "Roles",
     emoji: "Emoji",
     stickers: "Stickers",
+    soundboard: "Soundboard",
     invites: "Invites",
     bots: "Bots",
     webhooks: "Webhooks",

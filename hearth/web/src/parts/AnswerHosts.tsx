@@ -1,7 +1,8 @@
 // The parts that show interactions with bots. They are loaded when a channel needs one of them.
 import { type Component, type JSX, lazy, Suspense } from "solid-js";
 
-function later<Props extends Record<string, unknown>>(load: () => Promise<{ default: Component<Props> }>): Component<Props> {
+/** Return a part that loads its code when it is first shown. */
+export function later<Props extends Record<string, unknown>>(load: () => Promise<{ default: Component<Props> }>): Component<Props> {
   const Part = lazy(load);
   return (props): JSX.Element => (
     <Suspense>

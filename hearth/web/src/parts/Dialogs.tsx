@@ -35,6 +35,11 @@ const Reactors = lazy(() => import("./dialogs/Reactors.tsx"));
 const AboutWebhook = lazy(() => import("./webhooks/AboutWebhook.tsx"));
 const Arrival = lazy(() => import("./welcome/Arrival.tsx"));
 const MyRequests = lazy(() => import("./welcome/MyRequests.tsx"));
+const NewPoll = lazy(() => import("./polls/NewPoll.tsx"));
+const Voters = lazy(() => import("./polls/Voters.tsx"));
+const Forward = lazy(() => import("./copies/Forward.tsx"));
+const Follow = lazy(() => import("./copies/Follow.tsx"));
+const Soundboard = lazy(() => import("./soundboard/Soundboard.tsx"));
 const Keys = lazy(() => import("./dialogs/Keys.tsx"));
 const Share = lazy(() => import("./share/Share.tsx"));
 
@@ -90,6 +95,13 @@ export function Dialogs(): JSX.Element {
         <Match when={of("reactors")}>{(asked) => <Reactors message={asked().message} emoji={asked().emoji} onClose={closeDialog} />}</Match>
         <Match when={of("webhook")} keyed>
           {(asked) => <AboutWebhook message={asked.message} onClose={closeDialog} />}
+        </Match>
+        <Match when={of("poll")}>{(asked) => <NewPoll channelId={asked().channelId} onClose={closeDialog} />}</Match>
+        <Match when={of("voters")}>{(asked) => <Voters message={asked().message} onClose={closeDialog} />}</Match>
+        <Match when={of("forward")}>{(asked) => <Forward message={asked().message} onClose={closeDialog} />}</Match>
+        <Match when={of("follow")}>{(asked) => <Follow channelId={asked().channelId} onClose={closeDialog} />}</Match>
+        <Match when={of("soundboard")}>
+          <Soundboard onClose={closeDialog} />
         </Match>
         <Match when={of("share")}>{(asked) => <Share shared={asked().shared} onClose={closeDialog} />}</Match>
         <Match when={of("welcome")} keyed>

@@ -3,6 +3,7 @@ import { type JSX, Show } from "solid-js";
 import { call } from "../actions/voice.ts";
 import { hasThreads, isForum, isThread } from "../core/threads.ts";
 import { type Channel, ChannelType } from "../core/types.ts";
+import { messages } from "../i18n/messages.ts";
 import { people } from "../i18n/people.ts";
 import { shell } from "../i18n/shell.ts";
 import { threadLinks } from "../i18n/threadLinks.ts";
@@ -12,7 +13,7 @@ import { shortcut } from "../store/keys.ts";
 import { membersOpen, setMembersOpen } from "../store/prefs.ts";
 import { totalMentions } from "../store/reads.ts";
 import { calls, own } from "../store/voice.ts";
-import { IconButton } from "../ui/Button.tsx";
+import { Button, IconButton } from "../ui/Button.tsx";
 import { Icon, type IconName } from "../ui/Icon.tsx";
 import { channelIcon } from "./ChannelTree.tsx";
 import { openDialog } from "./dialogs.ts";
@@ -29,6 +30,7 @@ const text = shell.header;
 
 export function Header(props: { title: string; channel?: Channel; icon?: IconName }): JSX.Element {
   const personal = () => (props.channel && isPrivate(props.channel) ? props.channel : undefined);
+  const askToFollow = () => props.channel && openDialog({ kind: "follow", channelId: props.channel.id });
   const toggleMembers = () => {
     if (tight()) setPane(pane() === "members" ? "none" : "members");
     else setMembersOpen(panel() !== "none" || !membersOpen());
@@ -67,6 +69,11 @@ export function Header(props: { title: string; channel?: Channel; icon?: IconNam
           <>
             <Show when={isPrivate(channel()) && own.channelId !== channel().id}>
               <IconButton icon="phone" label={calls[channel().id] ? text.joinCall : text.call} onClick={() => void attempt(() => call(channel(), !calls[channel().id]))} />
+            </Show>
+            <Show when={channel().type === ChannelType.ANNOUNCEMENT && !(touch() && narrow())}>
+              <Show when={narrow()} fallback={<Button onClick={askToFollow}>{messages.follow}</Button>}>
+                <IconButton icon="megaphone" label={messages.follow} onClick={askToFollow} />
+              </Show>
             </Show>
             <Show when={isVoice(channel())}>
               <IconButton icon="chat" label={chatting() ? text.room : text.chat} pressed={chatting()} onClick={() => setChatting(!chatting())} />

@@ -95,7 +95,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
     </div>
   );
   const sign = !written && <Icon class={styles.sign} name={systemSign(untrack(message))} size={18} />;
-  const botMark = bot && <span class={styles.bot}>{isWebhook(untrack(author)) ? words.app : words.bot}</span>;
+  const botMark = bot && <span class={styles.bot}>{untrack(message).flags & MessageFlag.FOLLOWED ? words.followed : isWebhook(untrack(author)) ? words.app : words.bot}</span>;
   const named = () => props.head && written;
   const beside = createMemo(() => (!written ? "" : props.head ? "face" : over() ? "time" : ""));
   const besideShown = (what: string) =>

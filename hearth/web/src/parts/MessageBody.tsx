@@ -7,7 +7,7 @@ import { messages as words } from "../i18n/messages.ts";
 import { editing, setEditing } from "../store/place.ts";
 import { isBlocked } from "../store/relationships.ts";
 import { Button } from "../ui/Button.tsx";
-import { OnlyYou, Thinking } from "./AnswerHosts.tsx";
+import { later, OnlyYou, Thinking } from "./AnswerHosts.tsx";
 import { Attachments } from "./Attachments.tsx";
 import { ComponentsHost } from "./ComponentsHost.tsx";
 import { Editor } from "./Editor.tsx";
@@ -21,6 +21,9 @@ import { systemText } from "./system.ts";
 import { isLeaving, keepMessage } from "./undo.ts";
 
 const UnderMessage = lazy(() => import("./threads/UnderMessage.tsx"));
+const Poll = later(() => import("./polls/Poll.tsx"));
+const PollResult = later(() => import("./polls/Result.tsx"));
+const Forwarded = later(() => import("./copies/Forwarded.tsx"));
 
 interface Place {
   id: string;
@@ -51,7 +54,7 @@ export function MessageBody(props: Place): JSX.Element {
   const shown = (what: Form): JSX.Element => {
     switch (what) {
       case "text":
-        return <Text {...props} />;
+        return untrack(() => props.message.message_snapshots) ? <Forward {...props} /> : <Text {...props} />;
       case "leaving":
         return (
           <p class={styles.leaving} role="status">
@@ -82,11 +85,13 @@ export function MessageBody(props: Place): JSX.Element {
     }
   };
   const onlyYou = untrack(() => props.message.flags & MessageFlag.EPHEMERAL) ? <OnlyYou message={props.message} /> : null;
+  const result = untrack(() => props.message.type === 46) && createMemo(() => form() === "system" && <PollResult message={props.message} />);
   const reacted = createMemo(() => form() !== "leaving" && Boolean(props.message.reactions?.length));
   const threaded = createMemo(() => Boolean(props.message.flags & MessageFlag.HAS_THREAD) || props.message.type === MessageType.THREAD_CREATED);
   return (
     <div class={styles.body} id={`b${id}`}>
       {shown(form())}
+      {result && result()}
       {onlyYou}
       {reacted() ? <Reacted {...props} /> : null}
       {threaded() ? <Threaded {...props} /> : null}
@@ -94,12 +99,21 @@ export function MessageBody(props: Place): JSX.Element {
   );
 }
 
+function Forward(props: Place): JSX.Element {
+  const inner = createMemo(() => ({ ...props.message, ...props.message.message_snapshots?.[0]?.message }));
+  return (
+    <Forwarded message={inner()}>
+      <Text {...props} message={inner()} />
+    </Forwarded>
+  );
+}
+
 function Text(props: Place): JSX.Element {
   const guildId = () => props.channel.guild_id;
   /** Whether there is more than text. One question for all kinds, because most messages have none. */
   const more = createMemo(() => {
-    const { edited_timestamp, attachments, sticker_items, embeds, components, content } = props.message;
-    return Boolean(edited_timestamp || attachments?.length || sticker_items?.length || embeds?.length || components?.length || content.includes("://"));
+    const { edited_timestamp, attachments, sticker_items, embeds, components, content, poll, flags } = props.message;
+    return Boolean(poll || flags & MessageFlag.PUBLISHED || edited_timestamp || attachments?.length || sticker_items?.length || embeds?.length || components?.length || content.includes("://"));
   });
   /** Whether the bot lays the message out. It then shows only the files that it names, and changes at each press. */
   const laidOut = () => props.message.flags & MessageFlag.COMPONENTS_V2;
@@ -115,6 +129,12 @@ function Text(props: Place): JSX.Element {
                 {words.edited}
               </span>
             )}
+          </Show>
+          <Show when={props.message.flags & MessageFlag.PUBLISHED}>
+            <span class={styles.edited}>{words.published}</span>
+          </Show>
+          <Show when={props.message.poll}>
+            <Poll message={props.message} />
           </Show>
           <Attachments list={laidOut() ? [] : props.message.attachments} />
           <Stickers list={props.message.sticker_items} />

@@ -34,6 +34,9 @@ export function MessageTools(props: {
       <Show when={can().reply}>
         {(reply) => <IconButton icon="reply" label={words.reply} tip="above" onClick={() => reply()()} />}
       </Show>
+      <Show when={can().publish}>
+        {(publish) => <IconButton icon="megaphone" label={words.publish} tip="above" onClick={() => publish()()} />}
+      </Show>
       <Show when={can().edit}>
         {(edit) => <IconButton icon="pencil" label={words.edit} tip="above" onClick={() => edit()()} />}
       </Show>

@@ -13,6 +13,7 @@ import { Icon } from "../ui/Icon.tsx";
 import { follow } from "../ui/router.ts";
 import { attempt, say } from "../ui/toast.tsx";
 import { Quality } from "./Quality.tsx";
+import { SoundboardPart } from "./soundboard/PanelPart.tsx";
 import { roomInSight, stayWords, VoiceNotes } from "./VoiceNotes.tsx";
 import styles from "./VoicePanel.module.css";
 
@@ -59,6 +60,9 @@ export default function VoicePanel(): JSX.Element {
             {text.screen}
           </Button>
         </div>
+      </Show>
+      <Show when={own.phase === "connected"}>
+        <SoundboardPart />
       </Show>
     </section>
   );

@@ -127,6 +127,12 @@ export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(entry
       return deeds.emojiChanged({ by });
     case 62:
       return deeds.emojiDeleted({ by, name: target(entry) });
+    case 130:
+      return deeds.soundCreated({ by, name: target(entry) });
+    case 131:
+      return deeds.soundChanged({ by, name: guilds[guildId]?.sounds.find((one) => one.sound_id === id)?.name ?? target(entry) });
+    case 132:
+      return deeds.soundDeleted({ by, name: target(entry) });
     case 90:
       return deeds.stickerCreated({ by, name: target(entry) });
     case 91:
@@ -215,7 +221,9 @@ function shown(key: string, given: unknown, guildId: Id): string | undefined {
   if (key.endsWith("rate_limit_per_user")) return given === 0 ? text.off : span(Number(given));
   if (key === "max_age") return given === 0 ? text.never : span(Number(given));
   if (key === "max_uses") return given === 0 ? text.unlimited : String(given);
-  if (key === "owner_id") return nameIn(guildId, String(given));
+  if (key === "volume") return `${Math.round(Number(given) * 100)}%`;
+  if (key === "emoji_id") return `:${guilds[guildId]?.emojis.find((one) => one.id === given)?.name ?? "?"}:`;
+  if (key === "owner_id" || key === "user_id") return nameIn(guildId, String(given));
   if (key === "parent_id" || key.endsWith("channel_id")) {
     const channel = channels[String(given)];
     return channel ? channelName(channel) : text.deletedChannel;

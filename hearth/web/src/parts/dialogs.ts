@@ -27,6 +27,11 @@ export type Asked =
   | { kind: "folder"; folderId: number }
   | { kind: "remind"; message: Message }
   | { kind: "webhook"; message: Message }
+  | { kind: "poll"; channelId: Id }
+  | { kind: "voters"; message: Message }
+  | { kind: "forward"; message: Message }
+  | { kind: "follow"; channelId: Id }
+  | { kind: "soundboard" }
   | { kind: "keys" }
   | { kind: "welcome"; guildId: Id; step: "rules" | "roles" | "guide"; first?: boolean }
   | { kind: "requests"; guildId?: Id }

@@ -3,7 +3,7 @@ import { createSignal } from "solid-js";
 import * as actions from "../actions/messages.ts";
 import { textOf } from "../core/components.ts";
 import { hasThreads, isArchived } from "../core/threads.ts";
-import { type Channel, type Emoji, type Id, isWebhook, type Message, MessageFlag } from "../core/types.ts";
+import { type Channel, ChannelType, type Emoji, type Id, isWebhook, type Message, MessageFlag } from "../core/types.ts";
 import { messages as words } from "../i18n/messages.ts";
 import { threadLinks } from "../i18n/threadLinks.ts";
 import { channels, may } from "../store/channels.ts";
@@ -38,6 +38,12 @@ export function isWrittenByPerson(message: Message): boolean {
 const isEphemeral = (message: Message) => Boolean(message.flags & MessageFlag.EPHEMERAL);
 const hidesEmbeds = (message: Message) => Boolean(message.flags & MessageFlag.SUPPRESS_EMBEDS);
 
+export const isEditable = (message: Message): boolean => !(message.flags & MessageFlag.VOICE || message.poll || message.message_snapshots);
+
+function ask(question: "askToPublish" | "askToEndPoll", message: Message): void {
+  void attempt(async () => (await import("./copies/questions.ts"))[question](message));
+}
+
 function linkTo(message: Message, guildId: Id | undefined): string {
   return `${location.origin}/channels/${guildId ?? "@me"}/${message.channel_id}/${message.id}`;
 }
@@ -48,6 +54,9 @@ export interface MessageActions {
   quick?: (emoji: string) => void;
   reply?: () => void;
   thread?: () => void;
+  forward?: () => void;
+  publish?: () => void;
+  endPoll?: () => void;
   edit?: () => void;
   pin?: () => void;
   /** Removes the embeds, or shows them again. */
@@ -80,8 +89,14 @@ export function actionsOf(message: Message, of: Channel): MessageActions {
   if (written && hasThreads(channel) && !(message.flags & MessageFlag.HAS_THREAD) && may(channel, "CREATE_PUBLIC_THREADS")) {
     found.thread = () => openDialog({ kind: "thread", channelId: of.id, message });
   }
-  if (open && own && written && !(message.flags & MessageFlag.VOICE)) found.edit = () => void setEditing(message.id);
+  if (open && own && written && isEditable(message)) found.edit = () => void setEditing(message.id);
   if (open && written && may(channel, "PIN_MESSAGES")) found.pin = () => void attempt(() => actions.pin(message, !message.pinned));
+  const { poll, flags } = message;
+  const copiable = written && !poll && !(flags & MessageFlag.LOADING);
+  if (copiable && may(channel, "READ_MESSAGE_HISTORY")) found.forward = () => openDialog({ kind: "forward", message });
+  const unpublished = copiable && of.type === ChannelType.ANNOUNCEMENT && !message.message_snapshots && !(flags & (MessageFlag.PUBLISHED | MessageFlag.FOLLOWED));
+  if (unpublished && may(channel, "SEND_MESSAGES") && (own || may(channel, "MANAGE_MESSAGES"))) found.publish = () => ask("askToPublish", message);
+  if (own && poll && !poll.results?.is_finalized) found.endPoll = () => ask("askToEndPoll", message);
   if (may(channel, "READ_MESSAGE_HISTORY")) {
     found.unread = () => void attempt(() => actions.unread(message));
     found.later = () => void attempt(async () => {
@@ -104,6 +119,9 @@ export function menuOf(message: Message, of: Channel, row: Element): MenuItem[] 
   if (message.reactions?.length) list.push({ text: words.reactors, icon: "people", run: () => openDialog({ kind: "reactors", message }) });
   if (can.reply) list.push({ text: words.reply, icon: "reply", run: can.reply });
   if (can.thread) list.push({ text: threadLinks.start, icon: "thread", run: can.thread });
+  if (can.forward) list.push({ text: words.forward, icon: "forward", run: can.forward });
+  if (can.publish) list.push({ text: words.publish, icon: "megaphone", run: can.publish });
+  if (can.endPoll) list.push({ text: words.endPoll, icon: "poll", run: can.endPoll });
   if (can.edit) list.push({ text: words.edit, icon: "pencil", run: can.edit });
   if (can.pin) list.push({ text: message.pinned ? words.unpin : words.pin, icon: "pin", run: can.pin });
   if (can.embeds) list.push({ text: hidesEmbeds(message) ? words.showEmbeds : words.removeEmbeds, icon: hidesEmbeds(message) ? "eye" : "close", run: can.embeds });

@@ -20,9 +20,7 @@ test("each permission with an effect is in the editor", () => {
     "MANAGE_EVENTS",
     "USE_EMBEDDED_ACTIVITIES",
     "VIEW_CREATOR_MONETIZATION_ANALYTICS",
-    "USE_SOUNDBOARD",
     "CREATE_EVENTS",
-    "USE_EXTERNAL_SOUNDS",
     "USE_EXTERNAL_APPS",
   ]);
 });

@@ -15,12 +15,14 @@ const SIGNS: Record<number, IconName> = {
   5: "pencil",
   6: "pin",
   7: "people",
+  12: "megaphone",
   18: "thread",
   21: "thread",
   27: "stage",
   28: "stage",
   29: "mic",
   31: "pencil",
+  46: "poll",
   36: "shield",
   37: "shield",
   38: "shield",
@@ -54,6 +56,10 @@ export function systemText(message: Message, name: string, channel: Channel | un
     case 18:
     case 21:
       return threadLinks.started({ name });
+    case 12:
+      return words.follows({ name, text });
+    case 46:
+      return words.pollEnded({ name, text: message.embeds[0]?.fields?.find((one) => one.name === "poll_question_text")?.value ?? "" });
     case 27:
       return words.stageStart({ name, text });
     case 28:

@@ -2,7 +2,7 @@
 import { createSignal } from "solid-js";
 import { createStore, produce, reconcile } from "solid-js/store";
 import { compare } from "../core/snowflake.ts";
-import type { Emoji, Guild, Id, Member, Role, Sticker, User } from "../core/types.ts";
+import type { Emoji, Guild, Id, Member, Role, Sound, Sticker, User } from "../core/types.ts";
 import type { Reducers } from "./events.ts";
 import { nicknameOf } from "./relationships.ts";
 import { learn, userName, users } from "./users.ts";
@@ -22,7 +22,7 @@ export const removalOf = (guildId: Id): Removal | undefined => removals.get(guil
 /** Names of communities and groups that the person lost while no client was open in this browser. */
 export const [lostMeanwhile, setLostMeanwhile] = createSignal<string[]>([]);
 
-type Whole = Guild & { roles: Role[]; members?: Member[]; channels?: unknown; threads?: unknown };
+type Whole = Guild & { soundboard_sounds?: Sound[]; roles: Role[]; members?: Member[]; channels?: unknown; threads?: unknown };
 
 function shown(d: Whole): Guild {
   return {
@@ -37,6 +37,7 @@ function shown(d: Whole): Guild {
     joined_at: d.joined_at ?? new Date().toISOString(),
     emojis: d.emojis ?? [],
     stickers: d.stickers ?? [],
+    sounds: d.soundboard_sounds ?? [],
     mfa_level: d.mfa_level ?? 0,
     features: d.features ?? [],
     home_header: d.home_header,
@@ -106,6 +107,10 @@ export function noteMember(guildId: Id, member: Partial<Member> & { user: Member
   } as Member);
 }
 
+function changeSounds({ guild_id: id = "" }: Sound, how: (all: Sound[]) => Sound[]): void {
+  if (guilds[id]) setGuilds(id, "sounds", how);
+}
+
 export const reducers: Reducers = {
   READY(d: { guilds: Whole[] }) {
     const there = d.guilds.filter((guild) => !guild.unavailable);
@@ -163,6 +168,9 @@ export const reducers: Reducers = {
   GUILD_EMOJIS_UPDATE(d: { guild_id: Id; emojis: Emoji[] }) {
     if (guilds[d.guild_id]) setGuilds(d.guild_id, "emojis", d.emojis);
   },
+  GUILD_SOUNDBOARD_SOUND_CREATE: (d: Sound) => changeSounds(d, (all) => [...all, d]),
+  GUILD_SOUNDBOARD_SOUND_UPDATE: (d: Sound) => changeSounds(d, (all) => all.map((one) => (one.sound_id === d.sound_id ? d : one))),
+  GUILD_SOUNDBOARD_SOUND_DELETE: (d: Sound) => changeSounds(d, (all) => all.filter((one) => one.sound_id !== d.sound_id)),
   GUILD_STICKERS_UPDATE(d: { guild_id: Id; stickers: Sticker[] }) {
     if (guilds[d.guild_id]) setGuilds(d.guild_id, "stickers", d.stickers);
   },

@@ -1,6 +1,7 @@
 // Messages, and the part of each channel's history that is loaded: in order and without gaps.
 import { batch, createSignal } from "solid-js";
 import { createStore, produce } from "solid-js/store";
+import { countVote, withVotes } from "../core/polls.ts";
 import { compare } from "../core/snowflake.ts";
 import { type Emoji, type Id, type Message, MessageFlag, type Reaction } from "../core/types.ts";
 import type { Reducers } from "./events.ts";
@@ -54,7 +55,7 @@ export function put(list: Message[]): void {
     produce((all) => {
       for (const message of list) {
         if (gone.has(message.id)) continue;
-        for (const user of [message.author, ...message.mentions, message.referenced_message?.author]) learn(user);
+        for (const user of [message.author, ...(message.message_snapshots?.[0]?.message ?? message).mentions, message.referenced_message?.author]) learn(user);
         all[message.id] = message;
       }
     }),
@@ -183,6 +184,14 @@ export function reactAtOnce(messageId: Id, emoji: Emoji, on: boolean): void {
   react({ message_id: messageId, user_id: myId(), emoji }, on ? 1 : -1);
 }
 
+const voted = (on: boolean) => (d: { message_id: Id; user_id: Id; answer_id: number }) =>
+  change(d.message_id, ({ poll }) => countVote(poll, d.answer_id, on, d.user_id === myId()));
+
+/** Replace the person's own votes before the server confirms them. */
+export function voteAtOnce(messageId: Id, answerIds: number[]): void {
+  change(messageId, ({ poll }) => poll?.answers.forEach(({ answer_id: id }) => countVote(poll, id, answerIds.includes(id), true)));
+}
+
 export const reducers: Reducers = {
   READY() {
     // The server may have gone back to earlier data, which have these messages again.
@@ -206,11 +215,13 @@ export const reducers: Reducers = {
   MESSAGE_UPDATE(d: Partial<Message> & { id: Id }) {
     change(d.id, (message) => {
       const { reactions: _, nonce: __, ...rest } = d;
-      Object.assign(message, rest);
+      Object.assign(message, rest, d.poll && { poll: withVotes(d.poll, message.poll) });
     });
   },
   MESSAGE_DELETE: (d: { id: Id; channel_id: Id }) => remove(d.channel_id, [d.id]),
   MESSAGE_DELETE_BULK: (d: { ids: Id[]; channel_id: Id }) => remove(d.channel_id, d.ids),
+  MESSAGE_POLL_VOTE_ADD: voted(true),
+  MESSAGE_POLL_VOTE_REMOVE: voted(false),
   MESSAGE_REACTION_ADD: (d: ReactionEvent) => react(d, 1),
   MESSAGE_REACTION_REMOVE: (d: ReactionEvent) => react(d, -1),
   MESSAGE_REACTION_REMOVE_ALL: (d: { message_id: Id }) => change(d.message_id, (message) => void (message.reactions = [])),

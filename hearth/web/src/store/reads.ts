@@ -144,7 +144,8 @@ export const reducers: Reducers = {
   },
   MESSAGE_CREATE(d: Message) {
     const was = reads[d.channel_id];
-    if (d.author.id === myId()) noteRead(d.channel_id, d.id);
+    // The result of a poll has the author of the poll, who may be away.
+    if (d.author.id === myId() && d.type !== 46) noteRead(d.channel_id, d.id);
     else if (names(d) && !isBeingRead(d.channel_id)) {
       const channel = channels[d.channel_id];
       const last = was?.last ?? (channel ? lastRead(channel) : "0");

@@ -34,7 +34,7 @@ export const [muted, setMuted] = remembered<boolean>("voice.muted", false);
 export const [deafened, setDeafened] = remembered<boolean>("voice.deafened", false);
 
 /** Settings that stay after a log-out, because they belong to the device. */
-export const VOICE_DEVICE = ["voice.mode", "voice.threshold", "voice.key", "voice.microphone", "voice.speaker", "voice.camera", "voice.echo", "voice.noise", "voice.gain", "voice.sounds"];
+export const VOICE_DEVICE = ["voice.mode", "voice.threshold", "voice.key", "voice.microphone", "voice.speaker", "voice.camera", "voice.echo", "voice.noise", "voice.gain", "voice.sounds", "voice.soundboard"];
 
 export { setsVolume };
 

@@ -31,6 +31,7 @@ const Rules = lazy(() => import("./welcome/Rules.tsx"));
 const Onboarding = lazy(() => import("./welcome/Onboarding.tsx"));
 const Greeting = lazy(() => import("./welcome/Greeting.tsx"));
 const Vanity = lazy(() => import("./welcome/Vanity.tsx"));
+const Sounds = lazy(() => import("./Sounds.tsx"));
 const WebhookList = lazy(() => import("../parts/webhooks/WebhookList.tsx"));
 
 export default function GuildSettings(props: { guildId: Id; tab: string }): JSX.Element {
@@ -54,6 +55,11 @@ export default function GuildSettings(props: { guildId: Id; tab: string }): JSX.
         <Match when={props.tab === "emoji"}>
           <Suspense>
             <Emojis guildId={props.guildId} />
+          </Suspense>
+        </Match>
+        <Match when={props.tab === "soundboard"}>
+          <Suspense>
+            <Sounds guildId={props.guildId} />
           </Suspense>
         </Match>
         <Match when={props.tab === "stickers"}>

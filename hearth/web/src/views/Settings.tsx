@@ -52,6 +52,7 @@ const GUILD_TABS: [tab: string, name: string, icon: IconName, needs?: Permission
   ["roles", text.communityTabs.roles, "shield"],
   ["emoji", text.communityTabs.emoji, "smile"],
   ["stickers", text.communityTabs.stickers, "sticker"],
+  ["soundboard", text.communityTabs.soundboard, "note"],
   ["invites", text.communityTabs.invites, "mail", ["MANAGE_GUILD"]],
   ["rules", text.communityTabs.rules, "check", ["MANAGE_GUILD"]],
   ["onboarding", text.communityTabs.onboarding, "hand", ["MANAGE_GUILD"]],

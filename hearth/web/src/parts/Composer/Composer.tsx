@@ -6,8 +6,9 @@ import { send, type Written } from "../../actions/send.ts";
 import { attach, MOST_FILES } from "../../actions/uploads.ts";
 import { emojiTag } from "../../core/emoji/names.ts";
 import { compare } from "../../core/snowflake.ts";
-import { type Channel, ChannelType, type Emoji, type Id, type Message, MessageFlag } from "../../core/types.ts";
+import { type Channel, ChannelType, type Emoji, type Id, type Message } from "../../core/types.ts";
 import { composer } from "../../i18n/composer.ts";
+import { messages as words } from "../../i18n/messages.ts";
 import { carried } from "../../store/carried.ts";
 import { channels, hasMessageAccess, isPrivate, may, signedName, stickerGuilds } from "../../store/channels.ts";
 import { messages, stretches } from "../../store/messages.ts";
@@ -22,6 +23,8 @@ import { narrow, touch } from "../../ui/media.ts";
 import { longPress } from "../../ui/press.ts";
 import { say } from "../../ui/toast.tsx";
 import { commandHooks } from "../commands/hooks.ts";
+import { openDialog } from "../dialogs.ts";
+import { isEditable } from "../messageMenu.ts";
 import { openPicker } from "../EmojiPickerHost.tsx";
 import { Closed } from "./Closed.tsx";
 import { completion, Suggestions } from "./Suggestions.tsx";
@@ -162,7 +165,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   const editLast = () => {
     const mine = (one: string) => {
       const message = messages[one];
-      return message?.author.id === myId() && [0, 19].includes(message.type) && !(message.flags & MessageFlag.VOICE);
+      return message?.author.id === myId() && [0, 19].includes(message.type) && isEditable(message);
     };
     const last = [...(stretches[id]?.ids ?? [])].sort(compare).findLast(mine);
     if (last) setEditing(last);
@@ -266,6 +269,9 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
           />
           <Show when={stickerGuilds(props.channel).length && !(small() && text())}>
             <IconButton icon="sticker" label={composer.stickers} tip="above" onClick={(event) => setStickersAt(boxOf(event.currentTarget))} />
+          </Show>
+          <Show when={!ready() && !small() && may(channels[id], "SEND_POLLS")}>
+            <IconButton icon="poll" label={words.createPoll} tip="above" onClick={() => openDialog({ kind: "poll", channelId: id })} />
           </Show>
           <Show when={ready()}>
             <IconButton icon="clock" label={composer.later} tip="above" class={styles.clock} onClick={planText} />

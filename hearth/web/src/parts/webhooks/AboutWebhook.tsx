@@ -2,8 +2,9 @@
 import { createSignal, type JSX, onMount, Show } from "solid-js";
 import { deleteMessagesOf, getWebhook, replaceAddress } from "../../actions/webhooks.ts";
 import { reasonOf, Refusal } from "../../core/refusal.ts";
-import type { Message } from "../../core/types.ts";
+import { type Message, MessageFlag } from "../../core/types.ts";
 import type { Webhook } from "../../core/webhooks.ts";
+import { copies } from "../../i18n/copies.ts";
 import { webhooks as text } from "../../i18n/webhooks.ts";
 import { channels, may } from "../../store/channels.ts";
 import { userName, users } from "../../store/users.ts";
@@ -11,6 +12,7 @@ import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { SelectField } from "../../ui/Field.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
+import { askToStopFollowing } from "../copies/questions.ts";
 import { confirm } from "../dialogs.ts";
 import { span } from "../durations.ts";
 import { Address, placeOf, Summary } from "./pieces.tsx";
@@ -22,24 +24,38 @@ const SPANS_S = [3600, 86_400, 604_800];
 export default function AboutWebhook(props: { message: Message; onClose: () => void }): JSX.Element {
   const { author, application_id, channel_id } = props.message;
   const [webhook, setWebhook] = createSignal<Webhook>();
+  const followed = props.message.flags & MessageFlag.FOLLOWED;
   const [fault, setFault] = createSignal("");
   onMount(() => {
     // Alerts of the server itself have the ID of their community.
     if (!may(channels[channel_id], "MANAGE_WEBHOOKS") || author.id === channels[channel_id]?.guild_id) return;
     getWebhook(author.id).then(setWebhook, (failure) => {
-      setFault(failure instanceof Refusal && failure.code === UNKNOWN_WEBHOOK ? text.about.gone : reasonOf(failure));
+      setFault(failure instanceof Refusal && failure.code === UNKNOWN_WEBHOOK ? (followed ? copies.following.stopped : text.about.gone) : reasonOf(failure));
     });
   });
   // An application has the ID of its bot.
   const app = () => users[application_id ?? ""];
   return (
-    <Dialog title={author.username} intro={text.about.intro} onClose={props.onClose}>
+    <Dialog title={author.username} intro={followed ? copies.following.intro : text.about.intro} onClose={props.onClose}>
       <Show when={app()}>{(bot) => <p>{text.about.app({ name: userName(bot()) })}</p>}</Show>
       <Show when={fault()}>
         <p role="status">{fault()}</p>
       </Show>
-      <Show when={webhook()}>{(one) => <Remedies webhook={one()} onReplaced={setWebhook} />}</Show>
+      <Show when={webhook()}>{(one) => (followed ? <Following webhook={one()} onStopped={props.onClose} /> : <Remedies webhook={one()} onReplaced={setWebhook} />)}</Show>
     </Dialog>
+  );
+}
+
+function Following(props: { webhook: Webhook; onStopped: () => void }): JSX.Element {
+  return (
+    <>
+      <div class={styles.origin}>
+        <Summary webhook={props.webhook} withChannel />
+      </div>
+      <div>
+        <Button onClick={() => askToStopFollowing(props.webhook, props.onStopped)}>{copies.following.stop}</Button>
+      </div>
+    </>
   );
 }
 

@@ -2,7 +2,8 @@
 import { createResource, createSignal, type JSX, Show } from "solid-js";
 import { listWebhooks, replaceAddress } from "../../actions/webhooks.ts";
 import type { Id } from "../../core/types.ts";
-import { addressOf, isFound, type Webhook } from "../../core/webhooks.ts";
+import { addressOf, isFollower, isFound, type Webhook } from "../../core/webhooks.ts";
+import { copies } from "../../i18n/copies.ts";
 import { webhooks as text } from "../../i18n/webhooks.ts";
 import { webhookChanges } from "../../store/webhooks.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
@@ -11,6 +12,7 @@ import { Dialog } from "../../ui/Dialog.tsx";
 import { TextField } from "../../ui/Field.tsx";
 import { loaded } from "../../ui/loaded.ts";
 import { Rows, steady } from "../../ui/Rows.tsx";
+import { askToStopFollowing } from "../copies/questions.ts";
 import { confirm, dropQuestion } from "../dialogs.ts";
 import { Address, creatorOf, placeOf, Summary } from "./pieces.tsx";
 import { WebhookForm } from "./WebhookForm.tsx";
@@ -59,8 +61,8 @@ export default function WebhookList(props: { guildId: Id; channelId?: Id }): JSX
                   {text.copy}
                 </Button>
               </Show>
-              <Button kind="quiet" onClick={() => replace(one)}>
-                {text.replace.short}
+              <Button kind="quiet" onClick={() => (isFollower(one) ? askToStopFollowing(one) : replace(one))}>
+                {isFollower(one) ? copies.following.stop : text.replace.short}
               </Button>
               <IconButton icon="pencil" size={18} label={text.edit({ name: one.name })} onClick={() => setForm({ webhook: { ...one } })} />
             </div>

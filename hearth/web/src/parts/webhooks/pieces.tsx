@@ -3,8 +3,9 @@ import { createSignal, type JSX, Show } from "solid-js";
 import { avatarUrl } from "../../core/cdn.ts";
 import { ago } from "../../core/time.ts";
 import type { Id } from "../../core/types.ts";
-import { addressOf, type Sender, type Webhook } from "../../core/webhooks.ts";
+import { addressOf, isFollower, type Sender, type Webhook } from "../../core/webhooks.ts";
 import { common } from "../../i18n/common.ts";
+import { copies } from "../../i18n/copies.ts";
 import { webhooks as text } from "../../i18n/webhooks.ts";
 import { channelName, channels, isVoice } from "../../store/channels.ts";
 import { authorName } from "../../store/guilds.ts";
@@ -22,12 +23,17 @@ export function placeOf(channelId: Id): string {
 
 export const creatorOf = (webhook: Webhook): string => (webhook.user ? authorName(webhook.guild_id, webhook.user) : "");
 
+function sourceOf({ source_guild: guild, source_channel: channel }: Webhook): string {
+  return guild && channel ? copies.following.source({ channel: `#${channel.name}`, community: guild.name }) : copies.following.paused;
+}
+
 /** The picture and the name of a webhook, with its channel, its creator and its last use. */
 export function Summary(props: { webhook: Webhook; withChannel: boolean }): JSX.Element {
   const facts = () => {
     const { channel_id, application_id, user, last_used_at: used } = props.webhook;
     const now = Date.now();
     return [
+      ...(isFollower(props.webhook) ? [[sourceOf(props.webhook)]] : []),
       [props.withChannel && placeOf(channel_id), used ? text.used({ time: ago(Math.min(Date.parse(used), now), now) }) : text.unused],
       [user && text.by({ name: creatorOf(props.webhook) }), application_id && text.ofApp],
     ];

@@ -1,0 +1,39 @@
+// Texts of forwarded and published messages, and of following announcement channels.
+import { texts } from "./index.ts";
+
+export const copies = texts("copies", {
+  forward: {
+    title: "Forward message",
+    intro: "Choose up to {most} channels or conversations.",
+    comment: "Comment (optional)",
+    action: "Forward",
+    done: "Forwarded to {places}.",
+    failed: "Not forwarded to {place}. {reason}",
+    mark: "Forwarded",
+    from: "{place} · {time}",
+  },
+  publish: {
+    title: "Publish this message?",
+    text: "All channels that follow this one get a copy. Your later edits reach the copies too.",
+    action: "Publish",
+    limit: "You can publish 10 messages an hour here. Try again in {time}.",
+  },
+  follow: {
+    title: "Follow {channel}",
+    intro: "Messages that are published here will appear in your channel.",
+    community: "Community",
+    channel: "Channel",
+    action: "Follow",
+    done: "{channel} now gets these announcements.",
+    nowhere: "You need the permission “Manage webhooks” in a text channel of one of your communities.",
+  },
+  following: {
+    intro: "This message was published in an announcement channel that this channel follows.",
+    source: "Follows {channel} in {community}",
+    paused: "Paused: the followed channel is gone or private",
+    stopped: "This channel no longer follows it.",
+    stop: "Stop following",
+    ask: "Stop following {name}?",
+    text: "No new announcements arrive. Earlier ones stay.",
+  },
+});

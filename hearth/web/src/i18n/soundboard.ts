@@ -1,0 +1,35 @@
+// Texts of the soundboard, and of its page in the settings of a community.
+import { texts } from "./index.ts";
+
+export const soundboard = texts("soundboard", {
+  title: "Soundboard",
+  defaults: "Default sounds",
+  play: "Play {name}",
+  preview: "Preview {name}",
+  volume: "Soundboard volume",
+  percent: "{percent}%",
+  manage: "Add sounds",
+  silenced: "You can't play sounds while you're deafened, or muted by a moderator.",
+  tooMany: "That was a lot of sounds. Wait a few seconds.",
+  played: "{name} played “{sound}”",
+  playedSome: "{name} played a sound",
+  page: {
+    intro: "People in voice channels can play them for everyone there. Sounds are MP3, Ogg or WAV files of up to 512 KB and 5.2 seconds.",
+    used: "{count} of {limit} sounds used.",
+    none: "No sounds yet.",
+    file: "File for a sound",
+    add: "Add sound",
+    edit: "Edit sound",
+    editOne: "Edit {name}",
+    deleteOne: "Delete {name}",
+    name: "Name",
+    volume: "Volume",
+    preview: "Preview",
+    by: "Added by {name}",
+    tooLarge: "This file is larger than 512 KB. Choose a smaller one.",
+    tooLong: "This sound is longer than 5.2 seconds. Choose a shorter one.",
+    invalid: "This file is no MP3, Ogg or WAV sound. Choose another one.",
+    foreignEmoji: "Choose a standard emoji, or one of this community.",
+    remove: { title: "Delete the sound {name}?", text: "No one can play it any more. This can't be undone.", action: "Delete sound" },
+  },
+});
