@@ -21,6 +21,7 @@ from tests.actions.newcomers import (
     member,
     old_members,
 )
+from tests.actions.oauth import APP, add_bot, application, tokens
 
 RAIDER = 50_000
 
@@ -176,3 +177,20 @@ async def test_pauses_and_the_queue_stop_dms_except_with_moderators(house: House
     assert [await reaches(BOB, CAT), await reaches(ANN, BOB)] == [False, True]
     house.clock.seconds += 60
     assert await reaches(BOB, CAT)
+
+
+async def test_vanity_address_and_bots_lead_into_the_same_queue(
+    house: House, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("hearth.actions.guilds.joining.MOST_WAITING", 2)
+    await application(house)
+    await add_bot(house, ANN, 0)
+    first, second, third = await accounts(house, RAIDER, 3)
+    granted = {"access_token": (await tokens(house, second, "guilds.join"))["access_token"]}
+    await in_guild(house, "update_guild_vanity_url", ANN, {"code": "den"})
+    await in_guild(house, "update_raid_protection", ANN, {"active": True})
+    await house.call("accept_invite", first, code="den")
+    assert (await in_guild(house, "add_guild_member", APP, granted, user_id=second))["pending"]
+    assert await waiting(house) == [first, second]
+    house.told()
+    await house.refused(INVITES_PAUSED, "accept_invite", third, code="den")
