@@ -572,8 +572,11 @@ async def test_private_channels_are_found_by_user_and_by_pair(world: SqlDirector
     assert await world.private_channel_ids(BOT) == []
     assert await world.dm_of(f"{ANN}-{BOB}") == 1008
     assert await world.dm_of(f"{ANN}-{BOT}") is None
-    assert await world.share_a_guild(ANN, BOB)
-    assert not await world.share_a_guild(ANN, BOT)
+    assert await world.share_a_guild(BOB, ANN)
+    assert not await world.share_a_guild(ANN, BOB), "ann is held back"
+    assert not await world.share_a_guild(BOB, BOT)
+    assert await world.shared_guilds(BOB, ANN, 1 << 42) == {GUILD: True}
+    assert await world.shared_guilds(BOB, ANN, 1) == {GUILD: False}, "DMs are paused"
     with pytest.raises(Conflict):
         await world.commit([replace(worlds.dm, id=2000)], [])
     await world.commit([], [worlds.dm])

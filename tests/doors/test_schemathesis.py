@@ -53,6 +53,8 @@ TWINS = {
 }
 """Operations that run in `make soak` only. Their large forms take long, and others share them."""
 
+SLOW = (pytest.mark.soak, pytest.mark.timeout(600))
+
 MOST_URL = 16 << 10
 """The HTTP parser refuses longer request lines."""
 
@@ -140,7 +142,7 @@ def test_every_operation_is_called(field: Field) -> None:
 
 @pytest.mark.parametrize(
     "name",
-    [pytest.param(name, marks=pytest.mark.soak) if name in TWINS else name for name in NAMES],
+    [pytest.param(name, marks=SLOW) if name in TWINS else name for name in NAMES],
 )
 def test_an_operation_answers_as_described(field: Field, name: str) -> None:
     ids, tokens = field.standing if OPERATIONS[name].method == "GET" else field.fresh()
