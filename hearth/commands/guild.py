@@ -123,6 +123,17 @@ def delete_guild(operator: Operator, name: str, yes: bool) -> None:
     operator.show(value, f"{name} is deleted.")
 
 
+@guild.command("erase-deleted")
+@click.argument("name", metavar="GUILD")
+@irrevocable
+@by_operator
+def erase_deleted(operator: Operator, name: str, yes: bool) -> None:
+    """Erase what moderators have deleted in a guild, so that nobody can restore it."""
+    be_sure(f"Erase the deleted channels, roles and messages of {name}, for good?", yes)
+    value = operator.call("erase_deleted_as_operator", {"guild": name})
+    operator.show(value, f"Everything that was deleted in {name} is erased.")
+
+
 @guild.command("transfer")
 @click.argument("name", metavar="GUILD")
 @click.argument("user_name", metavar="USER")

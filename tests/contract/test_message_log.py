@@ -237,6 +237,17 @@ async def test_reads_include_queued_changes(rig: Rig):
     assert rig.log.get(1, 2) is None
 
 
+async def test_a_deleted_message_is_restored_once(rig: Rig):
+    for id in (2, 3):
+        await rig.create(1, id, message(1, id))
+    await rig.delete(1, 3)
+    assert await rig.put(Kind.RESTORE, 1, 3, message(1, 3)) is None
+    assert isinstance(await rig.put(Kind.RESTORE, 1, 3, b"other"), Exists)
+    assert (rig.log.get(1, 3), rig.log.last_id(1)) == (message(1, 3), 3)
+    assert (await rig.log.journal(3, 10))[-1].entries == ((Kind.RESTORE, 1, 3),)
+    assert await rig.log.check(decode) == []
+
+
 async def test_an_edit_after_a_delete_fails(rig: Rig):
     await rig.create(1, 2)
     deleted = rig.delete(1, 2)

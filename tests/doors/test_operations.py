@@ -1076,6 +1076,7 @@ SOCKET: dict[str, dict[str, Any]] = {
     "end_sessions": {"user": "madebot"},
     "create_backup": {"directory": "{folder}/backup"},
     "send_backup": {},
+    "erase_deleted_as_operator": {"guild": "Run"},
     "delete_guild_as_operator": {"guild": "Run"},
 }
 """Operations of the operator with their bodies, in order. Only the Unix socket has them."""
@@ -1109,6 +1110,7 @@ INTERNAL = {
     "is_connected",
     "sweep_banned",
     "erase_actions",
+    "erase_deletions",
     "finish_restoring",
     "delete_hidden_messages_of",
     "judge_newcomers",

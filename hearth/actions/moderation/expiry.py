@@ -84,6 +84,16 @@ async def erase_actions(here: InGuild, body: ActionIds) -> None:
     await _erase(here, await here.world.directory.moderator_actions(here.guild.id, body.ids))
 
 
+@operation(commits=True)
+async def erase_deletions(here: InGuild) -> None:
+    """Erase everything that moderators have deleted in a guild."""
+    if here.who.kind != "system":
+        raise Refused(UNAUTHORIZED)
+    directory, guild_id = here.world.directory, here.guild.id
+    while actions := await directory.standing_actions(guild_id, PORTION, after=0, deleted=True):
+        await _erase(here, actions)
+
+
 @operation("DELETE", "/guilds/{guild_id}/actions/{action_id}", commits=True)
 async def erase_moderator_action(here: InGuild, action_id: int) -> None:
     """Erase what an action has deleted, before its time. Only the owner of the guild can."""

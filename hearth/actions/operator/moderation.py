@@ -251,6 +251,15 @@ async def delete_guild_as_operator(here: AsOperator, body: GuildNamed) -> Done:
 
 
 @operation()
+async def erase_deleted_as_operator(here: AsOperator, body: GuildNamed) -> Done:
+    """Erase the deleted channels, roles and messages of a guild before their time."""
+    guild_id = await find_guild_id(here.world, body.guild)
+    await write_down(here, "erase_deleted", guild_id)
+    await call(here.world, OPERATIONS["erase_deletions"], SYSTEM, {"guild_id": guild_id})
+    return Done(str(guild_id))
+
+
+@operation()
 async def transfer_guild(here: AsOperator, body: GuildGiven) -> Done:
     """Make a member the owner of a guild. Bots cannot own guilds."""
     where = await _in_guild(here.world, body)

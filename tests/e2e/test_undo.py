@@ -1,0 +1,83 @@
+"""Undo in the web client: the offer after an action, deleted things, and a whole moderator."""
+
+from collections.abc import Callable
+
+import pytest
+from playwright.async_api import Browser, expect
+
+from tests.e2e.people import CHROMIUM, Reader
+from tests.e2e.test_screens import AXE, Inspector
+from tests.harness import Client, Server
+
+pytestmark = pytest.mark.skipif(
+    not CHROMIUM.exists() or not AXE.exists(), reason="Chromium or axe is missing: make setup"
+)
+
+
+async def test_an_owner_takes_back_what_a_moderator_did(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    ann, bob = clients("ann"), clients("bob")
+    guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
+    at = f"/guilds/{guild}"
+    general = (await ann.get(at)).body["system_channel_id"]
+    cat = server.person("cat")
+    server.join(int(guild), "cat")
+    boss = (await ann.post(f"{at}/roles", {"name": "Boss", "permissions": "8"})).body["id"]
+    crew = (await ann.post(f"{at}/roles", {"name": "Crew"})).body["id"]
+    for user_id, role in ((bob.id, boss), (cat.id, crew)):
+        await ann.put(f"{at}/members/{user_id}/roles/{role}")
+    plans = (await ann.post(f"{at}/channels", {"name": "plans"})).body["id"]
+    await bob.post(f"/channels/{general}/messages", {"content": "Cheap pots"})
+    reader, inspector = await Reader.open(browser, server, "ann"), Inspector()
+    page = reader.page
+    # The offer lasts ten seconds, which a slow machine could miss.
+    await page.evaluate(
+        "const every = setInterval; setInterval = (f, ms) => every(f, ms === 1e4 ? 1e7 : ms); 0"
+    )
+    await reader.go("Den")
+
+    def button(name: str):
+        return page.get_by_role("button", name=name, exact=True)
+
+    # The offer works above the open panel, and the messages return to the open channel.
+    timeline = page.locator("[data-timeline]")
+    await timeline.get_by_role("button", name="bob").last.click()
+    await button("Moderate").click()
+    await button("Delete the last hour").click()
+    await page.get_by_label("Reason").press("Enter")
+    await expect(timeline.get_by_text("Cheap pots")).to_have_count(0)
+    await button("Undo").click()
+    await expect(timeline.get_by_text("Cheap pots")).to_have_count(1)
+    await page.get_by_role("dialog").get_by_role("button", name="Close").click()
+
+    await bob.patch(f"{at}/roles/{guild}", {"permissions": "8"})
+    await bob.patch(f"/channels/{general}", {"name": "bobs"})
+    await ann.patch(f"/channels/{general}", {"name": "anns"})
+    await bob.delete(f"{at}/roles/{crew}")
+    await bob.put(f"{at}/bans/{cat.id}", {}, headers={"X-Audit-Log-Reason": "Because"})
+    await bob.delete(f"/channels/{plans}")
+    await page.get_by_role("banner").get_by_role("button", name="Den").click()
+    await page.get_by_role("menuitem", name="Community settings").click()
+    await page.get_by_role("link", name="Undo").click()
+    deleted = page.get_by_role("listitem").filter(has_text="Deleted the channel #plans")
+    await expect(deleted).to_be_visible()
+    await inspector.look(page, "deleted")
+    await deleted.get_by_role("button", name="Restore").click()
+    await expect(deleted).to_have_count(0)
+    assert (await ann.get(f"/channels/{plans}")).status == 200
+
+    await page.get_by_role("radio", name="Undo a moderator").check()
+    await page.get_by_label("Person or bot").select_option(label="bob (4)")
+    await expect(page.get_by_text("Changed or used since")).to_be_visible()
+    await inspector.look(page, "moderator")
+    await page.get_by_role("checkbox", name="Changed the role @everyone").uncheck()
+    await button("Undo 3 actions").press("Enter")
+    await expect(page.get_by_text("2 actions were undone.")).to_be_visible()
+    assert (await ann.get(f"{at}/members/{cat.id}")).body["roles"] == [crew]
+    await page.get_by_role("switch", name="Also overwrite later changes").check()
+    await page.get_by_role("checkbox", name="All 2 actions").check()
+    await button("Undo 2 actions").click()
+    await expect(page.get_by_text("There is nothing to undo in this period.")).to_be_visible()
+    assert (await ann.get(f"/channels/{general}")).body["name"] == "general"
+    assert reader.faults == inspector.faults == []
