@@ -31,6 +31,7 @@ ON_POSTGRES = frozenset(
         "mentions",
         "private",
         "relationships",
+        "restoring",
         "threads",
         "unread",
     )

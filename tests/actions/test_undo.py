@@ -295,3 +295,39 @@ async def test_an_unban_is_undone_with_its_reason(house: House) -> None:
     assert outlooks((await undo(house))["left"]) == [("unbanned", "changed")]
     await undo(house, overwrite=True)
     assert await state(house) == before
+
+
+async def test_a_moderator_cannot_turn_an_undo_into_a_trap(house: House) -> None:
+    """Undoing only the second action would make everybody an administrator."""
+    await mods_may(house, P.ADMINISTRATOR)
+    before = await state(house)
+    everyone = before["roles"][GUILD].permissions
+    for bits in (everyone | P.ADMINISTRATOR, everyone):
+        await house.call(
+            "update_guild_role", CAT, {"permissions": str(bits)}, role_id=GUILD, **HERE
+        )
+    first = (await listed(house))[1]["id"]
+    assert (await undo(house, CAT, action_ids=[first]))["undone"] == []
+    assert len((await undo(house))["undone"]) == 2
+    assert await state(house) == before
+
+
+async def test_a_restored_role_waits_for_a_member_who_was_removed_later(house: House) -> None:
+    await mods_may(house, MODERATING | P.MANAGE_ROLES)
+    vip = await role(house, "vip", BOB)
+    before = await state(house)
+    await house.call("delete_guild_role", CAT, role_id=vip, **HERE)
+    await house.call("delete_guild_member", CAT, user_id=BOB, **HERE)
+    await undo(house, action_ids=[each["id"] for each in await listed(house, deleted="true")])
+    assert await listed(house, deleted="true") == []
+    await undo(house)
+    assert (await state(house), await listed(house)) == (before, [])
+
+
+async def test_pruned_members_return(house: House) -> None:
+    await mods_may(house, P.KICK_MEMBERS | P.MANAGE_GUILD)
+    before = await state(house)
+    assert await house.call("prune_guild", CAT, {"days": 1}, **HERE) == {"pruned": 1}
+    assert outlooks(await listed(house)) == [("removed", "ready")]
+    await undo(house)
+    assert await state(house) == before

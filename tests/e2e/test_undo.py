@@ -25,9 +25,9 @@ async def test_an_owner_takes_back_what_a_moderator_did(
     server.join(int(guild), "cat")
     boss = (await ann.post(f"{at}/roles", {"name": "Boss", "permissions": "8"})).body["id"]
     crew = (await ann.post(f"{at}/roles", {"name": "Crew"})).body["id"]
-    for user_id, role in ((bob.id, boss), (cat.id, crew)):
+    bob_id = (await bob.get("/users/@me")).body["id"]
+    for user_id, role in ((bob_id, boss), (cat.id, crew)):
         await ann.put(f"{at}/members/{user_id}/roles/{role}")
-    plans = (await ann.post(f"{at}/channels", {"name": "plans"})).body["id"]
     await bob.post(f"/channels/{general}/messages", {"content": "Cheap pots"})
     reader, inspector = await Reader.open(browser, server, "ann"), Inspector()
     page = reader.page
@@ -51,6 +51,7 @@ async def test_an_owner_takes_back_what_a_moderator_did(
     await expect(timeline.get_by_text("Cheap pots")).to_have_count(1)
     await page.get_by_role("dialog").get_by_role("button", name="Close").click()
 
+    plans = (await ann.post(f"{at}/channels", {"name": "plans"})).body["id"]
     await bob.patch(f"{at}/roles/{guild}", {"permissions": "8"})
     await bob.patch(f"/channels/{general}", {"name": "bobs"})
     await ann.patch(f"/channels/{general}", {"name": "anns"})
@@ -69,7 +70,7 @@ async def test_an_owner_takes_back_what_a_moderator_did(
 
     await page.get_by_role("radio", name="Undo a moderator").check()
     await page.get_by_label("Person or bot").select_option(label="bob (4)")
-    await expect(page.get_by_text("Changed or used since")).to_be_visible()
+    await expect(page.get_by_text("Changed or used since", exact=True)).to_be_visible()
     await inspector.look(page, "moderator")
     await page.get_by_role("checkbox", name="Changed the role @everyone").uncheck()
     await button("Undo 3 actions").press("Enter")

@@ -5,7 +5,7 @@ copy is deleted. A crash in between leaves both, never neither.
 """
 
 import asyncio
-from collections.abc import AsyncIterator, Callable, Sequence
+from collections.abc import AsyncGenerator, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
 
 from hearth.actions.messages.attachments import rows_of_message
@@ -62,7 +62,7 @@ def deletion(here: InGuild, kind: AuditAction, target_id: int) -> ActionOf:
 @asynccontextmanager
 async def keeping(
     here: InGuild, messages: Sequence[Message], action_of: ActionOf
-) -> AsyncIterator[list[Message]]:
+) -> AsyncGenerator[list[Message]]:
     """Store copies of messages of one channel, and yield those that the block must delete at once.
 
     Left out are messages that are gone meanwhile, and those of an action that was undone.

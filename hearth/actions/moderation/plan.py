@@ -1,12 +1,12 @@
 """Takes actions back in a draft, the newest first. Lists and the undo itself use the same plan."""
 
 import asyncio
-from collections.abc import AsyncIterator, Hashable, Mapping, Sequence
+from collections.abc import AsyncIterator, Mapping, Sequence
 
 from hearth.actions.moderation import revert_channels, revert_members, revert_roles
 from hearth.actions.moderation.draft import Draft
-from hearth.actions.moderation.step import Later, Step
-from hearth.core.effects import spots_of, subjects_of
+from hearth.actions.moderation.step import Later, Step, touched
+from hearth.core.effects import subjects_of
 from hearth.core.models.audit import AuditAction
 from hearth.core.models.undo import (
     BanChanged,
@@ -64,21 +64,16 @@ async def steps(
             step = Step(here, draft, action, later, overwrite=overwrite)
             await _take_back(step)
             ready = any(each.outlook == "ready" for each in step.effects)
-            accept = not step.blocked and (ready or not step.collided)
+            accept = not step.blocked and (ready or step.finished)
             yield step, accept
             draft.end_step(accept=accept)
             await asyncio.sleep(0)
         if not accept:
-            later.note(action.user_id, _touched(action))
+            later.note(action.user_id, touched(action))
 
 
 def _subjects(actions: Sequence[ModeratorAction]) -> set[int]:
     return {id for action in actions for each in action.effects for id in subjects_of(each)}
-
-
-def _touched(action: ModeratorAction) -> list[Hashable]:
-    """Return the spots of an action, and its target, which a creation collides with."""
-    return [action.target_id, *(spot for each in action.effects for spot in spots_of(each))]
 
 
 def _is_known(draft: Draft, action: ModeratorAction) -> bool:

@@ -8,6 +8,7 @@ from collections.abc import Hashable, Iterable, Mapping
 from typing import Any
 
 from hearth.actions.moderation.draft import Draft
+from hearth.core.effects import removal_spot, spots_of, subjects_of
 from hearth.core.models.assets import Asset
 from hearth.core.models.channels import Channel
 from hearth.core.models.members import Member
@@ -16,6 +17,12 @@ from hearth.core.models.undo import ModeratorAction
 from hearth.core.models.undo_forms import EffectObject, Outlook
 from hearth.core.permissions import P, outranks
 from hearth.world.scopes import InGuild
+
+
+def touched(action: ModeratorAction) -> list[Hashable]:
+    """Return the spots of an action, and its target, which a creation collides with."""
+    spots = [spot for each in action.effects for spot in spots_of(each)]
+    return spots if action.target_id is None else [action.target_id, *spots]
 
 
 class Later:
@@ -59,6 +66,23 @@ class Step:
     def collided(self) -> bool:
         """Whether an effect stays because of a later change."""
         return any(each.outlook == "changed" for each in self.effects)
+
+    @property
+    def finished(self) -> bool:
+        """Whether nothing of the action is left for a later undo.
+
+        An effect that only seems gone returns when a later action is undone. Otherwise, a moderator
+        could give a permission, take it away, and undo the first action to hide it from an undo.
+        """
+        action, later = self.action, self._later.spots
+        outlooks = {each.outlook for each in self.effects}
+        if "done" in outlooks and any(action.user_id in later.get(s, ()) for s in touched(action)):
+            return False
+        if "gone" in outlooks:
+            ids = [id for each in action.effects for id in subjects_of(each)]
+            if any(id in later or removal_spot(id) in later for id in ids):
+                return False
+        return not self.collided
 
     def collides(self, spots: Iterable[Hashable]) -> bool:
         """Return whether somebody else has touched one of these spots since."""

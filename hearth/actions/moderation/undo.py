@@ -15,6 +15,7 @@ from hearth.core.models.undo_forms import (
     ActionObject,
     ActionsObject,
     ActionsQuery,
+    EffectObject,
     Undo,
     UndoMine,
     UndoneObject,
@@ -51,6 +52,8 @@ async def list_moderator_actions(here: InGuild, query: ActionsQuery) -> ActionsO
     )
     draft = await draft_for(here, actions)
     shown = [_object(step) async for step, _ in steps(here, draft, actions) if step.effects]
+    if query.deleted:
+        shown = [each for each in shown if any(map(_is_kept, each.effects))]
     named = {int(each.user_id) for one in shown for each in (one, *one.effects) if each.user_id}
     await world.load_users(named)
     return ActionsObject(
@@ -136,6 +139,12 @@ async def _undo(
     ids = [*map(int, reply.undone), *(each.id for each in actions if each.undone)]
     await shielded(here.world, restore_messages(here, ids))
     return reply
+
+
+def _is_kept(effect: EffectObject) -> bool:
+    """Return whether an effect deleted something that is still kept."""
+    deleted = effect.kind in ("channel_deleted", "role_deleted", "messages")
+    return deleted and effect.outlook not in ("done", "gone")
 
 
 def _object(step: Step) -> ActionObject:

@@ -61,7 +61,7 @@ class UndoCommit(Struct):
     tell: list[Event] = []
 
     async def add(self, step: Step) -> None:
-        """Add the open step: its action is undone, and the undo is an action of the caller."""
+        """Add the open step. The undo itself is recorded as an action of the caller."""
         here, action, pairs = self.here, step.action, self.draft.stepped()
         inverse = ModeratorAction(
             id=here.world.make_id(),
@@ -72,7 +72,9 @@ class UndoCommit(Struct):
             reason=here.reason,
             undoes=action.id,
         )
-        self.beside += [replace(action, undone=True), *await record(here.world, inverse, pairs)]
+        self.beside += await record(here.world, inverse, pairs)
+        if step.finished:
+            self.beside.append(replace(action, undone=True))
         self.audit += self._audits(pairs)
         for each in step.effects:
             if each.kind == "messages":

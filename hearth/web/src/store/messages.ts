@@ -200,6 +200,7 @@ export const reducers: Reducers = {
   },
   MESSAGES_RESTORE(d: { ids: Id[]; channel_id: Id }) {
     for (const id of d.ids) gone.delete(id);
+    setChanges((count) => count + 1);
     outdate(d.channel_id);
   },
   MESSAGE_CREATE(d: Message) {

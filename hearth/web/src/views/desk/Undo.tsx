@@ -65,6 +65,12 @@ function Deleted(props: { guildId: Id; only?: Id }): JSX.Element {
     // The button is gone with its row.
     list.focus({ preventScroll: true });
   };
+  const ask = (action: Action) => {
+    const letsIn = action.effects.some(({ kind, outlook }) => (kind === "banned" || kind === "removed") && outlook === "ready");
+    if (!letsIn) return void run(action);
+    const title = words.letIn.title({ name: nameIn(props.guildId, action.target_id ?? "") });
+    confirm({ title, text: words.letIn.text, action: words.restore, harmless: true, run: () => run(action) });
+  };
   const erase = (action: Action) =>
     confirm({
       title: words.question,
@@ -94,7 +100,7 @@ function Deleted(props: { guildId: Id; only?: Id }): JSX.Element {
                 </p>
               </UndoEffects>
               <div class={styles.buttons}>
-                <Button aria-describedby={`action-${action.id}`} busy={busy() === action.id} disabled={isBlocked(action)} onClick={() => void run(action)}>
+                <Button aria-describedby={`action-${action.id}`} busy={busy() === action.id} disabled={isBlocked(action)} onClick={() => ask(action)}>
                   {words.restore}
                 </Button>
                 <Show when={guilds[props.guildId]?.owner_id === myId()}>

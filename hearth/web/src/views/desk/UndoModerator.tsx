@@ -45,7 +45,7 @@ export function UndoModerator(props: { guildId: Id; only?: Id }): JSX.Element {
   createEffect(on([who, period], () => (setSpared(new Set<Id>()), setOverwrite(false), setRows(ROWS), setResult())));
   const possible = createMemo(() => actions().filter((action) => !isBlocked(action)));
   const selected = createMemo(() => possible().filter(({ id }) => !spared().has(id)));
-  const collides = () => selected().some(({ effects }) => effects.some(({ outlook }) => outlook === "changed"));
+  const collides = () => possible().some(({ effects }) => effects.some(({ outlook }) => outlook === "changed"));
   const select = (some: Action[], on: boolean) => {
     const next = new Set(spared());
     for (const { id } of some) next[on ? "delete" : "add"](id);
@@ -60,8 +60,6 @@ export function UndoModerator(props: { guildId: Id; only?: Id }): JSX.Element {
     setBusy(false);
     outcome.focus();
   };
-  /** Actions that were undone in part. The others that stay are still in the list. */
-  const partly = () => result()?.left.filter(({ id }) => !actions().some((action) => action.id === id)) ?? [];
   const loading = () => found.loading || everybody.loading;
   const empty = () => (who() ? !actions().length : people().length === 1);
 
@@ -89,7 +87,6 @@ export function UndoModerator(props: { guildId: Id; only?: Id }): JSX.Element {
               <Show when={done().left.length}>
                 <p>{text.left({ count: done().left.length })}</p>
               </Show>
-              <For each={partly()}>{(action) => <UndoEffects action={action} guildId={props.guildId} />}</For>
             </>
           )}
         </Show>
@@ -98,6 +95,9 @@ export function UndoModerator(props: { guildId: Id; only?: Id }): JSX.Element {
         <p class="soft">{loading() ? "…" : text.none}</p>
       </Show>
       <Show when={actions().length}>
+        <Show when={collides()}>
+          <Switch label={text.overwrite} hint={text.overwriteHint} checked={overwrite()} onChange={setOverwrite} />
+        </Show>
         <div>
           <label class={styles.all}>
             <span class={styles.box}>
@@ -134,9 +134,6 @@ export function UndoModerator(props: { guildId: Id; only?: Id }): JSX.Element {
             <Button onClick={() => setRows(rows() + ROWS)}>{undo.more}</Button>
           </Show>
         </div>
-        <Show when={collides()}>
-          <Switch label={text.overwrite} hint={text.overwriteHint} checked={overwrite()} onChange={setOverwrite} />
-        </Show>
         <div class={styles.bar}>
           <Button kind="primary" busy={busy()} disabled={!selected().length} onClick={() => void run()}>
             {text.run({ count: selected().length })}
