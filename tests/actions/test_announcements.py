@@ -22,6 +22,7 @@ from tests.actions.house import ANN, BOB, CAT, GUILD, TEXT, House
 from tests.actions.test_attachments import sent
 from tests.actions.test_forwards import post
 from tests.actions.test_polls import question
+from tests.actions.undoing import undo
 from tests.components import Json
 from tests.conformance.facts import reply_faults
 
@@ -122,6 +123,15 @@ async def test_edits_and_the_deletion_reach_the_copy(paper: Paper) -> None:
     assert (gone["content"], gone["flags"]) == ("[Original Message Deleted]", 2 | 8)
     assert gone["attachments"] == []
     assert await house.owner.directory.file(int(copy["attachments"][0]["id"])) is None
+
+
+async def test_a_restored_original_fills_its_copy_again(paper: Paper) -> None:
+    house, at = paper.house, await paper.publish()
+    before = await paper.copies()
+    await house.call("delete_message", CAT, **at)
+    assert await paper.copies() != before
+    await undo(house)
+    assert await paper.copies() == before
 
 
 async def test_a_crash_neither_loses_nor_repeats_a_copy(paper: Paper) -> None:

@@ -16,6 +16,7 @@ from hearth.core.errors import (
     NOT_THE_AUTHOR,
     POLL_EXPIRED,
     POLL_STAYS,
+    THREAD_ARCHIVED,
     USERS_ONLY,
     Refused,
 )
@@ -29,6 +30,7 @@ from hearth.core.wire import timestamp
 from tests.actions.house import ANN, BOB, CAT, GUILD, TEXT, House
 from tests.actions.test_commands import BOT, add_bots
 from tests.actions.test_interactions import NOBODY, Play
+from tests.actions.undoing import undo
 from tests.components import Json
 from tests.conformance.facts import faults, reply_faults
 
@@ -203,6 +205,33 @@ async def test_polls_end_at_their_time(house: House) -> None:
     await unread.step(house.owner)
     (state,) = await house.owner.directory.read_states(BOB)
     assert state.last_message_id < (house.owner.log.last_id(TEXT) or 0)
+
+
+async def test_a_restored_poll_has_its_votes_and_gets_its_result(house: House) -> None:
+    at: Any = await ask(house, duration=1)
+    await vote(house, ANN, at, 2)
+    house.clock.seconds += HOUR_S - 10
+    await house.call("delete_message", CAT, **at)
+    house.clock.seconds += 10
+    await end_due_polls(house.owner)
+    await undo(house)
+    house.clock.seconds += 24 * HOUR_S
+    await end_due_polls(house.owner)
+    assert [each["victor_answer_text"] for each in await results(house)] == ["Coffee"]
+
+
+async def test_a_poll_in_a_thread_ends_while_the_thread_is_archived(house: House) -> None:
+    made = await house.call("create_thread", BOB, {"name": "t", "type": 11}, channel_id=TEXT)
+    there: Any = {"channel_id": int(made["id"])}
+    poll = await house.call("create_message", BOB, {"poll": question(duration=1)}, **there)
+    at = there | {"message_id": int(poll["id"])}
+    await vote(house, CAT, at, 1)
+    await house.call("update_channel", BOB, {"archived": True}, **there)
+    house.told()
+    await house.refused(THREAD_ARCHIVED, "create_poll_vote", ANN, {"answer_ids": [1]}, **at)
+    house.clock.seconds += HOUR_S
+    await end_due_polls(house.owner)
+    assert [each["type"] for each in await house.call("list_messages", BOB, **there)] == [46, 0]
 
 
 async def test_an_interrupted_end_gives_one_result(house: House) -> None:

@@ -106,6 +106,7 @@ async def test_processed_journal_rows_are_deleted_later(
     assert await trim_journal(house.owner) == 0
     await unread.step(house.owner)
     await attachments.step(house.owner)
+    await crossposts.step(house.owner)
     notifier = Notifier(house.owner)
     while await notifier.take():
         pass
