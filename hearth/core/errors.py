@@ -500,7 +500,10 @@ NO_REPLY_WITHOUT_HISTORY = Error(
     "Ask for `READ_MESSAGE_HISTORY`, or send the message without `message_reference`.",
 )
 THREAD_EXISTS = Error(
-    160004, 400, "A thread has already been created for this message", "Use the existing thread."
+    160004,
+    400,
+    "A thread has already been created for this message",
+    "Use the existing thread. If it was deleted, ask a moderator to restore it.",
 )
 THREAD_LOCKED = Error(
     160005, 400, "Thread is locked", "Ask a moderator with `MANAGE_THREADS` to unlock the thread."

@@ -52,7 +52,7 @@ def moderated_channels(snapshot: Snapshot, member: Member) -> list[int] | None:
 
 
 def visible_threads(snapshot: Snapshot, member: Member, threads: Iterable[Thread]) -> list[Thread]:
-    """Return those of the snapshot's `threads` that a member sees."""
+    """Return those of the snapshot's `threads` that a member sees. A deleted channel has none."""
     found: list[Thread] = []
     # Threads of one channel differ only in whether they are private, and whether the member is in.
     known: dict[tuple[int | None, bool], bool] = {}
@@ -61,7 +61,7 @@ def visible_threads(snapshot: Snapshot, member: Member, threads: Iterable[Thread
         channel = thread.channel
         key = channel.parent_id, channel.type == _PRIVATE and member.user_id not in thread.members
         if capped or key not in known:
-            known[key] = sees(snapshot, member, channel)
+            known[key] = channel.parent_id in snapshot.channels and sees(snapshot, member, channel)
         if known[key]:
             found.append(thread)
     return found

@@ -1,7 +1,7 @@
 """Upkeep of the stores: deletes what nothing needs any more, and checks what is left."""
 
 import asyncio
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from functools import partial
 
 from hearth.core.ports.failures import StorageAway, Unusable
@@ -10,6 +10,9 @@ from hearth.world.world import World
 
 CONSUMERS = ("unread", "attachments", "notifications", "crossposts")
 """Consumers of the journal (`hearth.actions.messages.consumers`)."""
+
+PORTION = 1000
+"""Channels that are looked up at once."""
 
 KEEP_ROWS = 100_000
 """Number of journal rows that stay after all consumers have read them, for `check`."""
@@ -38,9 +41,17 @@ async def _purge(world: World, channel_id: int) -> None:
 
 async def purge_orphans(world: World) -> None:
     """Delete the messages of channels that SQL does not have: what a crash left of a purge."""
-    for channel_id in await world.log.channels():
-        if await world.directory.home_of(channel_id) is None:
-            await _purge(world, channel_id)
+    await _purge_all(world, await unknown_channels(world, await world.log.channels()))
+
+
+async def unknown_channels(world: World, channel_ids: Sequence[int]) -> list[int]:
+    """Return those of these channels that SQL does not have."""
+    found: list[int] = []
+    for start in range(0, len(channel_ids), PORTION):
+        some = channel_ids[start : start + PORTION]
+        there = await world.directory.existing_channels(some)
+        found += [each for each in some if each not in there]
+    return found
 
 
 async def trim_journal(world: World) -> int:

@@ -19,6 +19,8 @@ ABOUT_MESSAGES = ("/messages", "/pins", "/attachments", "/typing")
 FORMS: Mapping[str, dict[str, Any]] = {
     "create_message": {"content": "hello"},
     "update_message": {"content": "hello"},
+    "create_thread": {"name": "x"},
+    "create_thread_from_message": {"name": "x"},
     "bulk_delete_messages": {"messages": ["1", "2"]},
     "create_attachments": {"files": [{"filename": "a", "file_size": 1}]},
     "check_scheduled": {"channel_id": "1", "scheduled_at": "2100-01-01T00:00:00Z", "content": "x"},

@@ -11,9 +11,10 @@ from hearth.core import errors
 from hearth.core.permissions import P
 from hearth.core.wire import timestamp
 from hearth.world import archived_threads
-from tests.actions.house import ANN, BOB, CAT, GUILD, HIDDEN, MODS, House
+from tests.actions.house import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, House
 from tests.actions.test_attachments import sent
 from tests.actions.test_exports import export, folder
+from tests.actions.test_interactions import BOT, NOBODY, Play, play
 from tests.actions.test_notifying import Phones, phones
 from tests.actions.test_search import found, look
 from tests.actions.test_webhooks import Hook
@@ -23,6 +24,7 @@ from tests.harness import until
 
 assert folder
 assert phones
+assert play
 
 
 async def test_search_finds_active_and_archived_threads_for_those_inside(house: House) -> None:
@@ -76,6 +78,28 @@ async def test_a_webhook_posts_in_threads_of_its_channel(house: House) -> None:
     await hook.refused(errors.THREAD_LOCKED, "execute_webhook", body, query=query)
     elsewhere = {"thread_id": str(other)}
     await hook.refused(errors.UNKNOWN_CHANNEL, "execute_webhook", body, query=elsewhere)
+
+
+async def test_a_bot_answers_in_an_archived_private_thread(house: House, play: Play) -> None:
+    play.channel = thread = await start(house, kind=PRIVATE)
+    got = await play.run()
+    assert (got["channel"]["type"], got["channel"]["thread_metadata"]["locked"]) == (12, False)
+    await play.answer(got, 4, {"content": "wait"})
+    await put_away(house, thread)
+    body = {"content": f"pong <@{CAT}>"}
+    await house.call("execute_webhook", NOBODY, body, webhook_id=BOT, webhook_token=got["token"])
+    assert house.told()[:2] == ["THREAD_UPDATE", "MESSAGE_CREATE"]
+    assert (await house.snapshot()).threads[thread].members.keys() == {BOB}
+
+
+async def test_automod_checks_the_names_of_threads(house: House) -> None:
+    rule = {"name": "r", "event_type": 1, "trigger_type": 1, "actions": [{"type": 1}]}
+    rule |= {"enabled": True, "trigger_metadata": {"keyword_filter": ["spam"]}}
+    await house.call("create_auto_moderation_rule", ANN, rule, guild_id=GUILD)
+    for name, channel_id in (("create_thread", TEXT), ("update_channel", await start(house))):
+        with pytest.raises(errors.Refused) as caught:
+            await house.call(name, BOB, {"name": "spam"}, channel_id=channel_id)
+        assert caught.value.error.code == 200001
 
 
 async def test_a_scheduled_message_wakes_its_thread(house: House) -> None:

@@ -88,6 +88,29 @@ class Talk:
         return [each["content"] for each in reversed(page)]
 
 
+@pytest.mark.soak
+async def test_a_private_thread_goes_on_with_the_next_owner(nodes: list[Node]) -> None:
+    talk, first = await Talk.begin(nodes), await owner(nodes)
+    ann, place = talk.ann, talk.place.replace("messages", "threads")
+    thread = f"/channels/{(await insist(ann, nodes, 'POST', place, json={'name': 't'}))['id']}"
+    talk.place = f"{thread}/messages"
+    said = await insist(ann, nodes, "POST", talk.place, json={"content": "one"})
+    await insist(ann, nodes, "PUT", f"{thread}/messages/pins/{said['id']}")
+    await insist(ann, nodes, "PATCH", thread, json={"archived": True})
+    # The next owner does not have the archived thread in memory.
+    await asyncio.to_thread(first.kill)
+    nodes.remove(first)
+    second = await owner(nodes)
+    (ann.server,) = (each for each in nodes if each is not second)
+    await ann.connect()
+    await talk.say("two")
+    woken = await ann.event("THREAD_UPDATE")
+    assert (woken["thread_metadata"]["archived"], "last_pin_timestamp" in woken) == (False, True)
+    assert (await ann.event("MESSAGE_CREATE"))["content"] == "two"
+    assert (await insist(ann, nodes, "GET", thread))["message_count"] == 3  # with the pin's notice
+    await talk.end()
+
+
 async def test_another_node_takes_over(nodes: list[Node]) -> None:
     talk = await Talk.begin(nodes)
     await talk.say("one")

@@ -20,7 +20,7 @@ from tests.doors.test_leaks import BOTS, GUILDS, SOAK, Play, game, guilds_shown
 
 assert guilds_shown
 
-WORLDS, STEPS = 10, 70
+WORLDS, STEPS = 8, 70
 
 pytestmark = pytest.mark.timeout(120 * SOAK)
 

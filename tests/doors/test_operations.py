@@ -1112,7 +1112,7 @@ INTERNAL = {
     "erase_actions",
     "erase_deletions",
     "finish_restoring",
-    "delete_hidden_messages_of",
+    "delete_guild_messages_of",
     "judge_newcomers",
     "time_out_caught",
     "set_session_presence",

@@ -71,6 +71,8 @@ async def delete_and_keep(
     here: InGuild, channel_id: int, messages: Sequence[Message], action_of: ActionOf
 ) -> list[int]:
     """Delete messages like `delete_messages`, with their files, and keep copies for an undo."""
+    if messages:  # The readers of an archived thread hear of it too.
+        await here.world.threads.load(here.home, channel_id)
     async with keeping(here, messages, action_of) as doomed:
         gone = await delete_messages(here, channel_id, [each.id for each in doomed])
         files = [file for each in doomed if each.id in gone for file in each.attachments]

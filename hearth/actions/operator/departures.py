@@ -114,12 +114,12 @@ async def delete_user(here: AsOperator, body: UserDelete) -> None:
         while kept := await world.directory.kept_messages_by(user.id, 0, PAGE):
             await world.write([], kept)
         for channel_id in await world.log.channels():
-            name, at = "delete_messages_of", {"channel_id": channel_id, "user_id": user.id}
-            if await world.directory.is_deleted(channel_id):
-                name, at["guild_id"] = (
-                    "delete_hidden_messages_of",
-                    await world.home_of(channel_id) or 0,
-                )
+            key = await world.home_of(channel_id) or channel_id
+            name, at = "delete_messages_of", {"channel_id": channel_id}
+            if key != channel_id:
+                # Not as `channel_id`, for which the gate would load each archived thread.
+                name, at = "delete_guild_messages_of", {"guild_id": key, "place_id": channel_id}
+            at["user_id"] = user.id
             try:
                 await call(world, OPERATIONS[name], SYSTEM, at)
             except Refused as refused:  # A channel that is gone meanwhile.
@@ -135,20 +135,20 @@ async def erase_user(here: OfUser) -> None:
 
 @operation()
 async def delete_messages_of(here: InChannel) -> None:
-    """Delete a user's messages in a channel, a page at a time."""
-    await _delete_messages(here)
+    """Delete a user's messages in a private channel, a page at a time."""
+    await _delete_messages(here, here.channel.id)
 
 
 @operation()
-async def delete_hidden_messages_of(here: InGuild) -> None:
-    """Delete a user's messages in a deleted channel, so that no undo brings them back."""
-    await _delete_messages(here)
+async def delete_guild_messages_of(here: InGuild) -> None:
+    """Delete a user's messages in a channel or thread of a guild, also in a deleted one."""
+    await _delete_messages(here, int(here.params["place_id"]))
 
 
-async def _delete_messages(here: InGuild) -> None:
+async def _delete_messages(here: InGuild, channel_id: int) -> None:
     if here.who.kind != "system":
         raise Refused(UNAUTHORIZED)
-    channel_id, author = int(here.params["channel_id"]), int(here.params["user_id"])
+    author = int(here.params["user_id"])
     await sweep_channel(here, channel_id, 0, lambda each: each.author_id == author, lambda _: None)
 
 

@@ -18,6 +18,7 @@ from hearth.core.models.messages import WRITTEN, Message
 from hearth.core.ports.failures import StorageFull
 from hearth.core.ports.message_log import JournalRow, Kind
 from hearth.core.search import Document, Progress, Search, document
+from hearth.world.upkeep import unknown_channels
 from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
@@ -221,9 +222,7 @@ async def tidy(world: World) -> int:
     """Remove the messages of deleted channels; return their number."""
     search, gone = world.search, 0
     assert search is not None
-    for channel_id in await search.channels():
-        if await world.directory.home_of(channel_id) is not None:
-            continue
+    for channel_id in await unknown_channels(world, await search.channels()):
         while True:
             async with world.indexing.turn:
                 ids = await search.of_channel(channel_id, PAGE)
