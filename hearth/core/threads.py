@@ -20,8 +20,8 @@ def rows_of(threads: Iterable[Thread]) -> list[Channel | ThreadCount | ThreadMem
 
 def threads_after(
     before: Snapshot, save: Sequence[object], delete: Sequence[object]
-) -> dict[str, dict[int, Thread]]:
-    """Return the tables `threads` and `archived` after a commit.
+) -> dict[str, object]:
+    """Return the fields of a snapshot that hold threads, after a commit.
 
     Threads disappear with their channel, and their members with the membership in the guild.
     """
@@ -57,7 +57,9 @@ def threads_after(
         channel = thread.channel
         if thread_id not in gone and channel.parent_id not in gone:
             (archived if channel.archived else threads)[thread_id] = thread
-    return {"threads": threads, "archived": archived}
+    only_counted = not delete and all(isinstance(noun, ThreadCount) for noun in save)
+    joined = before.joined if only_counted else None
+    return {"threads": threads, "archived": archived, "joined": joined}
 
 
 def memberships_ended(

@@ -134,7 +134,7 @@ def pack_snapshot(snapshot: Snapshot | None, n: int) -> bytes:
         return _encode(None)
     members = snapshot.members
     users = {i: user for i, user in snapshot.users.items() if i in members}
-    return _encode(msgspec.structs.replace(snapshot, users=users, n=n))
+    return _encode(msgspec.structs.replace(snapshot, users=users, joined=None, n=n))
 
 
 def unpack_snapshot(frame: bytes) -> Snapshot | None:

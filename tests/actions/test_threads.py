@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from hearth.actions.messages import in_threads
+from hearth.actions.messages.consumers import unread
 from hearth.actions.threads.archiving import archive_idle
 from hearth.core import errors
 from hearth.core.permissions import P
@@ -245,6 +246,16 @@ async def test_members_who_leave_the_guild_leave_its_threads(house: House) -> No
     assert house.told().count("THREAD_MEMBERS_UPDATE") == 1
     assert [await member_ids(house, each) for each in (active, archived)] == [[], []]
     assert await house.owner.directory.thread_memberships(BOB) == []
+
+
+async def test_a_login_reads_no_markers_of_archived_threads(house: House) -> None:
+    threads = [await start(house), await start(house)]
+    for each in threads:
+        await say(house, BOB, each)
+    await put_away(house, threads[1])
+    await unread.step(house.owner)
+    found = await house.owner.directory.entering(BOB)
+    assert [each.channel_id for each in found.personal.read_states] == [TEXT, threads[0]]
 
 
 async def test_threads_disappear_with_their_channel(house: House) -> None:

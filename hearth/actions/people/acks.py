@@ -79,7 +79,7 @@ async def ack_guild(here: InGuild) -> None:
     world, me = here.world, here.who.user_id
     own = await personal_of(world, me)
     read = {state.channel_id: state.last_message_id for state in own.read_states}
-    joined = [each.channel for each in here.snapshot.threads.values() if me in each.members]
+    joined = [each.channel for each in here.snapshot.joined_by(me)]
     for channel in [*here.snapshot.channels.values(), *joined]:
         last = here.home.last_id(channel.id)
         unread = last is not None and last > read.get(channel.id, 0)

@@ -105,6 +105,8 @@ class Snapshot(Struct, kw_only=True):
     """The active threads. `channels` has no threads."""
     archived: dict[int, Thread] = {}
     """Those archived threads that calls have used in the last minutes."""
+    joined: dict[int, list[int]] | None = None
+    """The IDs of active threads by member, from the first use until they change."""
     n: int = 0
 
     @property
@@ -123,6 +125,17 @@ class Snapshot(Struct, kw_only=True):
         if found is None and (thread := self.thread(channel_id)) is not None:
             return thread.channel
         return found
+
+    def joined_by(self, user_id: int) -> list[Thread]:
+        """Return the active threads that a user has joined."""
+        if not self.threads:
+            return []
+        if self.joined is None:
+            self.joined = {}
+            for thread_id, thread in self.threads.items():
+                for member_id in thread.members:
+                    self.joined.setdefault(member_id, []).append(thread_id)
+        return [self.threads[thread_id] for thread_id in self.joined.get(user_id, ())]
 
     def has_joined(self, user_id: int, thread_id: int) -> bool:
         """Return whether a user is a member of a thread that this snapshot has."""

@@ -4,7 +4,7 @@ A public thread has the audience of its channel. A private one has its members a
 its channel. Threads are no part of `Views`, so that they neither split nor regroup cohorts.
 """
 
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from copy import copy
 from functools import lru_cache
 
@@ -42,9 +42,7 @@ def first_threads(session: Session, home: Home) -> list[ThreadObject | Raw]:
     """
     snapshot, me = home.snapshot, session.user_id
     assert snapshot is not None
-    threads: Collection[Thread] = snapshot.threads.values()
-    if session.wants_all:
-        threads = [each for each in threads if me in each.members]
+    threads = snapshot.joined_by(me) if session.wants_all else snapshot.threads.values()
     if not threads:
         return []
     return [

@@ -48,8 +48,10 @@ def watchers(connection: Connection, user_id: int) -> list[int]:
     return [row[0] for row in connection.bulk(["id"], source, parameters)]
 
 
+# This form uses the small index channels_unarchived, and reads no row of an archived thread.
 _ACTIVE = (
-    "WHERE user_id = ? AND (SELECT archived FROM channels WHERE id = channel_id) = 0 ORDER BY 1, 2"
+    "WHERE user_id = ? AND EXISTS"
+    " (SELECT 1 FROM channels WHERE id + 0 = +channel_id AND archived = 0) ORDER BY 1, 2"
 )
 
 

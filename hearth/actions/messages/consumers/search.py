@@ -186,8 +186,8 @@ async def _build(world: World, search: Search, progress: Progress) -> int:
     channels = [each for each in await world.log.channels() if each >= progress.channel_id]
     if not channels:
         await search.put((), (), Progress(progress.cursor, built=True))
-        if documents := await search.count():
-            logger.info("search index built documents=%d", documents)
+        if total := await search.count():
+            logger.info("search index built documents=%d", total)
         return 1
     # Threads are many and small, so one step takes several channels.
     documents: list[Document] = []
