@@ -7,18 +7,22 @@ import time
 from contextlib import ExitStack
 
 import aiohttp
+import cold
 import harness
 import peers
 import seed
 from harness import Failed, Server, median, say, spread
 from msgspec import Struct
+from playwright.async_api import async_playwright
 from rows import Figure, Scale, Values, ratios, row
+from scrolling import write_messages
 
 from hearth.core.ids import first_id
 from hearth.core.models.channels import Channel
 from hearth.core.models.threads import ThreadCount, ThreadMember
 from hearth.core.models.users import ReadState
 from hearth.store.directory.directory import SqlDirectory
+from tests.e2e.people import ARGS, CHROMIUM
 
 MOST = 1.1
 MEMBERS, CHANNELS, JOINED = 1000, 20, 3
@@ -92,14 +96,20 @@ async def _open(server: Server, made: seed.World, token: str) -> float:
             return (time.perf_counter() - begun) * 1000
 
 
-@row("threads", "threads.first", "threads.bot")
-def threads(scale: Scale) -> list[Figure]:
+def _seed(scale: Scale) -> dict[str, seed.World]:
+    """Return the community without threads and the one with them."""
     worlds: dict[str, seed.World] = {}
     for name in ("without", "with"):
         say(f"  seeding the community {name} threads")
         worlds[name] = seed.make(harness.BUILD / f"threads-{name}" / "data", MEMBERS, CHANNELS)
         asyncio.run(_read_channels(worlds[name]))
     asyncio.run(_add_threads(worlds["with"], scale.of(1000, 50), scale.of(50_000, 500)))
+    return worlds
+
+
+@row("threads", "threads.first", "threads.bot")
+def threads(scale: Scale) -> list[Figure]:
+    worlds = _seed(scale)
     times: dict[str, dict[str, Values]] = {
         key: {name: [] for name in worlds} for key in ("threads", "threads.first", "threads.bot")
     }
@@ -123,3 +133,34 @@ def threads(scale: Scale) -> list[Figure]:
         goal, met = (f"≤ {MOST}", median(against) <= MOST) if key == "threads" else ("", None)
         figures.append(Figure(key, result, goal, met, both))
     return figures
+
+
+@row("load.threads")
+def load_threads(scale: Scale) -> list[Figure]:
+    """Open a channel of both communities in a new browser with a slow processor."""
+    worlds = _seed(scale)
+    for made in worlds.values():
+        asyncio.run(write_messages(made.data, made.channels[0], made.users[0], 200))
+    with ExitStack() as stack:
+        servers = {name: stack.enter_context(peers.hearth(worlds[name].data)) for name in worlds}
+        times = asyncio.run(_browse(scale.rounds, servers, worlds))
+    against = ratios(times["with"], times["without"])
+    result = f"{spread(against)}; {median(times['with']):.0f} ms"
+    return [Figure("load.threads", result, f"≤ {MOST}", median(against) <= MOST, times)]
+
+
+async def _browse(
+    rounds: int, servers: dict[str, Server], worlds: dict[str, seed.World]
+) -> dict[str, Values]:
+    """Return the milliseconds until the messages show. The first round only warms up."""
+    times: dict[str, Values] = {name: [] for name in worlds}
+    async with async_playwright() as playwright:
+        browser = await playwright.chromium.launch(executable_path=CHROMIUM, args=ARGS)
+        for order in harness.rounds(rounds + 1, list(worlds)):
+            for name in order:
+                made, address = worlds[name], f"http://127.0.0.1:{servers[name].port}"
+                path = f"/channels/{made.guild}/{made.channels[0]}"
+                took, _ = await cold.open_channel(browser, address, path, made.owner_token)
+                times[name].append(took)
+        await browser.close()
+    return {name: each[1:] for name, each in times.items()}

@@ -107,7 +107,7 @@ async def _rounds(rounds: int, port: int, path: str, token: str) -> list[float]:
         browser = await playwright.chromium.launch(executable_path=CHROMIUM, args=ARGS)
         waterfall: list[Any] = []
         for number in range(rounds):
-            took, waterfall = await _open(browser, address, path, token)
+            took, waterfall = await open_channel(browser, address, path, token)
             times.append(took)
             say(f"  round {number + 1}: {took:.0f} ms")
         for name, start, end in waterfall:
@@ -117,7 +117,9 @@ async def _rounds(rounds: int, port: int, path: str, token: str) -> list[float]:
     return times
 
 
-async def _open(browser: Browser, address: str, path: str, token: str) -> tuple[float, list[Any]]:
+async def open_channel(
+    browser: Browser, address: str, path: str, token: str
+) -> tuple[float, list[Any]]:
     """Return the milliseconds until the channel is readable, and the requests before that."""
     kept = [{"name": "hearth.token", "value": json.dumps(token)}]
     context = await browser.new_context(

@@ -210,6 +210,9 @@ NAMES = {
     "picker.index": Name("web client", "100 bots of 100 commands", "loading the index", "ms"),
     "picker.ready": Name("web client", "100 bots of 100 commands", "growth of READY", "bytes"),
     "load.js": Name("web client", "first channel in a new browser", "JavaScript with gzip", "KB"),
+    "load.threads": Name(
+        "web client", _THREADS.format("a new browser"), "time / without threads", "×"
+    ),
     "load.cold": Name(
         "web client", "9 Mbit/s, 170 ms, processor 4 times slower", "first channel", "ms"
     ),
