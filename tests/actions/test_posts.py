@@ -16,7 +16,8 @@ from tests.actions.house import ANN, BOB, CAT, GUILD, TEXT, House
 from tests.actions.test_attachments import sent
 from tests.actions.test_forums import make_forum, patch
 from tests.actions.test_notifying import Phones, phones
-from tests.actions.threads import change, member_ids, put_away, say
+from tests.actions.test_search import found
+from tests.actions.threads import change, member_ids, put_away, say, start
 
 assert phones
 
@@ -172,8 +173,17 @@ async def test_the_search_filters_by_tags_and_has_first_messages(
     tags = MultiDict([("tag", forum.bug), ("tag", forum.idea)])
     for setting, names in (("match_some", ["both", "old"]), ("match_all", ["both"])):
         await patch(house, forum.shown, default_tag_setting=setting)
-        found = await house.call("thread_search", BOB, query=cast("Any", tags), channel_id=forum.id)
-        assert [each["name"] for each in found["threads"]] == names
+        reply = await house.call("thread_search", BOB, query=cast("Any", tags), channel_id=forum.id)
+        assert [each["name"] for each in reply["threads"]] == names
+
+
+async def test_the_search_for_messages_in_a_forum_covers_its_posts(
+    house: House, forum: Forum
+) -> None:
+    posts = [await forum.post(), await forum.post()]
+    await put_away(house, posts[0])
+    await say(house, BOB, await start(house), "About something else")
+    assert await found(house, CAT, content="about", channel_id=forum.id) == posts[::-1]
 
 
 async def test_a_new_post_makes_its_forum_unread(house: House, forum: Forum) -> None:

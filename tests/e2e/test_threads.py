@@ -1,11 +1,12 @@
 """Threads and forums in the web client: one walk through their screens."""
 
 from collections.abc import Awaitable, Callable
+from typing import Any
 
 import pytest
 from playwright.async_api import Browser, Page, expect
 
-from tests.e2e.people import CHROMIUM, Reader
+from tests.e2e.people import CHROMIUM, Reader, indexed, settled
 from tests.e2e.test_screens import AXE, Inspector
 from tests.harness import Client, Server
 from tests.pictures import still
@@ -167,3 +168,63 @@ async def test_the_screens_are_accessible_at_each_width(
 
     await walk(server, browser, clients, look)
     assert inspector.faults == []
+
+
+@pytest.mark.soak
+async def test_links_search_and_inbox_lead_into_archived_threads_on_a_phone(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    ann = clients("ann")
+    me = (await clients("bob").get("/users/@me")).body["id"]
+    guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
+    channel = (await ann.get(f"/guilds/{guild}")).body["system_channel_id"]
+
+    async def start(name: str, content: str, kind: int = 12) -> str:
+        made = await ann.post(f"/channels/{channel}/threads", {"name": name, "type": kind})
+        await ann.post(f"/channels/{made.body['id']}/messages", {"content": content})
+        return made.body["id"]
+
+    named, found = await start("Named", f"<@{me}> look"), await start("Found", f"needle <@{me}>")
+    linked, hidden = await start("Linked", "here", 11), await start("Hidden", "needle")
+    for thread in (named, found, linked):
+        await ann.patch(f"/channels/{thread}", {"archived": True})
+    await ann.post(f"/channels/{channel}/messages", {"content": f"See <#{linked}> <#{hidden}>"})
+    await indexed(ann, f"/guilds/{guild}", 2, content="needle")
+    phone: dict[str, Any] = {"viewport": {"width": 390, "height": 800}, "has_touch": True}
+    bob = await Reader.open(browser, server, "bob", is_mobile=True, **phone)
+    page = bob.page
+    title = page.get_by_role("heading", level=1)
+
+    async def back() -> None:
+        await settled(page)
+        await page.goto(f"{server.url}/channels/{guild}/{channel}")
+
+    await back()
+    await page.get_by_role("link", name="#Linked").tap()
+    await expect(title).to_have_text("Linked")
+    await page.get_by_role("button", name="Reopen thread").tap()
+    await page.get_by_role("button", name="Join thread").tap()
+    await expect(page.get_by_text("Started by ann")).to_be_visible()
+    await back()
+    await expect(page.get_by_role("article").filter(has_text="See")).not_to_contain_text("Hidden")
+    await page.get_by_role("button", name="Search").tap()
+    await page.get_by_role("combobox").fill("needle")
+    await page.keyboard.press("Enter")
+    await expect(page.get_by_text("#general › Found")).to_be_visible()  # noqa: RUF001
+    await page.get_by_role("article").get_by_text("needle").tap()
+    await expect(title).to_have_text("Found")
+    await back()
+    await page.get_by_role("button", name="Inbox").tap()
+    mention = page.get_by_role("article").filter(has_text="Named")
+    await mention.get_by_role("button", name="Jump").tap()
+    await expect(title).to_have_text("Named")
+
+    # The thread stays on screen in a new session, and goes when the person is removed.
+    assert server.stop() == 0
+    server.start()
+    await bob.connected()
+    await expect(title).to_have_text("Named")
+    await ann.patch(f"/channels/{named}", {"archived": False})
+    await ann.delete(f"/channels/{named}/thread-members/{me}")
+    await expect(page.locator("[data-lost]")).to_contain_text("Named")
+    assert bob.faults == []

@@ -12,7 +12,7 @@ from hearth.actions.messages.reading import load_named, readable, reads_content,
 from hearth.core.errors import INDEX_NOT_READY, MISSING_ACCESS, Refused
 from hearth.core.events.threads import shown_thread
 from hearth.core.limits import Rate
-from hearth.core.models.channels import Channel
+from hearth.core.models.channels import FORUMS, Channel
 from hearth.core.models.messages import Message
 from hearth.core.models.search import (
     ChannelSearchQuery,
@@ -50,7 +50,12 @@ async def guild_search(here: InGuild, query: GuildSearchQuery) -> FoundObject:
     asked = None if query.channel_id is None else set(query.channel_id)
     if asked is None or not asked <= here.snapshot.channels.keys():
         ids += await _thread_ids(here, channels)
-    return await _search(here, query, ids if asked is None else [i for i in ids if i in asked])
+    if asked is not None:
+        ids = [i for i in ids if i in asked]
+        # A forum stands for its posts.
+        if forums := [each for each in channels if each.id in asked and each.type in FORUMS]:
+            ids += [i for i in await _thread_ids(here, forums) if i not in asked]
+    return await _search(here, query, ids)
 
 
 async def _thread_ids(here: InGuild, parents: list[Channel]) -> list[int]:

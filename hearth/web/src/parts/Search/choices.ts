@@ -1,5 +1,6 @@
 // Suggestions for search filters, and the filters that typed text means.
 import { begunFilter, dayAt, dayIn, type Filter, type Kind, KINDS } from "../../core/search.ts";
+import { isForum } from "../../core/threads.ts";
 import { longDate } from "../../core/time.ts";
 import { type Channel, ChannelType, type Id, isWebhook } from "../../core/types.ts";
 import { search } from "../../i18n/search.ts";
@@ -81,7 +82,7 @@ function values(kind: Kind, typed: string, channel: Channel): Choice[] {
       return found.map((id) => made(id, nameIn(guildId, id), users[id]?.username ?? "", id));
     }
     case "in": {
-      const all = Object.values(channels).filter((one) => one.guild_id === guildId && isWritten(one) && one.type !== ChannelType.VOICE && may(one, "READ_MESSAGE_HISTORY"));
+      const all = Object.values(channels).filter((one) => one.guild_id === guildId && (isWritten(one) || isForum(one)) && one.type !== ChannelType.VOICE && may(one, "READ_MESSAGE_HISTORY"));
       const parent = (one: Channel) => (one.parent_id && channels[one.parent_id] ? channelName(channels[one.parent_id] as Channel) : "");
       return best(all, typed.replace(/^#/, ""), (one) => [channelName(one)]).map((one) => made(one.id, `#${channelName(one)}`, parent(one)));
     }
