@@ -211,7 +211,7 @@ async def test_a_new_post_notifies_the_forum_and_a_reply_its_followers(
 async def test_a_post_takes_the_files_that_were_sent_to_its_forum(
     house: House, forum: Forum
 ) -> None:
-    body = {"name": "Help", "message": {}}
+    body: dict[str, Any] = {"name": "Help", "message": {}}
     upload = await sent(house)
     made = await house.call("create_thread", BOB, body, uploads=[upload], channel_id=forum.id)
     (file,) = made["message"]["attachments"]

@@ -215,6 +215,7 @@ async def test_links_search_and_inbox_lead_into_archived_threads_on_a_phone(
     await expect(title).to_have_text("Found")
     await back()
     await page.get_by_role("button", name="Inbox").tap()
+    await page.get_by_role("radio", name="Mentions").check()
     mention = page.get_by_role("article").filter(has_text="Named")
     await mention.get_by_role("button", name="Jump").tap()
     await expect(title).to_have_text("Named")

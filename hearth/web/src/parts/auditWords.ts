@@ -6,7 +6,7 @@ import { clockTime, longDate } from "../core/time.ts";
 import type { AuditChange, AuditEntry, Id } from "../core/types.ts";
 import { audit as text } from "../i18n/audit.ts";
 import { forums } from "../i18n/forums.ts";
-import { channelName, channels } from "../store/channels.ts";
+import { channelName, channels, signedName } from "../store/channels.ts";
 import { guilds, nameIn, roles } from "../store/guilds.ts";
 import { users } from "../store/users.ts";
 import { span } from "./durations.ts";
@@ -33,9 +33,12 @@ function target(entry: AuditEntry): string {
 }
 
 const channelOf = (id: Id | null | undefined, otherwise: string = text.deletedChannel): string =>
-  id && channels[id] ? `#${channelName(channels[id])}` : otherwise;
+  id && channels[id] ? signedName(channels[id]) : otherwise;
 
 const threadOf = (entry: AuditEntry): string => channels[entry.target_id ?? ""]?.name ?? target(entry);
+
+/** Return the ID that may be of a thread, if the sentence of an entry needs its name. */
+export const threadIn = (entry: AuditEntry): Id | null | undefined => ([73, 111].includes(entry.action_type) ? entry.target_id : entry.options?.channel_id);
 
 type Deeds = typeof text.deeds;
 

@@ -1,5 +1,6 @@
 // The audit log of a community: who changed what, when and why. It can be filtered by person and action.
 import { createEffect, createSignal, For, type JSX, on, Show } from "solid-js";
+import { meetThread } from "../actions/meeting.ts";
 import { AUDIT_PAGE, readAudit } from "../actions/audit.ts";
 import { reasonOf } from "../core/refusal.ts";
 import { compare, createdMs } from "../core/snowflake.ts";
@@ -9,7 +10,7 @@ import { audit as text } from "../i18n/audit.ts";
 import { lastAudit } from "../store/audit.ts";
 import { guilds, members, nameIn } from "../store/guilds.ts";
 import { users } from "../store/users.ts";
-import { ACTIONS, deedOf, linesOf } from "../parts/auditWords.ts";
+import { ACTIONS, deedOf, linesOf, threadIn } from "../parts/auditWords.ts";
 import { PersonName } from "../parts/desk/PersonName.tsx";
 import { Face } from "../parts/Face.tsx";
 import { Button, IconButton } from "../ui/Button.tsx";
@@ -108,6 +109,7 @@ export default function AuditLog(props: { guildId: Id }): JSX.Element {
 }
 
 function Entry(props: { entry: AuditEntry; guildId: Id }): JSX.Element {
+  meetThread(() => threadIn(props.entry));
   const [open, setOpen] = createSignal(false);
   const lines = () => linesOf(props.entry, props.guildId);
   const person = (id: Id) => <PersonName guildId={props.guildId} id={id} />;

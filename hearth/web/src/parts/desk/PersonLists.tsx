@@ -1,5 +1,6 @@
 // The lists in the panel for a person: last messages, earlier actions, and notes of moderators.
 import { For, type JSX, type Resource, Show } from "solid-js";
+import { meetThread } from "../../actions/meeting.ts";
 import { addNote, deleteNote } from "../../actions/desk.ts";
 import { brief } from "../../core/brief.ts";
 import type { Note } from "../../core/desk.ts";
@@ -43,6 +44,7 @@ export function Messages(props: { found: Resource<Message[] | null>; onJump: () 
     <ul class={styles.items}>
       <For each={loaded(props.found)} fallback={<li class="soft">{nothing()}</li>}>
         {(message) => {
+          meetThread(() => message.channel_id);
           const channel = () => channels[message.channel_id];
           return (
             <li>

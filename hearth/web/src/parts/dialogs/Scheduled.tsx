@@ -1,5 +1,6 @@
 // The messages that the server sends later, each with ways to change, send and delete it.
 import { createSignal, For, type JSX, Show } from "solid-js";
+import { meetThread } from "../../actions/meeting.ts";
 import { refreshScheduled, reschedule, schedule, unschedule } from "../../actions/scheduled.ts";
 import { hereUrl } from "../../core/cdn.ts";
 import { bytes } from "../../core/duration.ts";
@@ -67,6 +68,7 @@ export default function Scheduled(props: { onClose: () => void }): JSX.Element {
 }
 
 function Entry(props: { one: ScheduledMessage; onEdit: () => void; onRemove: () => void }): JSX.Element {
+  meetThread(() => props.one.channel_id);
   const place = () => {
     const channel = channels[props.one.channel_id];
     return channel ? `${isPrivate(channel) ? "@" : "#"}${channelName(channel)}` : text.elsewhere;

@@ -1,5 +1,6 @@
 // The last decisions about notifications, each with the rule that decided.
 import { createResource, type JSX, Show } from "solid-js";
+import { meetThread } from "../../actions/meeting.ts";
 import { type Decision, listDecisions } from "../../actions/push.ts";
 import { stamp, stampWithin } from "../../core/time.ts";
 import { notifications } from "../../i18n/notifications.ts";
@@ -37,6 +38,7 @@ function reasonOf({ rule, until, detail, detail_name }: Decision): string {
 }
 
 function placeOf({ channel_id, guild_id }: Decision): string {
+  meetThread(() => guild_id && channel_id);
   const channel = channels[channel_id];
   if (!channel) return text.gone;
   if (isPrivate(channel)) return channelName(channel);
