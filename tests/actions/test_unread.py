@@ -8,6 +8,7 @@ import pytest
 from hearth.actions.messages import counting
 from hearth.actions.messages.consumers import attachments, follow, unread
 from hearth.actions.notifications.notifier import Notifier
+from hearth.actions.webhooks import crossposts
 from hearth.world.upkeep import check, purge_orphans, trim_journal
 from tests.actions.house import ANN, BOB, CAT, GUILD, MODS, TEXT, House
 from tests.actions.undoing import expire
