@@ -15,6 +15,7 @@ export const VoiceCheck = lazy(() => import("./views/VoiceCheck.tsx"));
 export const Setup = lazy(() => import("./views/Setup.tsx"));
 export const Trust = lazy(() => import("./views/Trust.tsx"));
 export const Welcome = lazy(() => import("./views/Welcome.tsx"));
+export const UseTemplate = lazy(() => import("./views/outside/UseTemplate.tsx"));
 export const Settings = lazy(() => import("./views/Settings.tsx"));
 
 /** Return whether everyone can open a page, logged in or not. */

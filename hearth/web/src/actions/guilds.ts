@@ -15,7 +15,7 @@ import { command } from "./session.ts";
 const ARRIVAL_MS = 5000;
 
 /** Wait until the gateway has sent a guild that was just created or joined, for at most five seconds. */
-function arrival(guildId: Id): Promise<void> {
+export function arrival(guildId: Id): Promise<void> {
   return new Promise((done) => {
     createRoot((dispose) => {
       const end = () => {
@@ -63,8 +63,8 @@ export async function deleteGuild(guildId: Id): Promise<void> {
 
 // Invites
 
-export function lookUpInvite(code: string): Promise<Invite> {
-  return request<Invite>("GET", `/invites/${encodeURIComponent(code)}`, { query: { with_counts: true } });
+export function lookUpInvite(code: string, eventId?: Id): Promise<Invite> {
+  return request<Invite>("GET", `/invites/${encodeURIComponent(code)}`, { query: { with_counts: true, guild_scheduled_event_id: eventId } });
 }
 
 export async function acceptInvite(code: string): Promise<Invite> {

@@ -5,9 +5,10 @@ import { myId } from "../store/session.ts";
 import * as store from "../store/voice.ts";
 
 /** Open a stage, or change its topic. `notify` mentions everyone who can see it. */
-export async function openStage(channelId: Id, topic: string, notify: boolean): Promise<void> {
-  if (store.stages[channelId]) await request("PATCH", `/stage-instances/${channelId}`, { body: { topic } });
-  else await request("POST", "/stage-instances", { body: { channel_id: channelId, topic, send_start_notification: notify } });
+export async function openStage(channelId: Id, topic: string, notify: boolean, isPublic: boolean): Promise<void> {
+  const body = { topic, privacy_level: isPublic ? 1 : 2 };
+  if (store.stages[channelId]) await request("PATCH", `/stage-instances/${channelId}`, { body });
+  else await request("POST", "/stage-instances", { body: { ...body, channel_id: channelId, send_start_notification: notify } });
 }
 
 export async function closeStage(channelId: Id): Promise<void> {

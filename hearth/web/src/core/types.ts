@@ -125,6 +125,8 @@ export interface Stage {
   guild_id: Id;
   channel_id: Id;
   topic: string;
+  /** With 1, people outside of a listed guild can find the stage. */
+  privacy_level?: number;
 }
 
 /** A call in a DM or group. */
@@ -346,6 +348,7 @@ export interface Relationship {
 }
 
 export interface Invite {
+  guild_scheduled_event?: import("./planned.ts").Planned;
   code: string;
   guild: { id: Id; name: string; icon: string | null; description: string | null; vanity_url_code?: string | null };
   /** Null for a vanity address, if newcomers see no channel. */
@@ -375,6 +378,7 @@ export interface NotificationSettings {
   message_notifications: number;
   suppress_everyone: boolean;
   suppress_roles: boolean;
+  mute_scheduled_events?: boolean;
   mute_config?: MuteConfig | null;
   channel_overrides: { channel_id: Id; muted: boolean; message_notifications: number; mute_config?: MuteConfig | null }[];
 }

@@ -159,6 +159,7 @@ export const dialogs = texts("dialogs", {
     group: "Create group of {count}",
   },
   notify: {
+    events: "Mute event reminders",
     title: "Notifications for {name}",
     direct: "direct messages",
     intro: "Applies to all your devices.",
@@ -186,6 +187,8 @@ export const dialogs = texts("dialogs", {
     more: "Sounds, keywords and quiet hours",
   },
   stage: {
+    public: "Show in Discover",
+    publicHint: "If this community is listed, people outside of it see the topic too.",
     open: "Open the stage",
     change: "Change the topic",
     intro: "Everyone who can see the channel sees that the stage is live.",

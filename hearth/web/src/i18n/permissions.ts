@@ -49,6 +49,8 @@ export const permissions = texts("permissions", {
     MUTE_MEMBERS: "Mute members",
     DEAFEN_MEMBERS: "Deafen members",
     MOVE_MEMBERS: "Move members",
+    CREATE_EVENTS: "Create events",
+    MANAGE_EVENTS: "Manage events",
   },
   hints: {
     ADMINISTRATOR: "Has every permission and ignores channel rules. Give it only to people you trust fully.",
@@ -96,6 +98,8 @@ export const permissions = texts("permissions", {
     MUTE_MEMBERS: "Mute other members for everyone.",
     DEAFEN_MEMBERS: "Stop other members from hearing the channel.",
     MOVE_MEMBERS: "Move members between voice channels, disconnect them, and join full channels.",
+    CREATE_EVENTS: "Plan events, and change their own.",
+    MANAGE_EVENTS: "Change, start and call off all events.",
   },
   unnamed: "“{name}”",
   editor: {

@@ -2,6 +2,7 @@
 import { texts } from "./index.ts";
 
 export const shell = texts("shell", {
+  discover: "Discover",
   friends: "Friends",
   directMessages: "Direct messages",
   settings: "Settings",
@@ -97,6 +98,8 @@ export const shell = texts("shell", {
     mentions: { one: "{name}, {count} mention", other: "{name}, {count} mentions" },
   },
   community: {
+    events: "Events",
+    createEvent: "Create event",
     viewAs: "View as…",
     welcome: "Welcome",
     roles: "Choose roles",

@@ -8,6 +8,7 @@ import { threadLinks } from "../i18n/threadLinks.ts";
 import { type Branch, channelName, channels, channelTree, isRestricted, isVoice, isWritten, may, mayIn } from "../store/channels.ts";
 import { mutedChannel } from "../store/notify.ts";
 import { place, setPane } from "../store/place.ts";
+import { plannedIn } from "../store/planned.ts";
 import { folded, setFolded } from "../store/prefs.ts";
 import { isUnread, mentionsIn } from "../store/reads.ts";
 import { isFull, own, stages, voicesIn } from "../store/voice.ts";
@@ -27,6 +28,7 @@ import { UnreadPill } from "./UnreadPill.tsx";
 import { Voices } from "./Voices.tsx";
 
 const Joined = lazy(() => import("./threads/Joined.tsx"));
+const EventsEntry = lazy(() => import("./events/EventsEntry.tsx"));
 
 const text = shell.channels;
 
@@ -63,6 +65,11 @@ export function ChannelTree(props: { guildId: string }): JSX.Element {
   return (
     <nav ref={nav} class={styles.tree} aria-label={text.label}>
       <UnreadPill list={() => nav} side="above" />
+      <Show when={plannedIn(props.guildId).length}>
+        <Suspense>
+          <EventsEntry guildId={props.guildId} />
+        </Suspense>
+      </Show>
       <For each={keys()}>
         {(key) => {
           // A branch that disappears is still asked for its channels once.

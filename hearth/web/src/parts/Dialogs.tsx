@@ -24,6 +24,7 @@ const StageTopic = lazy(() => import("./dialogs/StageTopic.tsx"));
 const NewThread = lazy(() => import("./dialogs/NewThread.tsx"));
 const EditThread = lazy(() => import("./dialogs/EditThread.tsx"));
 const ThreadPeople = lazy(() => import("./dialogs/ThreadPeople.tsx"));
+const Events = lazy(() => import("./events/Events.tsx"));
 const NewMessage = lazy(() => import("./dialogs/NewMessage.tsx"));
 const EditGroup = lazy(() => import("./dialogs/EditGroup.tsx"));
 const AddPeople = lazy(() => import("./dialogs/AddPeople.tsx"));
@@ -81,6 +82,9 @@ export function Dialogs(): JSX.Element {
         <Match when={channels[of("thread")?.channelId ?? ""]}>{(channel) => <NewThread channel={channel()} message={of("thread")?.message} onClose={closeDialog} />}</Match>
         <Match when={channels[of("editThread")?.channelId ?? ""]}>{(thread) => <EditThread thread={thread()} onClose={closeDialog} />}</Match>
         <Match when={channels[of("threadPeople")?.channelId ?? ""]}>{(thread) => <ThreadPeople thread={thread()} onClose={closeDialog} />}</Match>
+        <Match when={of("events")} keyed>
+          {(asked) => <Events {...asked} onClose={closeDialog} />}
+        </Match>
         <Match when={of("dm")}>
           <NewMessage onClose={closeDialog} />
         </Match>

@@ -37,6 +37,9 @@ export function GuildHead(props: { guild: Guild }): JSX.Element {
     if (has(/ONBOARDING/)) list.push({ text: shell.community.roles, icon: "shield", run: () => openDialog({ kind: "welcome", guildId: id(), step: "roles" }) });
     if (mayIn(id(), "CHANGE_NICKNAME")) list.push({ text: shell.community.nickname, icon: "pencil", run: () => openDialog({ kind: "moderate", guildId: id(), userId: myId(), what: "rename" }) });
     if (mayIn(id(), "MANAGE_CHANNELS")) list.push({ text: shell.channels.add, icon: "plus", apart: true, run: () => openDialog({ kind: "channel", guildId: id() }) });
+    if (mayIn(id(), "CREATE_EVENTS") || mayIn(id(), "MANAGE_EVENTS")) {
+      list.push({ text: shell.community.createEvent, icon: "calendar", run: () => openDialog({ kind: "events", guildId: id(), create: true }) });
+    }
     if (SETTINGS.some((one) => mayIn(id(), one))) {
       list.push({ text: shell.community.settings, icon: "gear", run: () => navigate(`/settings/guild/${id()}`) });
       list.push({ text: shell.community.viewAs, icon: "eye", run: () => openDialog({ kind: "viewAs", guildId: id() }) });

@@ -16,7 +16,7 @@ import { Badge } from "../ui/Badge.tsx";
 import { Flame, Icon } from "../ui/Icon.tsx";
 import { atPointer, type Spot } from "../ui/Menu.tsx";
 import { longPress } from "../ui/press.ts";
-import { follow } from "../ui/router.ts";
+import { follow, path } from "../ui/router.ts";
 import styles from "./Rail.module.css";
 import { dragged, dragging, folderName, moveKeys, over, told } from "./railMoves.ts";
 
@@ -89,6 +89,24 @@ export function Rail(props: { onAdd: () => void }): JSX.Element {
               <Icon name="plus" size={24} />
             </span>
           </button>
+        </li>
+        <li>
+          <a
+            class={styles.entry}
+            href="/discover"
+            aria-current={path() === "/discover" ? "page" : undefined}
+            aria-label={shell.discover}
+            data-tip={shell.discover}
+            data-tip-at="end"
+            onClick={(event) => {
+              setPane("none");
+              follow(event);
+            }}
+          >
+            <span class={styles.home}>
+              <Icon name="compass" size={24} />
+            </span>
+          </a>
         </li>
       </ul>
       <p class="unseen" role="status">

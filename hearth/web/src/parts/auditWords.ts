@@ -8,19 +8,20 @@ import { audit as text } from "../i18n/audit.ts";
 import { forums } from "../i18n/forums.ts";
 import { channelName, channels, signedName } from "../store/channels.ts";
 import { guilds, nameIn, roles } from "../store/guilds.ts";
+import { plannedIn } from "../store/planned.ts";
 import { users } from "../store/users.ts";
 import { span } from "./durations.ts";
 import { wordsOf } from "./permissionWords.ts";
 
 /** The actions that the log can be filtered by, in the order of the menu. */
-const ORDER = [1, 10, 11, 12, 13, 14, 15, 110, 111, 112, 20, 21, 22, 23, 24, 25, 28, 80, 81, 82, 30, 31, 32, 40, 41, 42, 50, 51, 52, 60, 61, 62, 90, 91, 92, 72, 73, 74, 75, 121] as const;
+const ORDER = [1, 10, 11, 12, 13, 14, 15, 110, 111, 112, 20, 21, 22, 23, 24, 25, 28, 80, 81, 82, 30, 31, 32, 40, 41, 42, 50, 51, 52, 60, 61, 62, 90, 91, 92, 100, 101, 102, 72, 73, 74, 75, 121] as const;
 export const ACTIONS: [value: string, text: string][] = ORDER.map((type) => [String(type), text.kinds[type]]);
 
 /** Values that say nothing about something that was created or deleted. */
 const NOTHING = new Set<string>([text.no, text.noColour, text.off, text.unlimited]);
 /** Whole settings for newcomers, and changes that the sentence says already. */
 const WHOLE = /^(member_verification|welcome_(screen|message)|prompts|default_channel_ids|new_member_actions|resource_channels|target_user_ids|in_raid_queue|application_status)$/;
-const SILENT = new Set(["type", "uses", "inviter_id", "flags", "code", "id", "format_type", "token_replaced", "application_id", "flagged", "note_id", "restored"]);
+const SILENT = new Set(["type", "uses", "inviter_id", "flags", "code", "id", "format_type", "entity_type", "privacy_level", "token_replaced", "application_id", "flagged", "note_id", "restored"]);
 
 function value(entry: AuditEntry, key: string, pick: "old_value" | "new_value"): unknown {
   return entry.changes?.find((one) => one.key === key)?.[pick];
@@ -53,6 +54,7 @@ export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(entry
   const where = channelOf(options.channel_id);
   if (entry.changes?.[0]?.key === "restored_messages") return deeds.restored({ by });
   if (entry.changes?.[0]?.key === "restored") return deeds.returned({ by, name });
+  const event = plannedIn(guildId).find((one) => one.id === id)?.name ?? target(entry);
   switch (entry.action_type) {
     case 167:
       return deeds.onboarding({ by });
@@ -142,6 +144,16 @@ export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(entry
       return deeds.stickerChanged({ by, name: guilds[guildId]?.stickers.find((one) => one.id === id)?.name ?? target(entry) });
     case 92:
       return deeds.stickerDeleted({ by, name: target(entry) });
+    case 100:
+      return deeds.eventCreated({ by, name: event });
+    case 101:
+      return deeds.eventChanged({ by, name: event });
+    case 102:
+      return deeds.eventDeleted({ by, name: event });
+    case 200:
+    case 201:
+    case 202:
+      return deeds.dateChanged({ by, name: event });
     case 72:
       return deeds.messageDeleted({ by, name, channel: where });
     case 73:
@@ -232,7 +244,9 @@ function shown(key: string, given: unknown, guildId: Id): string | undefined {
     return channel ? channelName(channel) : text.deletedChannel;
   }
   if (key.endsWith("_hash")) return text.picture;
-  if (key.endsWith("_until")) {
+  if (key === "recurrence_rule") return text.repeats;
+  if (key === "status" && typeof given === "number") return text.eventStatus[given as 1];
+  if (key.endsWith("_until") || key.startsWith("scheduled_")) {
     const at = Date.parse(String(given));
     return text.date({ day: longDate(at), time: clockTime(at) });
   }

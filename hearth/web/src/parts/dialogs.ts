@@ -19,6 +19,7 @@ export type Asked =
   | { kind: "thread"; channelId: Id; message?: Message }
   | { kind: "editThread"; channelId: Id }
   | { kind: "threadPeople"; channelId: Id }
+  | { kind: "events"; guildId: Id; eventId?: Id; create?: boolean }
   | { kind: "dm" }
   | { kind: "group"; channelId: Id }
   | { kind: "people"; channelId: Id }

@@ -17,10 +17,8 @@ test("each permission with an effect is in the editor", () => {
   expect(names(ALL).filter((name) => wordsOf(name).startsWith("“"))).toEqual([
     "SEND_TTS_MESSAGES",
     "VIEW_GUILD_INSIGHTS",
-    "MANAGE_EVENTS",
     "USE_EMBEDDED_ACTIVITIES",
     "VIEW_CREATOR_MONETIZATION_ANALYTICS",
-    "CREATE_EVENTS",
     "USE_EXTERNAL_APPS",
   ]);
 });

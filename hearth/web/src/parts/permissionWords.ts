@@ -5,7 +5,7 @@ import { permissions as text } from "../i18n/permissions.ts";
 export const GROUPS: [group: string, permissions: Permission[]][] = [
   [text.groups.community, [
     "ADMINISTRATOR", "VIEW_CHANNEL", "MANAGE_CHANNELS", "MANAGE_ROLES", "CREATE_GUILD_EXPRESSIONS",
-    "MANAGE_GUILD_EXPRESSIONS", "VIEW_AUDIT_LOG", "MANAGE_WEBHOOKS", "MANAGE_GUILD",
+    "MANAGE_GUILD_EXPRESSIONS", "VIEW_AUDIT_LOG", "MANAGE_WEBHOOKS", "MANAGE_GUILD", "CREATE_EVENTS", "MANAGE_EVENTS",
   ]],
   [text.groups.members, [
     "CREATE_INSTANT_INVITE", "CHANGE_NICKNAME", "MANAGE_NICKNAMES", "KICK_MEMBERS", "BAN_MEMBERS", "MODERATE_MEMBERS",

@@ -11,6 +11,7 @@ import * as messages from "./messages.ts";
 import * as notes from "./notes.ts";
 import * as notify from "./notify.ts";
 import * as outbox from "./outbox.ts";
+import * as planned from "./planned.ts";
 import * as reads from "./reads.ts";
 import * as relationships from "./relationships.ts";
 import * as search from "./search.ts";
@@ -26,7 +27,7 @@ import * as voice from "./voice.ts";
 /** The stores in the order of their handlers: stores that others read come first. */
 const STORES: { reducers: Reducers }[] = [
   session, users, settings, guilds, channels, notify, relationships, notes, messages, reads, typing, outbox, slow, lists, search,
-  audit, voice, serverAlerts, ephemeral, unknown,
+  audit, planned, voice, serverAlerts, ephemeral, unknown,
 ];
 
 /** Add a store that is loaded later. Its handlers run after all others. */

@@ -1,5 +1,5 @@
 // Settings of a community: overview and invites here, the larger pages in files of their own.
-import { createResource, createSignal, type JSX, lazy, Match, Show, Suspense, Switch } from "solid-js";
+import { type Component, createResource, createSignal, type JSX, lazy, Match, Show, Suspense, Switch } from "solid-js";
 import { changeGuild, listInvites, revokeInvite } from "../actions/guilds.ts";
 import { ownAuthority } from "../actions/setup.ts";
 import { iconUrl } from "../core/cdn.ts";
@@ -33,6 +33,11 @@ const Greeting = lazy(() => import("./welcome/Greeting.tsx"));
 const Vanity = lazy(() => import("./welcome/Vanity.tsx"));
 const Sounds = lazy(() => import("./Sounds.tsx"));
 const WebhookList = lazy(() => import("../parts/webhooks/WebhookList.tsx"));
+const OUTSIDE = new Map<string, Component<{ guildId: Id }>>([
+  ["discovery", lazy(() => import("./outside/Listing.tsx"))],
+  ["template", lazy(() => import("./outside/OwnTemplate.tsx"))],
+  ["widget", lazy(() => import("./outside/Widget.tsx"))],
+]);
 
 export default function GuildSettings(props: { guildId: Id; tab: string }): JSX.Element {
   return (
@@ -66,6 +71,13 @@ export default function GuildSettings(props: { guildId: Id; tab: string }): JSX.
           <Suspense>
             <Stickers guildId={props.guildId} />
           </Suspense>
+        </Match>
+        <Match when={OUTSIDE.get(props.tab)} keyed>
+          {(Page) => (
+            <Suspense>
+              <Page guildId={props.guildId} />
+            </Suspense>
+          )}
         </Match>
         <Match when={props.tab === "invites"}>
           <Invites guildId={props.guildId} />

@@ -1,5 +1,5 @@
 // An invite link, opened by somebody who is logged in: which community it leads to. Only "Join" joins it.
-import { type Accessor, createEffect, createSignal, type JSX, Show } from "solid-js";
+import { type Accessor, createEffect, createSignal, type JSX, lazy, Show, Suspense } from "solid-js";
 import { acceptInvite, lookUpInvite } from "../actions/guilds.ts";
 import { iconUrl } from "../core/cdn.ts";
 import { Refusal, reasonOf } from "../core/refusal.ts";
@@ -16,6 +16,8 @@ import { navigate, path } from "../ui/router.ts";
 import { say } from "../ui/toast.tsx";
 import styles from "./Entry.module.css";
 
+const Invited = lazy(() => import("../parts/events/Invited.tsx"));
+
 const text = entry.invite;
 
 interface LookedUp {
@@ -31,7 +33,7 @@ export function lookUp(code: Accessor<string | null>): Accessor<LookedUp | undef
   createEffect(() => {
     const of = code();
     if (!of) return;
-    lookUpInvite(of).then(
+    lookUpInvite(of, /[?&]event=(\d{1,19})\b/.exec(location.search)?.[1]).then(
       (found) => setInvite({ found, title: "", reason: "" }),
       (failure) => {
         const gone = failure instanceof Refusal && failure.status === 404;
@@ -59,14 +61,19 @@ export async function arrive(invite?: string): Promise<void> {
 /** The community's picture and description, who sent the invite, and the number of members. */
 export function InvitedTo(props: { invite: InviteObject }): JSX.Element {
   return (
-    <div class={styles.guild}>
-      <Avatar id={props.invite.guild.id} name={props.invite.guild.name} src={iconUrl(props.invite.guild)} size={64} square />
-      <div>
-        <Show when={props.invite.inviter}>{(user) => <p>{text.from({ name: userName(user()) })}</p>}</Show>
-        <Show when={props.invite.approximate_member_count}>{(count) => <p class="soft">{text.members({ count: count() })}</p>}</Show>
-        <Show when={props.invite.guild.description}>{(about) => <p class="soft small">{about()}</p>}</Show>
+    <>
+      <div class={styles.guild}>
+        <Avatar id={props.invite.guild.id} name={props.invite.guild.name} src={iconUrl(props.invite.guild)} size={64} square />
+        <div>
+          <Show when={props.invite.inviter}>{(user) => <p>{text.from({ name: userName(user()) })}</p>}</Show>
+          <Show when={props.invite.approximate_member_count}>{(count) => <p class="soft">{text.members({ count: count() })}</p>}</Show>
+          <Show when={props.invite.guild.description}>{(about) => <p class="soft small">{about()}</p>}</Show>
+        </div>
       </div>
-    </div>
+      <Suspense>
+        <Show when={props.invite.guild_scheduled_event}>{(event) => <Invited event={event()} />}</Show>
+      </Suspense>
+    </>
   );
 }
 

@@ -70,6 +70,8 @@ const [hintsLoaded, setHintsLoaded] = createSignal(false);
 const Notices = lazy(() => import("../parts/welcome/Notices.tsx"));
 const ServerAlerts = lazy(() => import("../parts/ServerAlerts.tsx"));
 const ViewBanner = lazy(() => import("../parts/desk/ViewBanner.tsx"));
+const Discover = lazy(() => import("./outside/Discover.tsx"));
+const EventLink = lazy(() => import("../parts/events/EventLink.tsx"));
 const Switcher = lazy(() => import("../parts/Switcher.tsx"));
 
 // The friends load while the connection is made if they are the first page.
@@ -124,7 +126,7 @@ export default function Shell(): JSX.Element {
   );
   createEffect(() => {
     const one = channel();
-    const name = one ? signedName(one) : guild() ? guild()?.name : shell.friends;
+    const name = one ? signedName(one) : guild() ? guild()?.name : path() === "/discover" ? shell.discover : shell.friends;
     const count = totalMentions();
     document.title = `${count ? `(${count}) ` : ""}${name} · Hearth`;
   });
@@ -252,6 +254,18 @@ export default function Shell(): JSX.Element {
                 </Suspense>
               </>
             )}
+          </Match>
+          <Match when={path().startsWith("/discover")}>
+            <Header icon="compass" title={shell.discover} />
+            <Under />
+            <Suspense>
+              <Discover />
+            </Suspense>
+          </Match>
+          <Match when={path().startsWith("/events")}>
+            <Suspense>
+              <EventLink />
+            </Suspense>
           </Match>
           <Match when={place().guild === "@me"}>
             <Header title={shell.friends} />

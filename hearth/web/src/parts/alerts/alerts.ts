@@ -24,7 +24,7 @@ import { navigate, path } from "../../ui/router.ts";
 import { firstLine } from "../plainText.ts";
 import { showCount } from "./badge.ts";
 import { isLeader, joinWindows } from "./leader.ts";
-import { remindOf } from "./reminder.ts";
+import { type EventReminder, eventReminder, remindOf } from "./reminder.ts";
 
 /** Pause between two sounds for the same channel. */
 const SOUND_MS = 30_000;
@@ -167,6 +167,11 @@ function remind(due: SavedMessage): void {
   if (!document.hasFocus() && isLeader()) void show(notification);
 }
 
+function remindOfEvent(due: EventReminder): void {
+  const notification = eventReminder(due);
+  if (!document.hasFocus() && isLeader()) void show(notification);
+}
+
 const callTag = (channelId: Id) => `call${channelId}`;
 
 /**
@@ -247,6 +252,7 @@ export function startAlerts(): void {
       MESSAGE_DELETE: (d: { id: Id; channel_id: Id }) => void (shown.get(d.channel_id)?.last === d.id && seen(d.channel_id)),
       NOTIFICATION_PREFERENCES_UPDATE: hearPreferences,
       MESSAGE_REMINDER_DUE: remind,
+      GUILD_SCHEDULED_EVENT_REMINDER: remindOfEvent,
     },
   });
   document.addEventListener("visibilitychange", () => void tidy());

@@ -2,6 +2,7 @@
 import type { Pushed } from "../../core/pushed.ts";
 import { later } from "../../i18n/later.ts";
 import { preferences } from "../../store/alerts.ts";
+import { plannedIn } from "../../store/planned.ts";
 import type { SavedMessage } from "../../store/saved.ts";
 import { say } from "../../ui/toast.tsx";
 import { firstLine } from "../plainText.ts";
@@ -19,4 +20,19 @@ export function remindOf({ message, save_data: data }: SavedMessage): Pushed["no
     navigate: message ? `/channels/${data.guild_id ?? "@me"}/${data.channel_id}/${data.message_id}` : "/channels/@me",
     tag: `reminder${data.message_id}`,
   };
+}
+
+/** The server writes the texts of this reminder, in the person's language. */
+export interface EventReminder {
+  guild_id: string;
+  guild_scheduled_event_id: string;
+  title: string;
+  body: string;
+  silent: boolean;
+}
+
+/** Show in the window that an event starts, and return its notification. */
+export function eventReminder({ guild_id, guild_scheduled_event_id: id, title, body, silent }: EventReminder): Pushed["notification"] {
+  say(`${plannedIn(guild_id).find((one) => one.id === id)?.name ?? title}: ${body}`);
+  return { title, body, silent, navigate: `/events/${guild_id}/${id}`, tag: `event${id}` };
 }

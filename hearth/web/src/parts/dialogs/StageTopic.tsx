@@ -16,7 +16,8 @@ export default function StageTopic(props: { channelId: Id; onClose: () => void }
   const live = stages[props.channelId];
   const [topic, setTopic] = createSignal(live?.topic ?? "");
   const [notify, setNotify] = createSignal(false);
-  const submit = () => attempt(() => openStage(props.channelId, topic().trim(), notify())).then((done) => done && props.onClose());
+  const [open, setOpen] = createSignal(live?.privacy_level === 1);
+  const submit = () => attempt(() => openStage(props.channelId, topic().trim(), notify(), open())).then((done) => done && props.onClose());
   return (
     <Dialog
       title={live ? text.change : text.open}
@@ -34,6 +35,7 @@ export default function StageTopic(props: { channelId: Id; onClose: () => void }
       <Show when={!live && may(channels[props.channelId], "MENTION_EVERYONE")}>
         <Switch label={text.notify} hint={text.notifyHint} checked={notify()} onChange={setNotify} />
       </Show>
+      <Switch label={text.public} hint={text.publicHint} checked={open()} onChange={setOpen} />
     </Dialog>
   );
 }

@@ -1,0 +1,14 @@
+import { expect, test } from "vitest";
+import { fieldTime, RHYTHMS, rhythmOf, ruleOf } from "./planned.ts";
+
+const SUNDAY = new Date(2027, 2, 14, 0, 30);
+
+test("each rhythm is recognised in its rule", () => {
+  expect(RHYTHMS.map((rhythm) => rhythmOf(ruleOf(rhythm, SUNDAY, null)))).toEqual(RHYTHMS);
+  expect(rhythmOf({ start: "", frequency: 2, by_weekday: [0, 3] })).toBe("custom");
+});
+
+test("rules and fields have the reader's day", () => {
+  expect(ruleOf("monthlyWeekday", SUNDAY, null)?.by_n_weekday).toEqual([{ n: 2, day: 6 }]);
+  expect(fieldTime(SUNDAY.toISOString())).toBe("2027-03-14T00:30");
+});
