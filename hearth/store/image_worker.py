@@ -234,7 +234,6 @@ def _banner(request: dict[str, Any]) -> dict[str, Any]:
     icon = None
     if os.path.getsize(request["file"]):
         _, icon = _open(request["file"])
-        icon.draft("RGB", (512, 512))
     made = io.BytesIO()
     draw(msgspec.convert(request["banner"], Banner), icon).save(made, "PNG")
     return {"png": base64.b64encode(made.getvalue()).decode()}

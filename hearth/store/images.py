@@ -13,6 +13,7 @@ import secrets
 import sys
 from asyncio.subprocess import DEVNULL, PIPE, Process
 from collections.abc import AsyncIterator
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -22,6 +23,7 @@ from hearth.core.images import ImageType
 from hearth.core.media import FileContent
 from hearth.core.pages import Page
 from hearth.core.ports.blobs import Blob, Blobs, NoBlob
+from hearth.core.ports.failures import StorageFull
 from hearth.core.ports.pictures import BadPicture, Banner
 
 WORKERS = 2
@@ -138,10 +140,10 @@ class ImagePool:
         return self._banners[key]
 
     async def _draw(self, banner: Banner, icon: bytes | None) -> bytes:
-        try:
-            file = os.devnull if icon is None else await self._blobs.file(icon)
-        except NoBlob:
-            file = os.devnull
+        file = os.devnull
+        if icon is not None:
+            with suppress(BadPicture, NoBlob, StorageFull):
+                file = await self._cache.file(await self.variant(icon, "png", 512, moving=False))
         request = {"do": "banner", "file": file, "banner": msgspec.to_builtins(banner)}
         return base64.b64decode((await self._send(request, 0))["png"])
 

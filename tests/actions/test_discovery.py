@@ -135,4 +135,6 @@ async def test_the_widget_has_five_pictures(house: House) -> None:
         made = await house.call("get_guild_widget_png", DAN, query={"style": style}, guild_id=GUILD)
         with Image.open(io.BytesIO(base64.b64decode(made["data"])), formats=["PNG"]) as picture:
             heights.append(picture.height)
+            if style == "banner2":
+                assert picture.getpixel((20, 38)) != (0xC2, 0x41, 0x0C, 255), "the icon is missing"
     assert heights == [20, 160, 76, 140, 270]

@@ -19,6 +19,7 @@ from hearth.core.push_faults import FAULTS
 from hearth.core.wire import timestamp
 from hearth.world.gate import call
 from tests.actions.house import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, House
+from tests.actions.test_scheduled_events import plan, wait_until
 from tests.harness import until, until_yes
 
 SENT = Sent(result="sent")
@@ -181,6 +182,15 @@ async def test_a_reminder_reaches_the_devices(house: House, phones: Phones):
         assert notice.path == f"/channels/{GUILD}/{TEXT}/{message}"
         text = ("Reminder: message from ann", "water the plants, @bob")
         assert (notice.title, notice.body) == (text if show_text else ("Reminder", ""))
+
+
+async def test_the_reminder_of_an_event_reaches_the_devices(house: House, phones: Phones):
+    at = await plan(house)
+    await house.call("attend_scheduled_event", CAT, **at)
+    await wait_until(house, -60)
+    ((to, notice),) = await phones.notices()
+    assert (to, notice.title, notice.urgent) == (CAT, "Picnic · Den", True)
+    assert notice.path == f"/events/{GUILD}/{at['guild_scheduled_event_id']}"
 
 
 async def test_a_refused_scheduled_message_reaches_the_devices(house: House, phones: Phones):

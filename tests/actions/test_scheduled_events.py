@@ -281,6 +281,10 @@ async def test_a_series_follows_its_exceptions(house: House) -> None:
     }
     shown = await house.call(UPDATE, ANN, same, **at)
     assert (len(shown["guild_scheduled_event_exceptions"]), house.told()[2:]) == (1, [])
+    shown = await house.call(UPDATE, ANN, {"recurrence_rule": DAILY | {"end": time(8 * DAY)}}, **at)
+    assert len(shown["guild_scheduled_event_exceptions"]) == 1
+    over = {"recurrence_rule": DAILY | {"end": time(HOUR)}}
+    assert await wrong(house, UPDATE, over, **at) == {"recurrence_rule"}
     assert await state(house, at, DAY + HOUR) == (1, time(DAY + 2 * HOUR))
     # The server was off for days.
     assert await state(house, at, 5 * DAY + 2 * HOUR) == (1, time(6 * DAY))

@@ -98,6 +98,7 @@ async def test_a_community_is_listed_copied_and_shown_elsewhere(
     await expect(page.get_by_label("HTML")).to_have_value(re.compile('^<a href=".*/invite/'))
     await expect(page.get_by_role("img", name="Den")).to_have_js_property("naturalHeight", 76)
     await inspect(page)
+    invite = (await page.get_by_label("HTML").input_value()).split('"')[1]
     await page.get_by_role("link", name="Template").click()
     await page.get_by_role("button", name="Create template").click()
     link = await page.get_by_label("Link").input_value()
@@ -106,6 +107,13 @@ async def test_a_community_is_listed_copied_and_shown_elsewhere(
     server.operate("create_user", {"username": "cat"})
     cat = await Reader.open(browser, server, "cat")
     page = cat.page
+    times = {"scheduled_start_time": "2070-01-01T10:00Z", "scheduled_end_time": "2070-01-01T11:00Z"}
+    picnic = {"name": "Picnic", "entity_type": 3, "entity_metadata": {"location": "Park"}, **times}
+    event = (await clients("ann").post(f"/guilds/{guild}/scheduled-events", picnic)).body["id"]
+    await page.goto(f"{invite}?event={event}")
+    await expect(page.get_by_text("Park · 0 attend")).to_be_visible()
+    await inspect(page)
+    await page.get_by_role("button", name="Cancel").click()
     await page.get_by_role("link", name="Discover").click()
     await expect(page.get_by_role("heading", name="New rules")).to_be_visible()
     await inspect(page)
@@ -114,6 +122,14 @@ async def test_a_community_is_listed_copied_and_shown_elsewhere(
     await page.get_by_role("searchbox").fill("board")
     await page.get_by_role("button", name="Join Den").click()
     await expect(page.locator("[data-composer]")).to_be_visible()
+    await page.get_by_role("button", name="Events").click()
+    await page.get_by_role("button", name="Attend", exact=True).click()
+    await expect(page.get_by_text("1 attends")).to_be_visible()
+    await clients("ann").call(
+        "PATCH", f"/guilds/{guild}/scheduled-events/{event}", json={"status": 2}
+    )
+    await expect(page.get_by_text("Picnic: The event has started.")).to_be_visible(timeout=30_000)
+    await inspect(page)
     await page.goto(link)
     await expect(page.get_by_role("region", name="Channels")).to_contain_text("Hall")
     await inspect(page)

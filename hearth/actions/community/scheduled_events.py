@@ -21,7 +21,7 @@ from hearth.core.limits import Rate
 from hearth.core.models.assets import Asset
 from hearth.core.models.audit import AuditAction
 from hearth.core.models.channels import ChannelType
-from hearth.core.models.event_forms import EventCreate, EventPatch, EventQuery, ms_of
+from hearth.core.models.event_forms import LAST_MS, EventCreate, EventPatch, EventQuery, ms_of
 from hearth.core.models.event_objects import (
     ScheduledEventObject,
     attendance_object,
@@ -35,11 +35,13 @@ from hearth.core.models.scheduled_events import (
     SCHEDULED,
     STAGE,
     VOICE,
+    Recurrence,
     ScheduledEvent,
 )
 from hearth.core.models.voice import StageCreate
 from hearth.core.operations import operation
-from hearth.core.recurrence import current
+from hearth.core.recurrence import current, upcoming
+from hearth.core.voice import MODERATES_STAGE
 from hearth.core.wire import Problem
 from hearth.world.scopes import Audit, InChannel, InGuild
 
@@ -137,8 +139,11 @@ async def update_guild_scheduled_event(here: InGuild, body: EventPatch) -> Sched
     )
     after = _rescheduled(_described(after, body), body)
     _check(here, before, after)
-    is_new_series = (after.start_ms, after.rule) != (before.start_ms, before.rule)
+    is_new_series = after.start_ms != before.start_ms or _rhythm(after.rule) != _rhythm(before.rule)
     after = _with_status(after, body.status or before.status, here.world.wall_ms())
+    switches_stage = after.entity_type == STAGE and ACTIVE in {before.status} ^ {after.status}
+    if switches_stage:
+        _in_channel(here, after).require(MODERATES_STAGE)  # It may need a second factor.
     cover = await _cover(here, before, body)
     after = replace(after, image=cover.hash)
     if after != before:
@@ -151,7 +156,7 @@ async def update_guild_scheduled_event(here: InGuild, body: EventPatch) -> Sched
             delete=cover.delete,
             drop_answers=is_new_series,
         )
-    if after.entity_type == STAGE and after.status != before.status:
+    if switches_stage:
         after = await _switch_stage(here, before, after)
     return (await _shown(here, [after]))[0]
 
@@ -199,8 +204,11 @@ def _rescheduled(event: ScheduledEvent, body: EventPatch) -> ScheduledEvent:
         rule = body.recurrence_rule.rule() if body.recurrence_rule else None
     elif rule is not None and start_ms != now.start_ms:
         rule = replace(rule, start_ms=start_ms)
-    if start_ms != now.start_ms or rule != event.rule:
+    if start_ms != now.start_ms or _rhythm(rule) != _rhythm(event.rule):
         return replace(event, start_ms=start_ms, end_ms=end_ms, rule=rule, exceptions=())
+    if rule is not None and rule != event.rule:
+        within = (each for each in event.exceptions if each.original_ms <= (rule.end_ms or LAST_MS))
+        event = replace(event, rule=rule, exceptions=tuple(within))
     if end_ms == now.end_ms:
         return event
     kept = [
@@ -209,6 +217,11 @@ def _rescheduled(event: ScheduledEvent, body: EventPatch) -> ScheduledEvent:
     ]
     end_ms = None if end_ms is None else event.start_ms + end_ms - start_ms
     return replace(event, end_ms=end_ms, exceptions=tuple(kept))
+
+
+def _rhythm(rule: Recurrence | None) -> Recurrence | None:
+    """Return a rule without its end. A series with another end is still the same series."""
+    return rule and replace(rule, end_ms=None)
 
 
 def _with_status(event: ScheduledEvent, status: int, wall_ms: int) -> ScheduledEvent:
@@ -239,6 +252,10 @@ def _check(here: InGuild, before: ScheduledEvent | None, event: ScheduledEvent) 
         problems.append((("scheduled_end_time",), *ENDS_EARLY))
     if before is not None and before.status == ACTIVE and before.channel_id != event.channel_id:
         problems.append((("channel_id",), *HAS_STARTED))
+    last_ms = event.rule and event.rule.end_ms
+    if last_ms and (last_ms < event.start_ms or upcoming(event) is None):
+        text = "The series would have no coming occurrence."
+        problems.append((("recurrence_rule", "end"), "RECURRENCE_RULE_INVALID", text))
     if problems:
         raise invalid_form(*problems)
 
@@ -259,13 +276,18 @@ def _place_problems(here: InGuild, event: ScheduledEvent) -> Iterable[Problem]:
         yield ("channel_id",), "CHANNEL_INVALID_TYPE", "The channel has the wrong type."
 
 
+def _in_channel(here: InGuild, event: ScheduledEvent) -> InChannel:
+    there = InChannel(here.world, here.home, here.who, {"channel_id": event.channel_id or 0})
+    there.admit()
+    return there
+
+
 async def _switch_stage(
     here: InGuild, before: ScheduledEvent, after: ScheduledEvent
 ) -> ScheduledEvent:
     """Open the stage of an event that has started, or close the stage of one that has ended."""
-    channel_id = after.channel_id or 0
-    there = InChannel(here.world, here.home, here.who, {"channel_id": channel_id})
-    there.admit()
+    there = _in_channel(here, after)
+    channel_id = there.channel.id
     stage = there.snapshot.stages.get(channel_id)
     if after.status != ACTIVE:
         if stage is not None and stage.id == before.stage_id:

@@ -9,7 +9,14 @@ from msgspec.structs import replace
 from hearth.actions.guilds.guilds import SPOKEN
 from hearth.actions.guilds.invites import CODE_LENGTH, CODE_LETTERS, INVITABLE
 from hearth.core.default_avatars import COUNT
-from hearth.core.errors import UNKNOWN_GUILD, WIDGET_DISABLED, Refused, invalid_form, lacking
+from hearth.core.errors import (
+    STORAGE_FULL,
+    UNKNOWN_GUILD,
+    WIDGET_DISABLED,
+    Refused,
+    invalid_form,
+    lacking,
+)
 from hearth.core.events.base import Event
 from hearth.core.events.guilds import GuildUpdate, InviteCreate, InviteDelete
 from hearth.core.languages.choose import texts_in
@@ -30,7 +37,7 @@ from hearth.core.operations import Png, operation
 from hearth.core.outsiders import open_to_all
 from hearth.core.patch import Change
 from hearth.core.permissions import P
-from hearth.core.ports.pictures import Banner
+from hearth.core.ports.pictures import BadPicture, Banner
 from hearth.world.scopes import Audit, InGuild, Open
 from hearth.world.world import World
 
@@ -90,7 +97,8 @@ async def get_guild_widget(here: Open, guild_id: int) -> WidgetObject:
     # People in these channels come first, so that the limit does not empty the channels.
     talking = {i: each for i, each in snapshot.voice_states.items() if each.channel_id in channels}
     people = chain(talking, (i for i in snapshot.presences if i not in talking))
-    online = (i for i in people if i in snapshot.presences and i in snapshot.members)
+    known = snapshot.members
+    online = (i for i in people if i in snapshot.presences and i in known and not known[i].holds)
     members: list[WidgetMemberObject] = []
     for number, user_id in enumerate(islice(online, MOST_MEMBERS)):
         member, user = snapshot.members[user_id], world.user(user_id)
@@ -131,7 +139,10 @@ async def get_guild_widget_png(here: Open, guild_id: int, query: WidgetQuery) ->
         join=words.widget_join,
     )
     icon = await world.directory.asset(f"icons/{guild_id}") if guild.icon else None
-    return Png(await world.pictures.banner(banner, icon and icon.blob))
+    try:
+        return Png(await world.pictures.banner(banner, icon and icon.blob))
+    except BadPicture as error:  # The machine lacks memory or time.
+        raise Refused(STORAGE_FULL) from error
 
 
 async def _with_widget(world: World, guild_id: int) -> Snapshot:

@@ -29,7 +29,7 @@ export function PrivateList(): JSX.Element {
   const requests = () => Object.values(relationships).filter((one) => one.type === 3).length;
   return (
     <nav class={styles.list} aria-label={shell.directMessages}>
-      <a class={styles.friends} href="/channels/@me" aria-current={place().channel === null ? "page" : undefined} onClick={(event) => {
+      <a class={styles.friends} href="/channels/@me" aria-current={place().guild === "@me" && place().channel === null ? "page" : undefined} onClick={(event) => {
         follow(event);
         setPane("none");
       }}>

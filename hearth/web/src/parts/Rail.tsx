@@ -104,7 +104,7 @@ export function Rail(props: { onAdd: () => void }): JSX.Element {
             }}
           >
             <span class={styles.home}>
-              <Icon name="compass" size={24} />
+              <Icon name="globe" size={24} />
             </span>
           </a>
         </li>

@@ -59,7 +59,7 @@ const GUILD_TABS: [tab: string, name: string, icon: IconName, needs?: Permission
   ["welcome", text.communityTabs.welcome, "compass", ["MANAGE_GUILD"]],
   ["bots", text.communityTabs.bots, "bot", ["MANAGE_GUILD"]],
   ["webhooks", text.communityTabs.webhooks, "link", ["MANAGE_WEBHOOKS"]],
-  ["discovery", text.communityTabs.discovery, "compass", ["MANAGE_GUILD"]],
+  ["discovery", text.communityTabs.discovery, "globe", ["MANAGE_GUILD"]],
   ["template", text.communityTabs.template, "copy", ["MANAGE_GUILD"]],
   ["widget", text.communityTabs.widget, "code", ["MANAGE_GUILD"]],
 ];

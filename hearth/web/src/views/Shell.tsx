@@ -256,7 +256,7 @@ export default function Shell(): JSX.Element {
             )}
           </Match>
           <Match when={path().startsWith("/discover")}>
-            <Header icon="compass" title={shell.discover} />
+            <Header icon="globe" title={shell.discover} />
             <Under />
             <Suspense>
               <Discover />

@@ -1,5 +1,5 @@
 // The form that creates or changes an event.
-import { createSignal, type JSX, Show } from "solid-js";
+import { createEffect, createSignal, type JSX, on, Show } from "solid-js";
 import { createStore } from "solid-js/store";
 import { changeEvent, createEvent } from "../../actions/planned.ts";
 import { coverUrl, fieldTime, nthOf, type Planned, RHYTHMS, type Rhythm, rhythmOf, ruleOf, Status, Where } from "../../core/planned.ts";
@@ -47,6 +47,7 @@ export function EventForm(props: { guildId: Id; event?: Planned; onSaved: () => 
   const [cover, setCover] = createSignal<string | null>();
   const [busy, setBusy] = createSignal(false);
   const [failure, setFailure] = createSignal<unknown>();
+  createEffect(on(() => ({ ...form }), () => setFailure()));
   const faults = () => Object.entries(failure() instanceof Refusal ? (failure() as Refusal).fields : {});
   const fault = (field: string) => faults().find(([path]) => path.startsWith(field))?.[1];
   const elsewhere = () => form.where === Where.ELSEWHERE;
@@ -62,11 +63,13 @@ export function EventForm(props: { guildId: Id; event?: Planned; onSaved: () => 
   const times = () => {
     const start = new Date(form.start);
     const moved = !event || form.start !== first.start;
-    const ruled = moved || form.rhythm !== first.rhythm || form.until !== first.until;
+    const ruled = moved || form.rhythm !== first.rhythm;
+    const end = form.until ? new Date(`${form.until}T23:59:59`) : null;
     return {
       ...(moved && { scheduled_start_time: start.toISOString() }),
       ...((moved || form.end !== first.end) && { scheduled_end_time: form.end ? new Date(form.end).toISOString() : null }),
-      ...(ruled && form.rhythm !== "custom" && { recurrence_rule: ruleOf(form.rhythm, start, form.until ? new Date(`${form.until}T23:59:59`) : null) }),
+      ...(form.until !== first.until && event?.recurrence_rule && { recurrence_rule: { ...event.recurrence_rule, end } }),
+      ...(ruled && form.rhythm !== "custom" && { recurrence_rule: ruleOf(form.rhythm, start, end) }),
     };
   };
   const save = async () => {
@@ -128,8 +131,9 @@ export function EventForm(props: { guildId: Id; event?: Planned; onSaved: () => 
         <p class="soft small">{text.series}</p>
       </Show>
       <TextArea label={text.description} maxlength="1000" value={form.description} onInput={(input) => set("description", input.currentTarget.value)} />
+      <Show when={shownCover()}>{(url) => <img class={styles.thumb} src={url()} alt="" />}</Show>
       <Picture label={text.cover} longestPx={COVER_PX} present={!!shownCover()} onChoose={setCover}>
-        <Show when={shownCover()}>{(url) => <img class={styles.thumb} src={url()} alt="" />}</Show>
+        {null}
       </Picture>
       <Show when={failure() && !faults().some(([path]) => FIELDS.test(path))}>
         <p class="bad" role="alert">
