@@ -32,6 +32,7 @@ ON_POSTGRES = frozenset(
         "private",
         "relationships",
         "restoring",
+        "scheduled_events",
         "threads",
         "unread",
     )

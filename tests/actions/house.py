@@ -259,6 +259,7 @@ class House:
         await self.owner.tasks.close()
         await self.owner.log.close()
         await self.owner.pictures.close()
+        await self.owner.pictures.cache.close()
         await self.owner.blobs.close()
         if self.drafts is not None:
             self.drafts.cleanup()

@@ -3,6 +3,7 @@ import { createEffect, createMemo, createSignal, For, type JSX, on, onCleanup, o
 import { subscribe } from "../actions/guilds.ts";
 import { P, resolve } from "../core/permissions.ts";
 import type { Channel, Id } from "../core/types.ts";
+import { profile } from "../i18n/profile.ts";
 import { shell } from "../i18n/shell.ts";
 import { worldOf } from "../store/channels.ts";
 import { colourIn, guilds, members, nameIn, rolesOf } from "../store/guilds.ts";
@@ -136,7 +137,7 @@ export function MemberRow(props: { item: Item | undefined; guildId: Id }): JSX.E
               <CustomStatus id={id()} />
             </span>
             <Show when={users[id()]?.bot}>
-              <span class={styles.bot}>{shell.profile.bot}</span>
+              <span class={styles.bot}>{profile.bot}</span>
             </Show>
           </button>
         )}

@@ -8,7 +8,8 @@ import { type Id, RelationshipType } from "../core/types.ts";
 import { common } from "../i18n/common.ts";
 import { locale } from "../i18n/index.ts";
 import { people } from "../i18n/people.ts";
-import { shell } from "../i18n/shell.ts";
+import { friends } from "../i18n/friends.ts";
+import { profile as text } from "../i18n/profile.ts";
 import { mayIn } from "../store/channels.ts";
 import { guilds, memberOf, nameIn, rolesOf } from "../store/guilds.ts";
 import { nicknameOf, relationships } from "../store/relationships.ts";
@@ -30,8 +31,6 @@ import { Markdown } from "./Markdown.tsx";
 import styles from "./Profile.module.css";
 import { hideProfile, type Shown } from "./profile.ts";
 import { ProfileNote } from "./ProfileNote.tsx";
-
-const text = shell.profile;
 
 const BotCard = lazy(() => import("./bots/BotCard.tsx"));
 const VoiceCard = lazy(() => import("./VoiceCard.tsx"));
@@ -105,10 +104,10 @@ export default function Profile(props: { shown: Shown }): JSX.Element {
         list.push({
           text: type ? text.accept : text.add,
           icon: "user",
-          run: () => void attempt(() => befriend(id)).then((done) => done && !type && say(shell.people.sent)),
+          run: () => void attempt(() => befriend(id)).then((done) => done && !type && say(friends.sent)),
         });
       }
-      if (type === RelationshipType.BLOCKED) list.push({ text: shell.people.unblock, icon: "check", run: () => void attempt(() => unfriend(id)) });
+      if (type === RelationshipType.BLOCKED) list.push({ text: friends.unblock, icon: "check", run: () => void attempt(() => unfriend(id)) });
       else list.push({ text: text.block, icon: "ban", run: () => void attempt(() => block(id)) });
     }
     if (guildId && member()) {

@@ -1,6 +1,7 @@
 // The menu of a community or folder in the rail.
 import type { JSX } from "solid-js";
 import { dissolved, folded, folderOf, keyOf, put, stepped } from "../core/folders.ts";
+import { guildMenu } from "../i18n/guildMenu.ts";
 import { shell } from "../i18n/shell.ts";
 import { guilds } from "../store/guilds.ts";
 import { openFolders, setOpenFolders } from "../store/prefs.ts";
@@ -54,7 +55,7 @@ export default function RailMenu(props: { entry: string; at: Spot; onClose: () =
       { text: text.group, icon: "folder", apart: true, run: group },
       ...others.map((one): MenuItem => ({ text: text.into({ folder: folderName(one) }), icon: "folder", run: () => void arrange(put(list, key, keyOf(one), "into", 0), key) })),
       ...(within ? [{ text: text.out, icon: "close" as const, run: () => void arrange(put(list, key, keyOf(within), "below", 0), key) }] : []),
-      { text: own ? shell.community.delete : shell.community.leave, icon: own ? "trash" : "logout", bad: true, apart: true, run: () => askToLeaveGuild(guild) },
+      { text: own ? guildMenu.delete : guildMenu.leave, icon: own ? "trash" : "logout", bad: true, apart: true, run: () => askToLeaveGuild(guild) },
     ];
   };
   const name = folder ? text.folder({ name: folderName(folder) }) : (guilds[key]?.name ?? "");

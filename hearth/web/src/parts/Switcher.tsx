@@ -4,7 +4,7 @@ import { openDm } from "../actions/social.ts";
 import { fit } from "../core/fit.ts";
 import { isForum } from "../core/threads.ts";
 import { ChannelType, RelationshipType } from "../core/types.ts";
-import { shell } from "../i18n/shell.ts";
+import { switcher as text } from "../i18n/switcher.ts";
 import { channelName, channels, isPrivate, isVoice, isWritten } from "../store/channels.ts";
 import { guildList, guilds, nameIn } from "../store/guilds.ts";
 import { isUnread, mentionsIn } from "../store/reads.ts";
@@ -27,8 +27,6 @@ interface Aim {
   weight: number;
   go: () => void;
 }
-
-const text = shell.switcher;
 
 const MOST = 10;
 

@@ -3,6 +3,7 @@ import { createSignal, For, type JSX, Show } from "solid-js";
 import { addFriendByName, befriend, openDm, unfriend } from "../actions/social.ts";
 import { reasonOf } from "../core/refusal.ts";
 import { type Relationship, RelationshipType } from "../core/types.ts";
+import { friends as text } from "../i18n/friends.ts";
 import { shell } from "../i18n/shell.ts";
 import { guildList, nameIn } from "../store/guilds.ts";
 import { relationships } from "../store/relationships.ts";
@@ -19,7 +20,6 @@ import { showProfile } from "../parts/profile.ts";
 import styles from "./Friends.module.css";
 
 type Tab = "online" | "all" | "waiting" | "blocked";
-const text = shell.people;
 
 export default function Friends(): JSX.Element {
   const [tab, setTab] = createSignal<Tab>("all");

@@ -2,6 +2,7 @@
 import { For, type JSX, Show } from "solid-js";
 import { Status } from "../../core/planned.ts";
 import type { Id } from "../../core/types.ts";
+import { guildMenu } from "../../i18n/guildMenu.ts";
 import { shell } from "../../i18n/shell.ts";
 import { plannedIn } from "../../store/planned.ts";
 import { Icon } from "../../ui/Icon.tsx";
@@ -18,7 +19,7 @@ export default function EventsEntry(props: { guildId: Id }): JSX.Element {
     <div class={styles.entries}>
       <button type="button" class={tree.entry} onClick={() => openDialog({ kind: "events", guildId: props.guildId })}>
         <Icon name="calendar" size={18} />
-        <span class="cut grow">{shell.community.events}</span>
+        <span class="cut grow">{guildMenu.events}</span>
         <Show when={all().length}>{(count) => <span class="small">{count()}</span>}</Show>
       </button>
       <For each={running()}>

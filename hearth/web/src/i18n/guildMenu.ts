@@ -1,0 +1,14 @@
+// Texts of the menus of a community.
+import { texts } from "./index.ts";
+
+export const guildMenu = texts("guildMenu", {
+  events: "Events",
+  createEvent: "Create event",
+  viewAs: "View as…",
+  welcome: "Welcome",
+  roles: "Choose roles",
+  settings: "Community settings",
+  nickname: "Change nickname",
+  leave: "Leave community",
+  delete: "Delete community",
+});
