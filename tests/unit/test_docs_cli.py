@@ -58,7 +58,7 @@ def test_shared_options_are_documented_for_their_group(path: str) -> None:
 
 
 def test_the_page_describes_no_missing_command() -> None:
-    named = re.findall(r"^\| `([a-z ]+)", TEXT, re.MULTILINE)
+    named = re.findall(r"^\| `([a-z ]+(?:\b-[a-z]+)?)", TEXT, re.MULTILINE)
     assert {f"hearth admin {name.strip()}" for name in named} <= COMMANDS.keys()
 
 
