@@ -7,6 +7,7 @@ import { stamp, stampWithin } from "../../core/time.ts";
 import type { Id } from "../../core/types.ts";
 import { type Action, type Effect, isBlocked } from "../../core/undo.ts";
 import { undo as text } from "../../i18n/undo.ts";
+import { PersonName } from "../../parts/desk/PersonName.tsx";
 import { confirm } from "../../parts/dialogs.ts";
 import { span } from "../../parts/durations.ts";
 import { mayIn } from "../../store/channels.ts";
@@ -93,7 +94,7 @@ function Deleted(props: { guildId: Id; only?: Id }): JSX.Element {
               <UndoEffects action={action} guildId={props.guildId} id={`action-${action.id}`}>
                 <p class="soft small">
                   {words.by({
-                    name: action.user_id ? nameIn(props.guildId, action.user_id) : text.operator,
+                    name: action.user_id ? <PersonName guildId={props.guildId} id={action.user_id} /> : text.operator,
                     when: stamp(createdMs(action.id), Date.now()),
                     until: stampWithin(Date.parse(action.expires_at), Date.now()),
                   })}
