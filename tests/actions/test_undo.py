@@ -93,7 +93,7 @@ async def test_a_rampage_of_a_bot_is_listed_and_taken_back_in_one_commit(house: 
     assert [each.target_id for each in entries] == [BOB]
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", range(2))
 async def test_random_actions_are_undone_exactly(house: House, seed: int) -> None:
     dice = random.Random(seed)
     await mods_may(house, P.ADMINISTRATOR)

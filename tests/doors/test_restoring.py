@@ -71,6 +71,7 @@ class Wreck:
         await self.bob.close()
 
 
+@pytest.mark.soak
 async def test_deleted_things_survive_a_crash_and_a_backup(tmp_path: Path) -> None:
     server = Server(tmp_path / "data").start()
     wreck = Wreck(server)
