@@ -43,6 +43,7 @@ RIGHT = WRONG = 300 if os.environ.get("HEARTH_SOAK") == "1" else 4
 """Number of requests of each kind per operation."""
 
 TWINS = {
+    "create_thread",
     "put_guilds_onboarding",
     "put_guild_new_member_welcome",
     "bulk_set_guild_application_commands",
