@@ -118,7 +118,6 @@ _refuse(
     consume_entitlement POST /applications/{application_id}/entitlements/{entitlement_id}/consume
     """,
 )
-_refuse(errors.UNKNOWN_STICKER_PACK, SignedIn, "get_sticker_pack GET /sticker-packs/{pack_id}")
 _refuse(
     errors.UNKNOWN_LOBBY,
     SignedIn,

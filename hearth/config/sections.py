@@ -29,6 +29,7 @@ from hearth.config.values import (
     File,
     FilePlace,
     FileType,
+    GuildId,
     Ips,
     Kbps,
     Keyspace,
@@ -247,6 +248,10 @@ class Media(Struct, frozen=True, kw_only=True):
 
     denied_types: tuple[FileType, ...] = ()
     """Files that no message can have, in the same form. This list wins over `allowed_types`."""
+
+    sticker_packs: tuple[GuildId, ...] = ()
+    """IDs of communities whose stickers everybody on this server can send, in every channel.
+    Everybody also sees the name and the description of these communities."""
 
     cache_bytes: Annotated[
         int, Meta(ge=1 << 20, le=1 << 50, description="a whole number of bytes, at least 1 MiB")

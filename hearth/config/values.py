@@ -181,6 +181,13 @@ FileType = Annotated[
         "these, in lowercase",
     ),
 ]
+GuildId = Annotated[
+    str,
+    Meta(
+        pattern=r"^[1-8]?[0-9]{1,18}\Z",
+        description="the ID of a community in quotes, or a list of IDs",
+    ),
+]
 FilePlace = Annotated[
     str,
     Meta(

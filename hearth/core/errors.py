@@ -121,7 +121,7 @@ UNKNOWN_GUILD_TEMPLATE = Error(
 UNKNOWN_STICKER = Error(
     10060, 404, "Unknown Sticker", "Check the ID. The sticker may have been deleted."
 )
-UNKNOWN_STICKER_PACK = Error(10061, 404, "Unknown Sticker Pack", "Hearth has no sticker packs.")
+UNKNOWN_STICKER_PACK = Error(10061, 404, "Unknown Sticker Pack", "Read the list of packs again.")
 UNKNOWN_INTERACTION = Error(
     10062,
     404,

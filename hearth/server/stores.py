@@ -144,6 +144,7 @@ def settings_of(config: Config, key: bytes) -> Settings:
         registration=config.registration.mode,
         application_creators=config.applications.creators,
         applications_per_person=config.applications.per_person,
+        sticker_packs=tuple(map(int, config.media.sticker_packs)),
         discovery=config.discovery.enabled,
         data=config.server.data,
         reserve_bytes=config.storage.reserve_bytes,

@@ -23,6 +23,8 @@ class Settings(Struct, kw_only=True):
     """The people who can create applications: everyone, operators or nobody."""
     applications_per_person: int = 10
     """Maximum applications that a person can create."""
+    sticker_packs: tuple[int, ...] = ()
+    """The guilds whose stickers everybody can send."""
     discovery: bool = True
     """Whether people can find and join the guilds that want to be listed."""
     origin: str = "http://localhost"

@@ -406,6 +406,10 @@ async def an_emoji(house: House) -> dict[str, Any]:
     return {"emoji_id": int(made["id"])}
 
 
+async def no_pack(house: House) -> dict[str, Any]:
+    return {"pack_id": house.guild}
+
+
 async def a_sticker(house: House) -> dict[str, Any]:
     form = aiohttp.FormData({"name": "wave", "tags": "wave"}, default_to_multipart=True)
     form.add_field("file", still(), filename="a.png", content_type="image/png")
@@ -713,6 +717,8 @@ REST: dict[str, Row] = {
     "follow_channel": Row(in_channel(200), P.MANAGE_WEBHOOKS, prepare=news_to_follow),
     "crosspost_message": Row(in_channel(200), SEND | P.MANAGE_MESSAGES, prepare=some_news),
     "list_sticker_packs": Row(signed_in(200)),
+    # This server has no packs. test_sticker_packs.py compares a pack with the schema.
+    "get_sticker_pack": Row(signed_in(10061), prepare=no_pack),
     "list_voice_regions": Row(signed_in(200)),
     "list_guild_voice_regions": Row(in_guild(200, 200)),
     "get_guild": Row(in_guild(200, 200)),

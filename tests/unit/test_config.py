@@ -93,6 +93,7 @@ TEXTS = {
     "guild_bytes": "3",
     "allowed_types": "image/*,.pdf",
     "denied_types": "image/svg+xml,.tar.gz",
+    "sticker_packs": "12,34",
     "cache_bytes": "2097152",
     "udp": "0.0.0.0:5",
     "addresses": "203.0.113.7,2001:db8::7",

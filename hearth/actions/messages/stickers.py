@@ -59,7 +59,7 @@ async def get_guild_sticker(here: InGuild, sticker_id: int) -> StickerObject:
 
 @operation("GET", "/stickers/{sticker_id}")
 async def get_sticker(here: SignedIn, sticker_id: int) -> StickerObject:
-    """A sticker from any guild of the caller."""
+    """A sticker from any guild of the caller, or from a pack."""
     sticker = await _reachable(here.world, here.who.user_id, sticker_id)
     if sticker is None:
         raise Refused(UNKNOWN_STICKER)
@@ -119,14 +119,15 @@ async def stickers_of(here: InChannel, ids: Sequence[int]) -> tuple[StickerItem,
     """Return the stickers for a message, each once.
 
     Refuses stickers of guilds that the caller is not in. In guilds, stickers of other guilds need
-    USE_EXTERNAL_STICKERS.
+    USE_EXTERNAL_STICKERS. Stickers of packs need neither.
     """
     items: list[StickerItem] = []
     for sticker_id in dict.fromkeys(ids):
         sticker = here.snapshot.stickers.get(sticker_id)
         if sticker is None:
             sticker = await _reachable(here.world, here.who.user_id, sticker_id)
-            if sticker is not None and here.snapshot.guild is not None:
+            packs = here.world.settings.sticker_packs
+            if sticker and here.snapshot.guild is not None and sticker.guild_id not in packs:
                 here.require(P.USE_EXTERNAL_STICKERS)
         if sticker is None or not sticker.available:
             raise Refused(INVALID_STICKER)
@@ -135,13 +136,14 @@ async def stickers_of(here: InChannel, ids: Sequence[int]) -> tuple[StickerItem,
 
 
 async def _reachable(world: World, user_id: int, sticker_id: int) -> Sticker | None:
-    """Return a sticker if the user is a member of its guild."""
+    """Return a sticker if the user is a member of its guild, or if it belongs to a pack."""
     sticker = await world.directory.sticker(sticker_id)
     if sticker is None:
         return None
     # This may be a copy of a home that another process owns. It is only read.
     snapshot = (await world.home(sticker.guild_id)).snapshot
-    if snapshot is None or user_id not in snapshot.members:
+    offered = sticker.guild_id in world.settings.sticker_packs
+    if snapshot is None or not (offered or snapshot.admits(user_id)):
         return None
     return snapshot.stickers.get(sticker_id)
 

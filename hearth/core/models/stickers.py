@@ -1,5 +1,6 @@
 """Stickers of guilds (Discord reference, "Sticker resource")."""
 
+from collections.abc import Iterable
 from typing import Annotated, Any
 
 from msgspec import UNSET, Meta, Struct, UnsetType
@@ -12,8 +13,8 @@ MOST_STICKERS = 60
 MOST_STICKER_BYTES = 512 << 10
 MOST_STICKER_SIDE = 320
 
-GUILD = 2
-"""The type of all stickers. Hearth has no sticker packs."""
+STANDARD, GUILD = 1, 2
+"""Sticker types: as a pack shows a sticker, and as its guild does."""
 
 PNG, APNG, GIF = 1, 2, 4
 """Format types. 3 is Lottie, which is not supported."""
@@ -60,6 +61,57 @@ class StickerItemObject(Struct, gc=False, kw_only=True):
     id: str
     name: str
     format_type: int
+
+
+class PackStickerObject(Struct, gc=False, kw_only=True):
+    """A sticker of a pack."""
+
+    id: str
+    name: str
+    tags: str
+    type: int
+    format_type: int
+    description: str | None
+    pack_id: str
+    sort_value: int
+
+
+class StickerPackObject(Struct, gc=False, kw_only=True):
+    """A sticker pack. Nothing is sold, so `sku_id` repeats the ID."""
+
+    id: str
+    sku_id: str
+    name: str
+    description: str | None
+    stickers: list[PackStickerObject]
+
+
+class StickerPacksObject(Struct, gc=False):
+    """All sticker packs of the server."""
+
+    sticker_packs: list[StickerPackObject]
+
+
+def sticker_pack_object(
+    id: int, name: str, description: str | None, stickers: Iterable[Sticker]
+) -> StickerPackObject:
+    """Return the stickers of a guild as a pack."""
+    shown = [
+        PackStickerObject(
+            id=str(each.id),
+            name=each.name,
+            tags=each.tags,
+            type=STANDARD,
+            format_type=each.format_type,
+            description=each.description,
+            pack_id=str(id),
+            sort_value=number,
+        )
+        for number, each in enumerate(sorted(stickers, key=lambda each: each.id))
+    ]
+    return StickerPackObject(
+        id=str(id), sku_id=str(id), name=name, description=description, stickers=shown
+    )
 
 
 def sticker_object(sticker: Sticker, user: User | None = None) -> StickerObject:

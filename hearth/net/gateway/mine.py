@@ -124,6 +124,8 @@ def fill(
     d["user_guild_settings"] = _versioned(mine.notifications, version, versioned)
     d["user_settings"] = mine.settings
     d["sessions"] = mine.sessions
+    if world.settings.sticker_packs:
+        d["has_sticker_packs"] = True
     if not asked & Capability.LAZY_USER_NOTES:
         d["notes"] = {str(each.other_id): each.note for each in mine.personal.notes}
     friends = [

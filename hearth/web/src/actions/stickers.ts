@@ -11,6 +11,17 @@ export interface StickerForm {
 /** Return the required tags of a sticker: its name, if the person gave none. */
 const formed = (form: StickerForm) => ({ ...form, tags: form.tags.trim() || form.name });
 
+export interface StickerPack {
+  id: Id;
+  name: string;
+  stickers: Omit<Sticker, "guild_id" | "available">[];
+}
+
+/** Return the stickers that everybody on the server can send. */
+export async function listStickerPacks(): Promise<StickerPack[]> {
+  return (await request<{ sticker_packs: StickerPack[] }>("GET", "/sticker-packs")).sticker_packs;
+}
+
 /** Return a guild's stickers. People who can create stickers also get the creator of each. */
 export function listStickers(guildId: Id): Promise<Sticker[]> {
   return request<Sticker[]>("GET", `/guilds/${guildId}/stickers`);

@@ -74,7 +74,9 @@ func init() {
 		&dg.EndpointChannels, &dg.EndpointUsers, &dg.EndpointWebhooks, &dg.EndpointStickers,
 		&dg.EndpointApplications, &dg.EndpointOAuth2, &dg.EndpointOAuth2Applications,
 		&dg.EndpointCDN, &dg.EndpointCDNAvatars, &dg.EndpointCDNIcons, &dg.EndpointCDNGuilds,
-		&dg.EndpointCDNBanners, &dg.EndpointCDNRoleIcons,
+		&dg.EndpointCDNBanners, &dg.EndpointCDNRoleIcons, &dg.EndpointCDNSplashes,
+		&dg.EndpointCDNChannelIcons, &dg.EndpointStageInstances, &dg.EndpointSKUs,
+		&dg.EndpointVoiceRegions, &dg.EndpointNitroStickersPacks, &dg.EndpointGuildCreate,
 	} {
 		*endpoint = hosts.Replace(*endpoint)
 	}

@@ -1,12 +1,15 @@
 // The stickers that a person can send in a channel. Names, descriptions and tags find them.
 import { createMemo, createSignal, type JSX } from "solid-js";
+import { listStickerPacks, type StickerPack } from "../actions/stickers.ts";
 import { stickerUrl } from "../core/cdn.ts";
 import type { Channel, StickerItem } from "../core/types.ts";
 import { composer } from "../i18n/composer.ts";
 import { pickers } from "../i18n/pickers.ts";
 import { stickerGuilds } from "../store/channels.ts";
+import { hasStickerPacks } from "../store/guilds.ts";
 import type { Box } from "../ui/beside.ts";
 import { IconButton } from "../ui/Button.tsx";
+import { attempt } from "../ui/toast.tsx";
 import { type Group, Picker } from "./Picker.tsx";
 
 export default function StickerPicker(props: {
@@ -18,19 +21,21 @@ export default function StickerPicker(props: {
   onClose: () => void;
 }): JSX.Element {
   const [later, setLater] = createSignal(false);
-  const groups = createMemo(() =>
-    stickerGuilds(props.channel).map((guild): Group => [
-      guild.id === props.channel.guild_id ? pickers.thisCommunity : guild.name,
-      guild.stickers
-        .filter((one) => one.available)
-        .map(({ id, name, format_type, description, tags }) => ({
-          label: description ? `${name}: ${description}` : name,
-          words: `${name} ${description ?? ""} ${tags}`.toLowerCase(),
-          picture: stickerUrl({ id, format_type }),
-          choose: () => (later() ? props.plan : props.choose)({ id, name, format_type }),
-        })),
-    ]),
-  );
+  const [packs, setPacks] = createSignal<StickerPack[]>([]);
+  if (hasStickerPacks()) void attempt(async () => setPacks(await listStickerPacks()));
+  const groups = createMemo(() => {
+    const own = stickerGuilds(props.channel).map(({ id, name, stickers }) => ({ id, name, stickers: stickers.filter((one) => one.available) }));
+    const others = packs().filter((pack) => pack.stickers.length && !own.some((one) => one.id === pack.id));
+    return [...own, ...others].map((from: StickerPack): Group => [
+      from.id === props.channel.guild_id ? pickers.thisCommunity : from.name,
+      from.stickers.map(({ id, name, format_type, description, tags }) => ({
+        label: description ? `${name}: ${description}` : name,
+        words: `${name} ${description ?? ""} ${tags}`.toLowerCase(),
+        picture: stickerUrl({ id, format_type }),
+        choose: () => (later() ? props.plan : props.choose)({ id, name, format_type }),
+      })),
+    ]);
+  });
   return (
     <Picker
       label={pickers.stickers.label}

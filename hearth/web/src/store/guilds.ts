@@ -20,6 +20,7 @@ const removals = new Map<Id, Removal>();
 export const removalOf = (guildId: Id): Removal | undefined => removals.get(guildId);
 
 /** Names of communities and groups that the person lost while no client was open in this browser. */
+export const [hasStickerPacks, setHasStickerPacks] = createSignal<true>();
 export const [lostMeanwhile, setLostMeanwhile] = createSignal<string[]>([]);
 
 type Whole = Guild & { soundboard_sounds?: Sound[]; roles: Role[]; members?: Member[]; channels?: unknown; threads?: unknown };
@@ -112,7 +113,8 @@ function changeSounds({ guild_id: id = "" }: Sound, how: (all: Sound[]) => Sound
 }
 
 export const reducers: Reducers = {
-  READY(d: { guilds: Whole[] }) {
+  READY(d: { guilds: Whole[]; has_sticker_packs?: true }) {
+    setHasStickerPacks(d.has_sticker_packs);
     const there = d.guilds.filter((guild) => !guild.unavailable);
     setGuilds(reconcile(byId(there.map(shown))));
     setRoles(reconcile(Object.fromEntries(there.map((guild) => [guild.id, byId(guild.roles)]))));

@@ -11,6 +11,7 @@ import { composer } from "../../i18n/composer.ts";
 import { messages as words } from "../../i18n/messages.ts";
 import { carried } from "../../store/carried.ts";
 import { channels, hasMessageAccess, isPrivate, may, signedName, stickerGuilds } from "../../store/channels.ts";
+import { hasStickerPacks } from "../../store/guilds.ts";
 import { messages, stretches } from "../../store/messages.ts";
 import { draft, draftOf } from "../../store/outbox.ts";
 import { editing, replyingTo, setEditing, setReplyingTo } from "../../store/place.ts";
@@ -267,7 +268,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
               )
             }
           />
-          <Show when={stickerGuilds(props.channel).length && !(small() && text())}>
+          <Show when={(hasStickerPacks() || stickerGuilds(props.channel).length) && !(small() && text())}>
             <IconButton icon="sticker" label={composer.stickers} tip="above" onClick={(event) => setStickersAt(boxOf(event.currentTarget))} />
           </Show>
           <Show when={!ready() && !small() && may(channels[id], "SEND_POLLS")}>
