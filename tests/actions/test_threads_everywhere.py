@@ -18,7 +18,16 @@ from tests.actions.test_interactions import BOT, NOBODY, Play, play
 from tests.actions.test_notifying import Phones, phones
 from tests.actions.test_search import found, look
 from tests.actions.test_webhooks import Hook
-from tests.actions.threads import PRIVATE, change, let_cat_moderate, put_away, say, start
+from tests.actions.threads import (
+    PRIVATE,
+    change,
+    let_cat_moderate,
+    member_ids,
+    put_away,
+    say,
+    start,
+)
+from tests.actions.undoing import undo
 from tests.conformance.facts import reply_faults
 from tests.harness import until
 
@@ -176,3 +185,26 @@ async def test_many_opened_archived_threads_do_not_pile_up(
         await house.call("get_channel", CAT, channel_id=each)
         house.clock.seconds += 20
     assert list((await house.snapshot()).archived) == threads[2:]
+
+
+async def test_a_reply_brings_no_removed_member_back_into_a_private_thread(house: House) -> None:
+    thread = await start(house, ANN, PRIVATE)
+    await say(house, ANN, thread, f"welcome <@{BOB}>")
+    body = {"content": "gone", "message_reference": {"message_id": await say(house, BOB, thread)}}
+    await house.call("delete_thread_member", ANN, channel_id=thread, user_id=BOB)
+    reply = await house.call("create_message", ANN, body, channel_id=thread)
+    assert [each["id"] for each in reply["mentions"]] == [str(BOB)]
+    assert await member_ids(house, thread) == [ANN]
+
+
+async def test_restored_messages_name_no_private_thread_in_the_audit_log(house: House) -> None:
+    thread = await start(house, kind=PRIVATE)
+    body = {"messages": [str(await say(house, BOB, thread)) for _ in range(2)]}
+    await house.call("bulk_delete_messages", ANN, body, channel_id=thread)
+    await put_away(house, thread)
+    assert (await undo(house, user_id=str(ANN)))["undone"]
+    at = {"guild_id": GUILD, "role_id": MODS}
+    await house.call("update_guild_role", ANN, {"permissions": str(P.VIEW_AUDIT_LOG)}, **at)
+    for who, named in ((ANN, True), (CAT, False)):
+        log = await house.call("list_guild_audit_log_entries", who, guild_id=GUILD)
+        assert (str(thread) in str(log)) == named

@@ -56,7 +56,9 @@ def joining_by(here: InChannel, thread: Channel, message: Message) -> list[int]:
     snapshot = here.snapshot
     wanted = [message.author_id] if here.member is not None else []
     if may_invite(here, thread):
-        wanted += message.mentions
+        # A reply must not bring back somebody who was removed from a private thread.
+        private = thread.type == ChannelType.PRIVATE_THREAD
+        wanted += [i for i in message.mentions if not private or f"{i}>" in message.text]
         if roles := set(message.mention_roles):
             named = [i for i, each in snapshot.members.items() if not roles.isdisjoint(each.roles)]
             wanted += named if len(named) <= MOST_BY_ROLES else ()

@@ -81,7 +81,8 @@ class UndoCommit(Struct):
                 author = int(each.user_id) if each.user_id else None
                 kind = A.MEMBER_UPDATE if author else A.CHANNEL_UPDATE
                 changes = [Change("restored_messages", None, each.count)]
-                self.audit.append(Audit(kind, action.target_id, changes))
+                place = self.draft.channel(action.target_id or 0)
+                self.audit.append(Audit(kind, action.target_id, changes, thread=place))
 
     async def run(self) -> None:
         """Commit all accepted steps."""
