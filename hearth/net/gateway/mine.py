@@ -176,7 +176,7 @@ def _in_sight(
         member = None if snapshot is None else snapshot.members.get(session.user_id)
         if snapshot is None or member is None:
             continue
-        threads = [snapshot.threads[id] for id in others if id in snapshot.threads]
+        threads = [snapshot.threads[id] for id in sorted(others.keys() & snapshot.threads.keys())]
         for thread in visible_threads(snapshot, member, threads):
             state = others[thread.channel.id]
             joined = session.user_id in thread.members
