@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from hearth.actions.webhooks import crossposts
 from hearth.core.errors import (
     BANNED,
     INVALID_FORM,
@@ -262,6 +263,20 @@ async def test_the_cap_reaches_the_webhooks_that_a_bot_created(house: House) -> 
     await house.call("execute_webhook", NOBODY, {"content": "x"}, **at)
     await let_mods_manage(house)
     await house.refused(MISSING_PERMISSIONS, "execute_webhook", NOBODY, {"content": "x"}, **at)
+
+
+async def test_the_cap_reaches_the_channels_that_a_bot_followed(house: House) -> None:
+    await capped_administrator(house)
+    await let_mods_manage(house, P.MANAGE_WEBHOOKS)
+    news = await house.call("create_guild_channel", ANN, {"name": "news", "type": 5}, **HERE)
+    at: dict[str, Any] = {"channel_id": int(news["id"])}
+    await house.call("follow_channel", APP, {"webhook_channel_id": TEXT}, **at)
+    for text in ("within", "beyond"):
+        made = await house.call("create_message", ANN, {"content": text}, **at)
+        await house.call("crosspost_message", ANN, message_id=int(made["id"]), **at)
+        await crossposts.step(house.owner)
+        await let_mods_manage(house)
+    assert (await house.call("list_messages", ANN, channel_id=TEXT))[0]["content"] == "within"
 
 
 async def test_a_bot_rests_from_commands_until_somebody_takes_it_over(house: House) -> None:

@@ -132,7 +132,7 @@ async def _external(here: InChannel, body: SoundSend) -> Sound:
     """Return a sound of another guild of the caller."""
     # This may be a copy of a home that another process owns. It is only read.
     other = (await here.world.home(body.source_guild_id)).snapshot if body.source_guild_id else None
-    if other is None or here.who.user_id not in other.members or body.sound_id not in other.sounds:
+    if other is None or not other.admits(here.who.user_id) or body.sound_id not in other.sounds:
         raise Refused(UNKNOWN_SOUND)
     here.require(P.USE_EXTERNAL_SOUNDS)
     return other.sounds[body.sound_id]

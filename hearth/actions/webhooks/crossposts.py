@@ -12,6 +12,7 @@ from hearth.actions.messages.consumers.follow import step as follow_step
 from hearth.actions.messages.copies import copy_files, with_content_of
 from hearth.actions.messages.messages import post_change
 from hearth.actions.messages.reading import all_readable, readable
+from hearth.actions.webhooks.scopes import is_beyond_cap
 from hearth.actions.webhooks.sources import source_of
 from hearth.core.commits import Noun
 from hearth.core.errors import Refused
@@ -109,7 +110,7 @@ async def deliver_crosspost(here: InChannel, body: Delivery) -> None:
 async def _follower(here: InChannel, webhook_id: int) -> Webhook | None:
     """Return a webhook of this guild if it still follows its channel."""
     world, webhook = here.world, here.snapshot.webhooks.get(webhook_id)
-    if webhook is None or webhook.source_guild_id is None:
+    if webhook is None or webhook.source_guild_id is None or is_beyond_cap(here, webhook):
         return None
     source = (await world.home(webhook.source_guild_id)).snapshot
     return None if source_of(source, webhook, world.wall_ms()) is None else webhook

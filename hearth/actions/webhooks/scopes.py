@@ -45,6 +45,15 @@ def permissions_of_webhooks(snapshot: Snapshot, channel: Channel) -> int:
     return GRANTED | bits & P.MENTION_EVERYONE
 
 
+def is_beyond_cap(here: InChannel, webhook: Webhook) -> bool:
+    """Return whether a capped bot created a webhook, and could not create it here any more."""
+    snapshot = here.snapshot
+    if webhook.user_id not in snapshot.integrations or not snapshot.the_guild.bots_capped:
+        return False
+    bot, now = snapshot.members.get(webhook.user_id), here.world.wall_ms()
+    return not (bot and resolve(snapshot, bot, here.channel, now) & P.MANAGE_WEBHOOKS)
+
+
 @lru_cache(1)
 def token_hash(token: str) -> bytes:
     """Return the hash by which a token is checked. Each call checks its token twice."""
@@ -103,11 +112,8 @@ class ByWebhook(OfWebhook, TokenInPath):
             if thread is None or thread.channel.parent_id != webhook.channel_id:
                 raise Refused(UNKNOWN_CHANNEL)
             self.channel = thread.channel
-        if webhook.user_id in self.snapshot.integrations and self.snapshot.the_guild.bots_capped:
-            # A capped bot must not keep posting through a webhook that it created earlier.
-            bot, now = self.snapshot.members.get(webhook.user_id), self.world.wall_ms()
-            if not (bot and resolve(self.snapshot, bot, self.channel, now) & P.MANAGE_WEBHOOKS):
-                raise Refused(MISSING_PERMISSIONS)
+        if is_beyond_cap(self, webhook):
+            raise Refused(MISSING_PERMISSIONS)
 
     async def enter_thread(self, query: ThreadQuery) -> None:
         """Go on in the thread of the webhook's channel that a query names, if it names one."""
