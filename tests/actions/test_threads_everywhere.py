@@ -27,7 +27,7 @@ from tests.actions.threads import (
     say,
     start,
 )
-from tests.actions.undoing import undo
+from tests.actions.undoing import mods_may, undo
 from tests.conformance.facts import reply_faults
 from tests.harness import until
 
@@ -203,8 +203,7 @@ async def test_restored_messages_name_no_private_thread_in_the_audit_log(house: 
     await house.call("bulk_delete_messages", ANN, body, channel_id=thread)
     await put_away(house, thread)
     assert (await undo(house, user_id=str(ANN)))["undone"]
-    at = {"guild_id": GUILD, "role_id": MODS}
-    await house.call("update_guild_role", ANN, {"permissions": str(P.VIEW_AUDIT_LOG)}, **at)
+    await mods_may(house, P.VIEW_AUDIT_LOG)
     for who, named in ((ANN, True), (CAT, False)):
         log = await house.call("list_guild_audit_log_entries", who, guild_id=GUILD)
         assert (str(thread) in str(log)) == named
