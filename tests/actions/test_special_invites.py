@@ -15,6 +15,7 @@ from hearth.core.errors import (
     Refused,
 )
 from hearth.core.models.attachments import Upload
+from hearth.core.permissions import P
 from tests.actions.house import ANN, BOB, CAT, GUILD, MODS, TEXT, House
 from tests.actions.newcomers import DAN, EVE, accounts, faults, in_guild, invite, let_mods, member
 from tests.conformance.facts import reply_faults
@@ -100,6 +101,18 @@ async def test_an_invite_gives_roles_while_its_inviter_could(house: House) -> No
     await let_mods(house, 0)
     await house.call("accept_invite", EVE, code=made["code"])
     assert [(await member(house, each))["roles"] for each in (DAN, EVE)] == [[guest], []]
+
+
+async def test_a_new_list_needs_the_right_to_give_the_invites_roles(house: House) -> None:
+    await accounts(house)
+    await let_mods(house, P.MANAGE_GUILD | P.MANAGE_ROLES)
+    strong = await invite(house, role_ids=[MODS], target_users_file=str(DAN))
+    plain = await invite(house, target_users_file=str(DAN))
+    name, body = "update_invite_target_users", {"target_users_file": str(EVE)}
+    house.told()
+    await house.refused(MISSING_PERMISSIONS, name, CAT, body, code=strong)
+    await house.call(name, CAT, body, code=plain)
+    await house.call(name, ANN, body, code=strong)
 
 
 @pytest.mark.parametrize("body", [{"target_type": 1, "target_user_id": BOB}, {"target_user_id": 1}])

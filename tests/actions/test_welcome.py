@@ -158,6 +158,17 @@ async def test_members_choose_roles_and_change_their_mind(house: House) -> None:
     assert (await member(house, BOB))["roles"] == [other], "the role has gained powers"
 
 
+async def test_nobody_chooses_a_role_that_moderates_one_channel(house: House) -> None:
+    tea = await role(house)
+    made = await in_guild(house, "put_guilds_onboarding", ANN, offer(tea))
+    power = {"type": 0, "allow": P.MANAGE_MESSAGES}
+    at = {"channel_id": TEXT, "overwrite_id": int(tea)}
+    await house.call("set_channel_permission_overwrite", ANN, power, **at)
+    answers = {"onboarding_responses": [made["prompts"][0]["options"][0]["id"]]}
+    await in_guild(house, "put_onboarding_responses", BOB, answers)
+    assert (await member(house, BOB))["roles"] == []
+
+
 async def test_editors_offer_only_roles_that_they_could_give(house: House) -> None:
     name = "put_guilds_onboarding"
     await house.refused(ONBOARDING_EMPTY, name, ANN, {"enabled": True}, guild_id=GUILD)

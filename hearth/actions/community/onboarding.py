@@ -105,11 +105,12 @@ async def put_onboarding_responses(here: InGuild, body: AnswersPut) -> AnswersOb
     chosen = tuple(dict.fromkeys(body.onboarding_responses))
     if problems := list(_bad_answers(welcome, chosen)):
         raise invalid_form(*problems)
-    options = _options(welcome)
+    # A role may have gained powers since it was offered.
+    options, harmless = _options(welcome), _harmless_roles(here.snapshot)
 
     def roles_of(option_ids: tuple[int, ...]) -> set[int]:
         named = {role for i in option_ids if i in options for role in options[i].role_ids}
-        return {role for role in named if _is_harmless(here.snapshot, role)}
+        return named & harmless
 
     roles = {*member.roles} - roles_of(await _chosen_by(here, member)) | roles_of(chosen)
     flags = member.flags | STARTED_ONBOARDING | COMPLETED_ONBOARDING
@@ -198,10 +199,12 @@ def _prompts(
     return tuple(prompts)
 
 
-def _is_harmless(snapshot: Snapshot, role_id: int) -> bool:
-    """Return whether members may choose a role. It may have gained powers since it was offered."""
-    role = snapshot.roles.get(role_id)
-    return role is not None and not role.managed and not role.permissions & POWERS
+def _harmless_roles(snapshot: Snapshot) -> set[int]:
+    """Return the roles that members may choose: those without powers, also in single channels."""
+    overwrites = (each for channel in snapshot.channels.values() for each in channel.overwrites)
+    roles = (each for each in snapshot.roles.values() if not each.managed)
+    plain = {each.id for each in roles if not each.permissions & POWERS}
+    return plain - {each.id for each in overwrites if each.allow & POWERS}
 
 
 def _bad_roles(here: InGuild, before: Welcome, after: Welcome) -> Iterator[Problem]:
@@ -209,7 +212,7 @@ def _bad_roles(here: InGuild, before: Welcome, after: Welcome) -> Iterator[Probl
 
     Turning the onboarding on puts all its roles on offer.
     """
-    snapshot, me = here.snapshot, here.member
+    snapshot, me, harmless = here.snapshot, here.member, _harmless_roles(here.snapshot)
     stored = {role for each in before.prompts for one in each.options for role in one.role_ids}
     opens = after.onboarding_enabled and not before.onboarding_enabled
     for i, prompt in enumerate(after.prompts):
@@ -223,6 +226,6 @@ def _bad_roles(here: InGuild, before: Welcome, after: Welcome) -> Iterator[Probl
                     yield path, "ROLE_UNKNOWN", f"Role {role_id} cannot be given."
                 elif me is not None and not outranks(snapshot, me, role):
                     yield path, "ROLE_TOO_HIGH", f"{role.name} is not below your highest role."
-                elif not _is_harmless(snapshot, role_id):
+                elif role_id not in harmless:
                     text = f"{role.name} has permissions of moderators, so nobody can choose it."
                     yield path, "ROLE_TOO_POWERFUL", text

@@ -4,6 +4,7 @@ from msgspec.structs import replace
 
 from hearth.actions.guilds.invite_targets import PART, read_targets
 from hearth.actions.guilds.invites import ByInvite
+from hearth.actions.guilds.roles import check_role_change
 from hearth.core.errors import (
     UNKNOWN_INVITE,
     UNKNOWN_INVITE_TARGETS,
@@ -58,10 +59,15 @@ async def get_invite_target_users_job_status(here: ByInvite, code: str) -> Targe
     rate=Rate(5, per=15),
 )
 async def update_invite_target_users(here: ByOwnInvite, code: str, body: TargetsPut) -> None:
-    """Replace the users who can accept an invite. Its inviter can, others need MANAGE_GUILD."""
+    """Replace the users who can accept an invite. Its inviter can, others need MANAGE_GUILD.
+
+    Others must also be able to give the invite's roles by hand.
+    """
     invite = await _invite(here, code)
     if invite.inviter_id != here.who.user_id:
-        here.require(P.MANAGE_GUILD)
+        roles = tuple(each for each in invite.role_ids if each in here.snapshot.roles)
+        here.require(P.MANAGE_GUILD | (P.MANAGE_ROLES if roles else 0))
+        check_role_change(here, (), roles)
     targets = await read_targets(here, code, body.target_users_file)
     if targets is None:
         raise invalid_form(((PART,), "BASE_TYPE_REQUIRED", "This field is required"))
