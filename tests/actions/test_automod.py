@@ -95,6 +95,11 @@ async def test_a_rule_is_created_changed_and_deleted(house: House) -> None:
     await say(house, BOB, "dog")
 
 
+async def test_the_link_of_an_embeds_author_is_checked(house: House) -> None:
+    await rule(house)
+    await blocked(house, BOB, "", embeds=[{"author": {"name": "x", "url": "https://cat.example"}}])
+
+
 async def test_a_wrong_rule_is_refused_with_every_problem(house: House) -> None:
     await rule(house, trigger_type=3)
     wrong = {

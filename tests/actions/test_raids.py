@@ -179,6 +179,25 @@ async def test_pauses_and_the_queue_stop_dms_except_with_moderators(house: House
     assert await reaches(BOB, CAT)
 
 
+async def test_people_in_the_queue_cannot_rewrite_their_messages(house: House) -> None:
+    await arrive(house, await invite(house), 1, 1)
+    sent = await house.call("create_message", RAIDER, {"content": "hi"}, channel_id=TEXT)
+    await in_guild(house, "update_raid_protection", ANN, {"active": True})
+    house.told()
+    at = {"channel_id": TEXT, "message_id": int(sent["id"])}
+    await house.refused(MISSING_PERMISSIONS, "update_message", RAIDER, {"content": "spam"}, **at)
+    await house.call("delete_message", RAIDER, **at)
+
+
+async def test_a_bot_adds_people_to_a_guild_that_has_turned_invites_off(house: House) -> None:
+    await application(house)
+    await add_bot(house, ANN, 0)
+    await accounts(house)
+    granted = {"access_token": (await tokens(house, DAN, "guilds.join"))["access_token"]}
+    await in_guild(house, "update_guild", ANN, {"features": ["INVITES_DISABLED"]})
+    assert not (await in_guild(house, "add_guild_member", APP, granted, user_id=DAN))["pending"]
+
+
 async def test_vanity_address_and_bots_lead_into_the_same_queue(
     house: House, monkeypatch: pytest.MonkeyPatch
 ) -> None:

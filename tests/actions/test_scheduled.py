@@ -207,6 +207,17 @@ async def test_files_and_stickers_wait_with_their_message(house: House) -> None:
     assert (row.message_id, row.scheduled_id) == (int(sent["id"]), None)
 
 
+async def test_automod_reads_the_descriptions_of_files(house: House) -> None:
+    rule = {"name": "Notes", "event_type": 1, "trigger_type": 1, "enabled": True}
+    rule |= {"trigger_metadata": {"keyword_filter": ["note"]}, "actions": [{"type": 1}]}
+    await house.call("create_auto_moderation_rule", ANN, rule, guild_id=GUILD)
+    await with_file(house, "look")
+    house.clock.seconds += HOUR_S
+    await send_due(house.owner)
+    assert await posted(house) == []
+    assert len(await house.call("list_scheduled_messages", BOB)) == 1
+
+
 async def test_files_are_deleted_with_their_message(house: House) -> None:
     made = await with_file(house, "look")
     where = {"scheduled_id": int(made["id"])}

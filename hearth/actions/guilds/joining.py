@@ -95,10 +95,11 @@ async def join(here: InGuild, user_id: int, way: Way) -> Member | None:
     return member
 
 
-def check_open(snapshot: Snapshot, wall_ms: int) -> None:
-    """Raise 40069 if moderators have paused invites."""
+def check_open(snapshot: Snapshot, wall_ms: int, *, by_bot: bool = False) -> None:
+    """Raise 40069 if moderators have paused invites. Turning them off for good spares bots."""
     guild = snapshot.the_guild
-    if "INVITES_DISABLED" in guild.features or (guild.invites_disabled_until_ms or 0) > wall_ms:
+    off = "INVITES_DISABLED" in guild.features and not by_bot
+    if off or (guild.invites_disabled_until_ms or 0) > wall_ms:
         raise Refused(INVITES_PAUSED)
 
 
@@ -108,7 +109,7 @@ async def _check(here: InGuild, user_id: int, way: Way) -> None:
     if await directory.bans_among(here.guild.id, [user_id]):
         raise Refused(BANNED)
     if not way.approved:
-        check_open(here.snapshot, now)
+        check_open(here.snapshot, now, by_bot=way.member is not None)
         if not way.expected and is_alarmed(here.guild, now) and waiting_in(here) >= MOST_WAITING:
             raise Refused(INVITES_PAUSED)
     if len(here.snapshot.members) >= MOST_MEMBERS:

@@ -32,7 +32,7 @@ from hearth.actions.messages.reading import (
 )
 from hearth.actions.messages.stickers import stickers_of
 from hearth.actions.messages.voice_messages import refuse_edit, voice_message, with_waveform
-from hearth.core.automod.texts import asked_for
+from hearth.core.automod.texts import asked_for, joined
 from hearth.core.components.messages import asked_text, with_components
 from hearth.core.errors import (
     EMPTY_MESSAGE,
@@ -199,7 +199,8 @@ async def _compose(
         await load_named(here.world, [referenced])
     stickers = await stickers_of(here, body.sticker_ids) if body.sticker_ids else ()
     if here.snapshot.automod_rules:
-        await screen_message(here, asked_for(body, content))
+        described = (each.description for each in files)
+        await screen_message(here, joined(asked_for(body, content), *described))
     poll = await compose_poll(here, body.poll) if body.poll else None
     attachments = await attach(here, body, files)
     if voice is not None:
@@ -336,6 +337,8 @@ async def compose_edit(
         here.require(P.MANAGE_MESSAGES)
     if edits:
         refuse_edit(before)
+        if here.member is not None and here.member.holds:
+            here.require(P.SEND_MESSAGES)  # Otherwise raiders write through their old messages.
         if before.poll is not None:
             raise Refused(POLL_STAYS)
     require_bot(here, body)

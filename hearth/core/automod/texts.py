@@ -37,6 +37,7 @@ def _in_embeds(stored: bytes | None) -> Iterator[object]:
     for embed in embeds:
         if embed.get("type", "rich") == "rich":
             yield from (embed.get("title"), embed.get("description"), embed.get("url"))
-            yield from (embed.get("author", {}).get("name"), embed.get("footer", {}).get("text"))
+            author, footer = embed.get("author", {}), embed.get("footer", {})
+            yield from (author.get("name"), author.get("url"), footer.get("text"))
             for field in embed.get("fields", ()):
                 yield from (field["name"], field["value"])
