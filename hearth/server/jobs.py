@@ -14,6 +14,7 @@ from hearth.actions.messages.direct_uploads import collect_direct
 from hearth.actions.messages.polls import end_polls
 from hearth.actions.messages.scheduled import send_scheduled
 from hearth.actions.moderation.expiry import run_expiry
+from hearth.actions.moderation.reports import trim_reports
 from hearth.actions.notifications import running
 from hearth.actions.notifications.digests import run_digests
 from hearth.actions.notifications.saved import remind
@@ -160,6 +161,7 @@ async def _trim(world: World) -> None:
             await forget_all_settings(world)
             await trim_ended(world)
             await trim_interactions(world)
+            await trim_reports(world)
         except StorageFull as error:
             logger.warning("%s, journal, mentions and settings not trimmed", error.reason)
         await asyncio.sleep(HOUR_S)

@@ -33,6 +33,7 @@ ON_POSTGRES = frozenset(
         "relationships",
         "restoring",
         "scheduled_events",
+        "reports",
         "threads",
         "unread",
     )

@@ -419,6 +419,8 @@ async def a_sticker(house: House) -> dict[str, Any]:
     return {"sticker_id": int(made.body["id"])}
 
 
+SPAM = {"category": "spam"}
+NO_BOT = {"bot": 20001}
 RULE = {"name": "r", "event_type": 1, "trigger_type": 1, "actions": [{"type": 1}]}
 
 
@@ -450,6 +452,21 @@ async def some_news(house: House) -> dict[str, Any]:
 
 async def news_to_follow(house: House) -> dict[str, Any]:
     return {"channel_id": await house.channel(type=5), "json": {"webhook_channel_id": house.text}}
+async def a_report(house: House) -> dict[str, Any]:
+    """Return the victim's report about a message of the member, where `blind` cannot look."""
+    await house.target()
+    channel = await house.channel()
+    await house.do("PUT", f"/channels/{channel}/permissions/{house.guild}", type=0, allow=2048)
+    sent = await house.people["member"].post(f"/channels/{channel}/messages", {"content": "x"})
+    made = await house.victim.post(f"/channels/{channel}/messages/{sent.body['id']}/reports", SPAM)
+    return {"report_id": made.body["id"]}
+
+
+async def an_appeal(house: House) -> dict[str, Any]:
+    """Return an open appeal of a banned person."""
+    await house.do("PUT", f"/guilds/{house.guild}/bans/{house.bad.id}")
+    await house.bad.post(f"/guilds/{house.guild}/appeals", {"text": "Sorry"})
+    return {"appeal_id": (await house.do("GET", f"/guilds/{house.guild}/appeals"))[0]["id"]}
 
 
 async def a_webhook(house: House) -> dict[str, Any]:
@@ -988,6 +1005,20 @@ REST: dict[str, Row] = {
     "delete_auto_moderation_rule": Row(in_guild(204), P.MANAGE_GUILD, prepare=a_rule),
     "create_auto_moderation_rule": Row(in_guild(200), P.MANAGE_GUILD, RULE),
     "dry_run_auto_moderation_rule": Row(in_guild(200), P.MANAGE_GUILD, RULE),
+    "report_message": Row(in_channel(200, 200) | NO_BOT, 0, SPAM, a_message),
+    "report_member": Row(in_guild(200, 200) | NO_BOT, 0, SPAM, a_target),
+    "list_reports": Row(in_guild(200), P.MODERATE_MEMBERS),
+    "decide_report": Row(
+        in_guild(200) | {"blind": 404},
+        P.MODERATE_MEMBERS | P.READ_MESSAGE_HISTORY,
+        {"state": "dismissed"},
+        a_report,
+    ),
+    "get_my_cases": Row(people(200)),
+    "ack_my_cases": Row(PEOPLE),
+    "appeal_ban": Row(people(10026), 0, {"text": "Sorry"}),
+    "list_appeals": Row(in_guild(200), P.BAN_MEMBERS, prepare=an_appeal),
+    "decide_appeal": Row(in_guild(200), P.BAN_MEMBERS, {"state": "accepted"}, an_appeal),
     "get_guild_webhooks": Row(in_guild(200), P.MANAGE_WEBHOOKS, prepare=a_webhook),
     "list_channel_webhooks": Row(in_channel(200), P.MANAGE_WEBHOOKS, prepare=a_webhook),
     "get_webhook": Row(in_channel(200), P.MANAGE_WEBHOOKS, prepare=a_webhook),
@@ -1030,6 +1061,8 @@ SOCKET: dict[str, dict[str, Any]] = {
     "create_user": {"username": "made", "password": PASSWORD},
     "create_token": {"user": "victim"},
     "create_claim_link": {},
+    "list_appeals_as_operator": {},
+    "decide_appeal_as_operator": {"appeal": "{appeal}", "state": "accepted"},
     "report_push": {"user": "victim"},
     "create_reset_link": {"user": "victim"},
     "recover_user": {"user": "made", "remove": {"passkeys": True}},
@@ -1277,6 +1310,7 @@ async def test_operations_of_the_operator(house: House, tmp_path: Path) -> None:
         "message": await house.message(house.text),
         **{name: (await made(house))[f"{name}_id"] for name, made in PICTURES.items()},
         "folder": tmp_path,
+        "appeal": (await an_appeal(house))["appeal_id"],
     }
     for name, body in SOCKET.items():
         params = {"guild_id": house.guild} if name.startswith("join_") else {}

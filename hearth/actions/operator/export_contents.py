@@ -18,6 +18,7 @@ from hearth.actions.messages.private import listed
 from hearth.actions.messages.reading import readable
 from hearth.actions.messages.scheduled import shown
 from hearth.actions.moderation.people import kept_for_moderators
+from hearth.actions.moderation.appeals import cases_of, my_appeal_object
 from hearth.actions.oauth.authorizations import authorizations_of
 from hearth.actions.people.users import my_user
 from hearth.actions.people.ways_in import ways_in
@@ -64,6 +65,8 @@ decisions.json      why you were or were not notified of the last messages
 read_states.json    how far you have read, by channel
 saved.json          the messages that you saved, and their reminders
 scheduled.json      the messages that wait to be sent at a later time
+cases.json          your reports, your bans and your appeals
+guilds.json         your communities, and your profile and roles there
 join_requests.json  your requests to join communities, with your answers
 threads.json        the threads that you have joined
 guilds.json         your communities, and your profile, roles and events there
@@ -149,6 +152,10 @@ async def _kept(world: World, user_id: int) -> dict[str, Any]:
             for each in await directory.saved_messages(user_id)
         ],
         "scheduled": [shown(world, each) for each in await directory.scheduled_messages(user_id)],
+        "cases": {
+            **to_builtins(await cases_of(world, user_id)),
+            "appeals": [my_appeal_object(each) for each in await directory.appeals_by(user_id)],
+        },
         "guilds": [
             found
             for guild_id in await directory.guilds_of(user_id)

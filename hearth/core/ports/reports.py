@@ -21,6 +21,10 @@ class Reports(Protocol):
         """Return the reports that a person has made."""
         ...
 
+    async def open_reports_on(self, guild_id: int, message_id: int) -> list[Report]:
+        """Return the open reports about a message."""
+        ...
+
     async def reported(self, guild_id: int) -> set[int]:
         """Return the people whom open reports of a guild are about."""
         ...

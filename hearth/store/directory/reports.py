@@ -31,6 +31,10 @@ class ReportQueries(Queries):
     async def reports_by(self, reporter_id: int) -> list[Report]:
         return await self._few(REPORTS, "WHERE reporter_id = ? ORDER BY id DESC", reporter_id)
 
+    async def open_reports_on(self, guild_id: int, message_id: int) -> list[Report]:
+        rest = f"WHERE guild_id = ? AND message_id = ? AND {_OPEN} ORDER BY id DESC"
+        return await self._few(REPORTS, rest, guild_id, message_id)
+
     async def reported(self, guild_id: int) -> set[int]:
         source = f"FROM reports WHERE guild_id = ? AND user_id IS NOT NULL AND {_OPEN}"
         return {*await self._ids("user_id", source, guild_id)}
