@@ -15,6 +15,7 @@ import sys
 
 import apart
 import archives
+import automod
 import breaks
 import calls
 import certificates
@@ -55,6 +56,7 @@ MODULES = (
     cold,
     crowd,
     desk,
+    automod,
     gaps,
     loading,
     media,

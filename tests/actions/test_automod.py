@@ -3,7 +3,6 @@
 import asyncio
 from typing import Any
 
-import msgspec
 import pytest
 from msgspec.structs import replace
 
@@ -183,6 +182,76 @@ async def test_roles_channels_categories_and_managers_are_exempt(house: House) -
     await say(house, BOB, "cat")
 
 
+async def thread(house: House, who: int, name: str, kind: int) -> int:
+    body = {"name": name, "type": kind}
+    return int((await house.call("create_thread", who, body, channel_id=TEXT))["id"])
+
+
+async def test_names_of_threads_are_checked_and_threads_follow_their_channel(house: House) -> None:
+    pets = await thread(house, BOB, "pets", 11)
+    at = await rule(house)
+    with pytest.raises(Refused, match="200001"):
+        await thread(house, BOB, "my cat", 11)
+    with pytest.raises(Refused, match="200001"):
+        await house.call("update_channel", BOB, {"name": "cat"}, channel_id=pets)
+    await blocked(house, BOB, "cat", pets)
+    await house.call("update_auto_moderation_rule", ANN, {"exempt_channels": [TEXT]}, **at)
+    await say(house, BOB, "cat", pets)
+    await thread(house, BOB, "my cat", 11)
+
+
+async def test_posts_polls_and_forwards_are_checked(house: House) -> None:
+    body = {"name": "forum", "type": 15}
+    forum = int((await house.call("create_guild_channel", ANN, body, guild_id=GUILD))["id"])
+    source = {"type": 1, "channel_id": TEXT, "message_id": (await say(house, ANN, "cat"))["id"]}
+    await rule(house)
+    await rule(house, trigger_metadata={"keyword_filter": ["dog"]}, actions=[ALERT])
+    await blocked(house, BOB, "", message_reference=source)
+    poll = {"question": {"text": "Pet?"}, "answers": [{"poll_media": {"text": "cat"}}]}
+    await blocked(house, BOB, "", poll=poll)
+    for name, text, code in (("cat", "hi", "200001"), ("hi", "cat", "200000")):
+        with pytest.raises(Refused, match=code):
+            await house.call(
+                "create_thread", BOB, {"name": name, "message": {"content": text}}, channel_id=forum
+            )
+    body = {"name": "hi", "message": {"content": "dog"}}
+    post = await house.call("create_thread", BOB, body, channel_id=forum)
+    (alert,) = await alerts(house)
+    assert alert["channel_id"] == alert["flagged_message_id"] == post["id"]
+
+
+async def test_a_ban_deletes_the_messages_of_a_person_but_not_the_alerts(house: House) -> None:
+    await rule(house, actions=[ALERT])
+    await say(house, BOB, "cat")
+    hour = {"delete_message_seconds": 3600}
+    await house.call("ban_user_from_guild", ANN, hour, guild_id=GUILD, user_id=BOB)
+    await asyncio.gather(*(e for e in asyncio.all_tasks() if e.get_name() == "ban-sweep"))
+    assert await house.call("list_messages", ANN, channel_id=TEXT) == []
+    assert len(await alerts(house)) == 1
+
+
+async def test_a_timeout_follows_a_call_that_holds_the_lock(house: House) -> None:
+    await rule(house, actions=[BLOCK, TIMEOUT])
+    with pytest.raises(Refused, match="200001"):
+        await thread(house, BOB, "cat", 11)
+    await asyncio.gather(*(e for e in asyncio.all_tasks() if e.get_name() == "automod-timeout"))
+    await asyncio.sleep(0)
+    assert (await house.snapshot()).members[BOB].communication_disabled_until_ms
+
+
+async def test_private_threads_stay_out_of_alerts_audit_log_and_dry_run(house: House) -> None:
+    await rule(house, actions=[ALERT])
+    secret = await thread(house, BOB, "secret cat", 12)
+    await say(house, BOB, "secret cat", secret)
+    await say(house, BOB, "open cat", await thread(house, BOB, "open", 11))
+    await mods(house, P.MANAGE_GUILD | P.VIEW_AUDIT_LOG)
+    assert [each["text"] for each in await alerts(house)] == ["open cat", None, None]
+    run = await house.call("dry_run_auto_moderation_rule", CAT, CATS, guild_id=GUILD)
+    assert [each["content"] for each in run["catches"]] == ["open cat"]
+    log = await house.call("list_guild_audit_log_entries", CAT, guild_id=GUILD)
+    assert str(secret) not in str([log, await alerts(house)])
+
+
 async def test_spam_mentions_and_presets_are_blocked(house: House) -> None:
     await rule(house, trigger_type=3)
     await rule(house, trigger_type=4, trigger_metadata={"presets": [1]})
@@ -214,6 +283,14 @@ async def test_a_blocked_name_holds_a_member_until_it_changes(house: House) -> N
     assert await held()
     await house.call("delete_auto_moderation_rule", ANN, **at)
     assert not await held()
+
+
+async def test_a_newcomer_with_a_blocked_name_is_held_at_once(house: House) -> None:
+    await house.call("leave_guild", CAT, guild_id=GUILD)
+    await rule(house, **NAMES)
+    code = (await house.call("create_channel_invite", ANN, channel_id=TEXT))["code"]
+    await house.call("accept_invite", CAT, code=code)
+    assert (await house.snapshot()).members[CAT].holds == Hold.AUTOMOD
 
 
 async def test_a_fault_lets_the_message_through_and_tells_the_moderators(house: House) -> None:
@@ -267,4 +344,3 @@ async def test_a_dry_run_reads_the_last_thousand_messages_that_the_caller_may(ho
     run = await house.call("dry_run_auto_moderation_rule", CAT, names, guild_id=GUILD)
     assert [each["user"]["id"] for each in run["catches"]] == [str(BOB)]
     assert house.told() == []
-    assert b"secret" not in msgspec.json.encode(run)

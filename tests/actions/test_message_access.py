@@ -31,6 +31,7 @@ FORMS: Mapping[str, dict[str, Any]] = {
         "content": "hello",
         "due_at_ms": 1,
     },
+    "report_message": {"category": "spam"},
     "show_saved": {"message_ids": [1]},
     "start_interaction": {
         "type": 2,
@@ -61,6 +62,7 @@ def test_every_event_about_messages_goes_to_those_with_access() -> None:
     own = {"MESSAGE_ACK", "MESSAGE_REMINDER_DUE"}
     expected = {name for name in EVENTS if name.startswith("MESSAGE_")} - own
     expected |= {"CHANNEL_PINS_UPDATE", "TYPING_START", "MESSAGES_RESTORE"}
+    expected |= {"AUTO_MODERATION_ACTION_EXECUTION"}
     assert {name for name, kind in EVENTS.items() if kind.to == "messages"} == expected
 
 

@@ -75,6 +75,16 @@ async def test_moderators_see_no_reports_of_hidden_places_or_about_themselves(ho
     assert hidden not in await queue(house, CAT)
 
 
+async def test_reports_from_private_threads_need_manage_threads(house: House) -> None:
+    await moderate(house)
+    for kind in (11, 12):
+        made = await house.call("create_thread", BOB, {"name": "t", "type": kind}, channel_id=TEXT)
+        await house.call("report_message", ANN, SPAM, **await say(house, BOB, "x", int(made["id"])))
+        await house.call("delete_channel", ANN, channel_id=int(made["id"]))
+    _, public = await queue(house, ANN)
+    assert await queue(house, CAT) == [public]
+
+
 async def test_a_member_has_a_limit_of_open_reports(house: House) -> None:
     for _ in range(MOST_OPEN):
         await house.call("report_message", CAT, SPAM, **await say(house, BOB, "x"))

@@ -452,6 +452,8 @@ async def some_news(house: House) -> dict[str, Any]:
 
 async def news_to_follow(house: House) -> dict[str, Any]:
     return {"channel_id": await house.channel(type=5), "json": {"webhook_channel_id": house.text}}
+
+
 async def a_report(house: House) -> dict[str, Any]:
     """Return the victim's report about a message of the member, where `blind` cannot look."""
     await house.target()

@@ -45,6 +45,8 @@ RIGHT = WRONG = 300 if os.environ.get("HEARTH_SOAK") == "1" else 4
 TWINS = {
     "create_thread",
     "put_guilds_onboarding",
+    "dry_run_auto_moderation_rule",
+    "update_auto_moderation_rule",
     "put_guild_new_member_welcome",
     "bulk_set_guild_application_commands",
     "update_guild_application_command",

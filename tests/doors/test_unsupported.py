@@ -32,7 +32,6 @@ READS = {
     "get_current_user_application_entitlements",
     "get_entitlements",
     "get_sku_subscriptions",
-    "list_auto_moderation_rules",
     "list_my_connections",
     "list_skus",
 }
@@ -41,9 +40,6 @@ READS = {
 NO_CODE = {
     "applications_get_activity_instance",
     "get_sku_subscription",
-    "get_auto_moderation_rule",
-    "update_auto_moderation_rule",
-    "delete_auto_moderation_rule",
 }
 """Operations without an own error code in Discord's reference. They answer 404 with code 0."""
 

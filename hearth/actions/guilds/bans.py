@@ -30,7 +30,7 @@ from hearth.core.models.bans import (
     ban_object,
 )
 from hearth.core.models.members import Member
-from hearth.core.models.messages import Message
+from hearth.core.models.messages import Message, MessageType
 from hearth.core.models.undo import ModeratorAction
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.permissions import P, outranks
@@ -247,6 +247,8 @@ async def _sweep(here: InGuild, sweeps: list[BanSweep]) -> None:
     actions = {a.id: a for a in await here.world.directory.moderator_actions(here.guild.id, ids)}
 
     def wanted(message: Message) -> bool:
+        if message.type == MessageType.AUTO_MODERATION_ACTION:
+            return False  # An alert carries the person's name, but is the moderators' evidence.
         sweep = of.get(message.author_id)
         return sweep is not None and sweep.oldest <= message.id <= sweep.newest
 

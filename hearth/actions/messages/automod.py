@@ -23,6 +23,7 @@ from hearth.core.automod.spam import Post, invite_codes
 from hearth.core.automod.words import Match
 from hearth.core.errors import MESSAGE_BLOCKED, TITLE_BLOCKED, Error, Refused
 from hearth.core.models.automod import QUARANTINED, ActionType, AutomodRule, Trigger
+from hearth.core.models.channels import Channel, ChannelType
 from hearth.core.models.members import Hold, Member
 from hearth.world.scopes import InChannel, InGuild
 
@@ -35,29 +36,32 @@ async def screen_message(here: InChannel, text: str, *, edit: bool = False) -> N
 
     Other catches wait in `here.caught` until the message is stored: then call `flag_message`.
     """
-    here.caught = await _screen(here, text, MESSAGE_BLOCKED, edit=edit)
+    here.caught = await _screen(here, here.channel, text, MESSAGE_BLOCKED, edit=edit)
 
 
-async def flag_message(here: InChannel, channel_id: int, message_id: int) -> None:
+async def flag_message(here: InChannel, message_id: int) -> None:
     """Take the actions of the rules that caught a message without blocking it."""
     caught, here.caught = here.caught, ()
-    await act(here, here.who.user_id, caught, Place(here.channel, channel_id, message_id))
+    await act(here, here.who.user_id, caught, Place(here.channel, message_id))
 
 
-async def screen_title(here: InChannel, title: str) -> None:
-    """Refuse the name of a thread or post with 200001 if a rule blocks it."""
+async def screen_title(here: InChannel, thread: Channel) -> None:
+    """Refuse the name of a new or renamed thread with 200001 if a rule blocks it."""
     if here.snapshot.automod_rules:
-        caught = await _screen(here, title, TITLE_BLOCKED, edit=True)
-        await act(here, here.who.user_id, caught, Place(here.channel, here.channel.id))
+        # A private thread is secret even before it exists.
+        channel = thread if thread.type == ChannelType.PRIVATE_THREAD else here.channel
+        caught = await _screen(here, channel, thread.name, TITLE_BLOCKED, edit=True)
+        await act(here, here.who.user_id, caught, Place(channel))
 
 
-async def _screen(here: InChannel, text: str, error: Error, *, edit: bool) -> Sequence[Catch]:
+async def _screen(
+    here: InChannel, channel: Channel, text: str, error: Error, *, edit: bool
+) -> Sequence[Catch]:
     """Return the catches in a text. If one of them blocks, take all actions and refuse."""
     caught = await _catches(here, text, edit=edit)
     for catch in caught:
         if (block := catch.rule.action(ActionType.BLOCK_MESSAGE)) is not None:
-            place = Place(here.channel, here.channel.id, blocked=True)
-            await act(here, here.who.user_id, caught, place)
+            await act(here, here.who.user_id, caught, Place(channel, blocked=True))
             timeouts = (each.rule.action(ActionType.TIMEOUT) for each in caught)
             why = {
                 "trigger_type": catch.rule.trigger_type,

@@ -48,13 +48,9 @@ _AUDITED = {
 
 
 class Place(Struct, frozen=True, gc=False):
-    """The place of a caught text. `channel` decides who may know of it.
-
-    `channel_id` has the message. It differs for the first message of a post in a forum.
-    """
+    """The place of a caught text. Titles and blocked messages have no `message_id`."""
 
     channel: Channel
-    channel_id: int
     message_id: int | None = None
     blocked: bool = False
 
@@ -91,7 +87,7 @@ async def _take(
         "auto_moderation_rule_trigger_type": str(rule.trigger_type),
     }
     if place is not None and not place.secret:
-        options["channel_id"] = str(place.channel_id)
+        options["channel_id"] = str(place.channel.id)
     if action.type == ActionType.SEND_ALERT:
         alert_id = await _alert(here, user_id, catch, action, place)
     if action.type == ActionType.TIMEOUT:
@@ -105,14 +101,17 @@ async def _take(
         trigger_type=rule.trigger_type,
         action=action,
         user_id=user_id,
-        channel_id=None if place is None else place.channel_id,
+        channel_id=None if place is None else place.channel.id,
         message_id=None if place is None else place.message_id,
         alert_id=alert_id,
         content=catch.text,
         keyword=catch.match.keyword,
         matched_content=catch.match.content,
     )
-    here.tell([ProfileActionExecuted(done) if place is None else ActionExecuted(done)])
+    if place is None:
+        here.tell([ProfileActionExecuted(done)])
+    elif not place.secret or here.snapshot.channel(place.channel.id) is not None:
+        here.tell([ActionExecuted(done)])
 
 
 def _entry(
@@ -155,7 +154,7 @@ async def _alert(
     }
     if quoted:
         fields |= {
-            "channel_id": place and place.channel_id,
+            "channel_id": place and place.channel.id,
             "flagged_message_id": place and place.message_id,
             "keyword": match.keyword,
             "keyword_matched_content": match.content,

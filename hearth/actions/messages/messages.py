@@ -252,7 +252,7 @@ async def store_message(
     await here.world.post(here.home, entry, MessageCreate(message, referenced, nonce))
     here.world.preview_links(here.home, message)
     if here.caught:
-        await flag_message(here, message.channel_id, message.id)
+        await flag_message(here, message.id)
 
 
 async def send_message(
@@ -396,7 +396,7 @@ async def send_edit(here: InChannel, before: Message, after: Message) -> Message
         await post_change(here, entry, MessageUpdate(after, referenced_by(here, after)))
         here.world.preview_links(here.home, after)
         if here.caught:
-            await flag_message(here, after.channel_id, after.id)
+            await flag_message(here, after.id)
         kept = {each.id for each in after.attachments}
         await delete_files(here.world, [each for each in before.attachments if each.id not in kept])
     return (await page(here, [after]))[0]

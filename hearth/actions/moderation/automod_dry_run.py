@@ -111,9 +111,10 @@ async def _over_messages(here: InGuild, rule: AutomodRule, words: Words | None) 
 
 def _readable(here: InGuild) -> list[Channel]:
     """Return the channels and active threads whose history the caller may read."""
+    threads = (each.channel for each in here.snapshot.threads.values())
     return [
         channel
-        for channel in here.snapshot.channels.values()
+        for channel in (*here.snapshot.channels.values(), *threads)
         if here.has_message_access(channel)
         and here.permissions_in(channel) & P.READ_MESSAGE_HISTORY
     ]

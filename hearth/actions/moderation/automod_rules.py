@@ -81,7 +81,7 @@ async def update_auto_moderation_rule(here: InGuild, rule_id: int, body: RulePat
     before = _rule(here, rule_id)
     after = _changed(before, body)
     if body.name is not UNSET:
-        after = replace(after, name=body.name.strip())
+        after = replace(after, name=body.name)
     problems = list(_problems(here, before, after, body))
     # A rule whose patterns have begun to fail can still be turned off.
     if body.trigger_metadata is not UNSET:
@@ -116,7 +116,7 @@ def new_rule(here: InGuild, body: RuleCreate) -> AutomodRule:
         guild_id=here.guild.id,
         creator_id=here.who.user_id,
         editor_id=here.who.user_id,
-        name=body.name.strip(),
+        name=body.name,
         trigger_type=body.trigger_type,
     )
     return _changed(rule, body)
@@ -164,8 +164,6 @@ def _problems(
     if before is None or rule != replace(before, enabled=False):
         # Turning a rule off is the one change that can time out nobody new.
         here.require(P.MODERATE_MEMBERS if rule.action(ActionType.TIMEOUT) else 0)
-    if not rule.name:
-        yield ("name",), "BASE_TYPE_REQUIRED", "This field is required"
     if body.trigger_type not in (UNSET, rule.trigger_type):
         yield ("trigger_type",), "AUTO_MODERATION_TRIGGER_TYPE_FIXED", "Cannot be changed."
     if body.event_type not in (UNSET, rule.event_type):
@@ -182,7 +180,7 @@ def _problems(
         if role_id not in here.snapshot.roles and role_id not in roles:
             yield ("exempt_roles", index), "ROLE_UNKNOWN", f"Unknown role {role_id}."
     for index, channel_id in enumerate(body.exempt_channels or ()):
-        if channel_id not in here.snapshot.channels and channel_id not in channels:
+        if here.snapshot.channel(channel_id) is None and channel_id not in channels:
             yield ("exempt_channels", index), "CHANNEL_UNKNOWN", f"Unknown channel {channel_id}."
 
 

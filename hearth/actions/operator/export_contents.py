@@ -17,8 +17,8 @@ from msgspec import to_builtins
 from hearth.actions.messages.private import listed
 from hearth.actions.messages.reading import readable
 from hearth.actions.messages.scheduled import shown
-from hearth.actions.moderation.people import kept_for_moderators
 from hearth.actions.moderation.appeals import cases_of, my_appeal_object
+from hearth.actions.moderation.people import kept_for_moderators
 from hearth.actions.oauth.authorizations import authorizations_of
 from hearth.actions.people.users import my_user
 from hearth.actions.people.ways_in import ways_in
@@ -66,7 +66,6 @@ read_states.json    how far you have read, by channel
 saved.json          the messages that you saved, and their reminders
 scheduled.json      the messages that wait to be sent at a later time
 cases.json          your reports, your bans and your appeals
-guilds.json         your communities, and your profile and roles there
 join_requests.json  your requests to join communities, with your answers
 threads.json        the threads that you have joined
 guilds.json         your communities, and your profile, roles and events there

@@ -69,9 +69,9 @@ async def update_thread(here: InChannel, body: ChannelPatch) -> ThreadObject:
     _may_change(here, before, values)
     if not values:
         return await current_thread(here)
-    if "name" in values:
-        await screen_title(here, values["name"])
     after = replace(before, **values)
+    if "name" in values:
+        await screen_title(here, after)
     if after.archived and not before.archived:
         after = archived(replace(thread, channel=after), now_ms)
     elif "archived" in values or "auto_archive_duration" in values:

@@ -60,7 +60,7 @@ async def create_thread(here: InMessages, body: ThreadOrPostBody) -> ThreadObjec
     here.require(P.CREATE_PRIVATE_THREADS if private else P.CREATE_PUBLIC_THREADS)
     invitable = not private or body.invitable is not False
     thread = new_thread(here, here.world.make_id(), kind, body, invitable=invitable)
-    await screen_title(here, body.name)
+    await screen_title(here, thread)
     await start_thread(here, thread)
     if not private:
         await _announce(here, thread, thread.id)
@@ -97,7 +97,7 @@ async def create_thread_from_message(
         content="",
         reference=MessageReference(parent.id, message_id, parent.guild_id),
     )
-    await screen_title(here, body.name)
+    await screen_title(here, thread)
     await start_thread(here, thread, starter_id=starter.id)
     await _post(here, starter)
     await mark_message(here, parent.id, message_id, has_thread=True)

@@ -6,6 +6,7 @@ from typing import Annotated, Literal
 
 from msgspec import UNSET, Meta, Struct, UnsetType
 
+from hearth.core.display_names import limits
 from hearth.core.models.users import UserObject
 from hearth.core.wire import Form, Problem, Snowflake
 
@@ -210,7 +211,7 @@ class DryRunObject(Struct, gc=False, kw_only=True):
 
 Keywords = Annotated[list[Annotated[str, Meta(min_length=1, max_length=60)]], Meta(max_length=1000)]
 Patterns = Annotated[list[Annotated[str, Meta(min_length=1, max_length=260)]], Meta(max_length=10)]
-RuleName = Annotated[str, Meta(max_length=100)]
+RuleName = Annotated[str, limits(1, 100)]
 
 
 class TriggerMetadata(Struct, kw_only=True):

@@ -1,4 +1,5 @@
 // Requests to the API. They carry the token, wait when the server says so, and throw refusals as errors.
+import type { Blocked } from "../core/blocked.ts";
 import { deviceId } from "../core/device.ts";
 import { Refusal } from "../core/refusal.ts";
 import { fieldWords, wordsOf } from "../core/refusals.ts";
@@ -97,6 +98,8 @@ export async function request<T = unknown>(method: string, path: string, options
       continue;
     }
     if (reply.status === 401 && sent && sent === token) voided();
+    const why = (data as { automod?: Blocked } | null)?.automod;
+    if (why) refusal.message = await import("../core/blocked.ts").then((loaded) => loaded.blockedWords(why), () => refusal.message);
     throw refusal;
   }
 }

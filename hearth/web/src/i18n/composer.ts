@@ -61,12 +61,4 @@ export const composer = texts("composer", {
     lostHere: "Not uploaded before the page was reloaded. Attach it again.",
     noPlace: "The server has no room for this file.",
   },
-  voice: {
-    label: "Voice message",
-    recording: "Recording",
-    discard: "Discard",
-    stop: "Stop and listen",
-    send: "Send voice message",
-    sending: "Sending…",
-  },
 });

@@ -149,6 +149,7 @@ export const dialogs = texts("dialogs", {
     nickname: "Nickname",
     reason: "Reason",
     reasonHint: "Shown in the audit log.",
+    banReasonHint: "Shown in the audit log. The banned person can read it.",
   },
   direct: {
     title: "New message",

@@ -48,6 +48,7 @@ export const entry = texts("entry", {
     action: "Continue",
   },
   invite: {
+    appeal: "See the reason and appeal",
     unknown: "You're invited",
     title: "Join {community}",
     from: "{name} invited you",

@@ -10,6 +10,7 @@ export const lost = texts("lost", {
     banned: { title: "You were banned from {name}", why: "You can only come back if a moderator lifts the ban." },
     deleted: { title: "{name} was deleted", why: "The community and its messages no longer exist." },
   },
+  appeal: "See the reason and appeal",
   meanwhile: "While you were away, you lost access to: {names}",
   unknown: { title: "You can't see this channel", why: "It doesn't exist, or your account has no access to it." },
   kept: "You hadn't sent this yet. Copy it if you still need it.",

@@ -25,6 +25,7 @@ export const messages = texts("messages", {
   saved: "Saved. Find it in your inbox.",
   remind: "Remind me…",
   copyText: "Copy text",
+  report: "Report message",
   copyLink: "Copy link",
   dismiss: "Dismiss",
   delete: "Delete",

@@ -8,6 +8,7 @@ export const profile = texts("profile", {
   accept: "Accept friend request",
   add: "Add friend",
   block: "Block",
+  report: "Report",
   nickname: "Change nickname",
   timeout: "Time out",
   kick: "Kick",

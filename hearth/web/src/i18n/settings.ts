@@ -19,7 +19,7 @@ export const settings = texts("settings", {
     emoji: "Emoji",
     log: "Request log",
   },
-  tabs: { account: "Account", security: "Security", sessions: "Devices", authorized: "Authorized apps", appearance: "Appearance", notifications: "Notifications", keys: "Keyboard", voice: "Voice", applications: "Applications" },
+  tabs: { cases: "Reports and bans", account: "Account", security: "Security", sessions: "Devices", authorized: "Authorized apps", appearance: "Appearance", notifications: "Notifications", keys: "Keyboard", voice: "Voice", applications: "Applications" },
   moderation: "Moderation",
   communityTabs: {
     rules: "Rules",
@@ -27,6 +27,9 @@ export const settings = texts("settings", {
     welcome: "Welcome",
     raids: "Raids",
     requests: "Join requests",
+    automod: "Automod",
+    reports: "Reports",
+    appeals: "Appeals",
     overview: "Overview",
     roles: "Roles",
     emoji: "Emoji",

@@ -1,4 +1,4 @@
-// The parts that show interactions with bots. They are loaded when a channel needs one of them.
+// The parts that show interactions with bots, and automod's alerts. They are loaded when a channel needs one of them.
 import { type Component, type JSX, lazy, Suspense } from "solid-js";
 
 /** Return a part that loads its code when it is first shown. */
@@ -16,4 +16,5 @@ const marks = () => import("./answers/Marks.tsx");
 export const Used = later(async () => ({ default: (await marks()).Used }));
 export const Thinking = later(async () => ({ default: (await marks()).Thinking }));
 export const OnlyYou = later(async () => ({ default: (await marks()).OnlyYou }));
+export const AutomodAlert = later(() => import("./automod/Alert.tsx"));
 export const Invocations = later(() => import("./answers/Invocations.tsx"));

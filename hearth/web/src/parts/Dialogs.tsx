@@ -41,6 +41,7 @@ const Voters = lazy(() => import("./polls/Voters.tsx"));
 const Forward = lazy(() => import("./copies/Forward.tsx"));
 const Follow = lazy(() => import("./copies/Follow.tsx"));
 const Soundboard = lazy(() => import("./soundboard/Soundboard.tsx"));
+const ReportDialog = lazy(() => import("./cases/ReportDialog.tsx"));
 const Keys = lazy(() => import("./dialogs/Keys.tsx"));
 const Share = lazy(() => import("./share/Share.tsx"));
 
@@ -112,6 +113,9 @@ export function Dialogs(): JSX.Element {
           {(asked) => <Arrival {...asked} onClose={() => dialog() === asked && closeDialog()} />}
         </Match>
         <Match when={of("requests")}>{(asked) => <MyRequests guildId={asked().guildId} onClose={closeDialog} />}</Match>
+        <Match when={of("report")} keyed>
+          {(asked) => <ReportDialog {...asked} onClose={closeDialog} />}
+        </Match>
         <Match when={of("keys")}>
           <Keys onClose={closeDialog} />
         </Match>

@@ -35,6 +35,9 @@ export default function Lost(props: { channelId: string; guildId: string | null;
       </h2>
       <p class="soft">{words().why}</p>
       <Show when={unsentIn(props.channelId)}>{(text) => <KeptText text={text()} note={lost.kept} />}</Show>
+      <Show when={!guild() && removalOf(props.seen?.guildId ?? "") === "banned"}>
+        <Button onClick={() => navigate("/settings/cases")}>{lost.appeal}</Button>
+      </Show>
       <Show when={guild()} fallback={<Button kind="primary" onClick={() => navigate("/channels/@me")}>{lost.home}</Button>}>
         {(one) => (
           <Button kind="primary" onClick={() => navigate(guildPath(one().id))}>

@@ -7,7 +7,7 @@ import { messages as words } from "../i18n/messages.ts";
 import { editing, setEditing } from "../store/place.ts";
 import { isBlocked } from "../store/relationships.ts";
 import { Button } from "../ui/Button.tsx";
-import { later, OnlyYou, Thinking } from "./AnswerHosts.tsx";
+import { AutomodAlert, later, OnlyYou, Thinking } from "./AnswerHosts.tsx";
 import { Attachments } from "./Attachments.tsx";
 import { ComponentsHost } from "./ComponentsHost.tsx";
 import { Editor } from "./Editor.tsx";
@@ -33,7 +33,7 @@ interface Place {
 }
 
 /** The forms of a message. */
-type Form = "text" | "leaving" | "editor" | "blocked" | "thinking" | "system";
+type Form = "text" | "leaving" | "editor" | "blocked" | "thinking" | "alert" | "system";
 
 export function MessageBody(props: Place): JSX.Element {
   const { id } = props;
@@ -42,6 +42,7 @@ export function MessageBody(props: Place): JSX.Element {
   const form = createMemo<Form>(() => {
     if (isLeaving(id)) return "leaving";
     if (editing() === id) return "editor";
+    if (props.message.type === 24) return "alert";
     if (isBlocked(props.message.author.id) && !blockedShown()) return "blocked";
     if (props.message.flags & MessageFlag.LOADING) return "thinking";
     return written ? "text" : "system";
@@ -72,6 +73,8 @@ export function MessageBody(props: Place): JSX.Element {
         );
       case "thinking":
         return <Thinking id={id} name={props.name} />;
+      case "alert":
+        return <AutomodAlert message={props.message} guildId={props.channel.guild_id as string} />;
       case "system":
         if (untrack(() => props.message.type) === MessageType.THREAD_STARTER) return <Threaded {...props} />;
         return (

@@ -111,6 +111,11 @@ export default function Profile(props: { shown: Shown }): JSX.Element {
       else list.push({ text: text.block, icon: "ban", run: () => void attempt(() => block(id)) });
     }
     if (guildId && member()) {
+      const report = () => {
+        hideProfile();
+        openDialog({ kind: "report", guildId, userId: id });
+      };
+      if (!own) list.push({ text: text.report, icon: "warning", run: report });
       const nick = own ? mayIn(guildId, "CHANGE_NICKNAME") : mayIn(guildId, "MANAGE_NICKNAMES") && outranked();
       if (nick) list.push({ text: text.nickname, icon: "pencil", apart: true, run: () => moderate("rename") });
       if (!own && outranked()) {

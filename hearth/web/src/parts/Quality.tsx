@@ -1,11 +1,11 @@
 // The quality of the voice connection: bars, and a panel with details and advice.
 import { createUniqueId, For, type JSX, Show } from "solid-js";
-import { voice } from "../i18n/voice.ts";
+import { voiceQuality } from "../i18n/voiceQuality.ts";
 import { own } from "../store/voice.ts";
 import { Icon } from "../ui/Icon.tsx";
 import styles from "./Quality.module.css";
 
-const text = voice.quality;
+const text = voiceQuality;
 
 /** Return a sentence about encryption. */
 export const secrecy = () => (own.quality?.direct ? text.encryptedDirect : text.encrypted);

@@ -14,14 +14,14 @@ import { span } from "./durations.ts";
 import { wordsOf } from "./permissionWords.ts";
 
 /** The actions that the log can be filtered by, in the order of the menu. */
-const ORDER = [1, 10, 11, 12, 13, 14, 15, 110, 111, 112, 20, 21, 22, 23, 24, 25, 28, 80, 81, 82, 30, 31, 32, 40, 41, 42, 50, 51, 52, 60, 61, 62, 90, 91, 92, 100, 101, 102, 72, 73, 74, 75, 121] as const;
+const ORDER = [1, 10, 11, 12, 13, 14, 15, 110, 111, 112, 20, 21, 22, 23, 24, 25, 28, 80, 81, 82, 30, 31, 32, 40, 41, 42, 50, 51, 52, 60, 61, 62, 90, 91, 92, 100, 101, 102, 72, 73, 74, 75, 140, 141, 142, 143, 144, 145, 146, 121] as const;
 export const ACTIONS: [value: string, text: string][] = ORDER.map((type) => [String(type), text.kinds[type]]);
 
 /** Values that say nothing about something that was created or deleted. */
 const NOTHING = new Set<string>([text.no, text.noColour, text.off, text.unlimited]);
 /** Whole settings for newcomers, and changes that the sentence says already. */
 const WHOLE = /^(member_verification|welcome_(screen|message)|prompts|default_channel_ids|new_member_actions|resource_channels|target_user_ids|in_raid_queue|application_status)$/;
-const SILENT = new Set(["type", "uses", "inviter_id", "flags", "code", "id", "format_type", "entity_type", "privacy_level", "token_replaced", "application_id", "flagged", "note_id", "restored"]);
+const SILENT = new Set(["type", "uses", "inviter_id", "flags", "code", "id", "format_type", "entity_type", "privacy_level", "token_replaced", "application_id", "flagged", "note_id", "restored", "event_type", "trigger_type", "report", "appeal"]);
 
 function value(entry: AuditEntry, key: string, pick: "old_value" | "new_value"): unknown {
   return entry.changes?.find((one) => one.key === key)?.[pick];
@@ -91,6 +91,7 @@ export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(entry
     case 23:
       return deeds.unbanned({ by, name });
     case 24:
+      for (const key of ["report", "appeal"] as const) if (value(entry, key, "new_value")) return text.automod[key]({ by, name });
       if (entry.changes?.[0]?.key === "flagged") return (value(entry, "flagged", "new_value") ? deeds.flagged : deeds.unflagged)({ by, name });
       if (entry.changes?.[0]?.key === "note_id") return (value(entry, "note_id", "new_value") ? deeds.noted : deeds.noteDeleted)({ by, name });
       if (value(entry, "in_raid_queue", "old_value")) return deeds.admitted({ by, name });
@@ -162,6 +163,15 @@ export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(entry
       return deeds.pinned({ by, name, channel: where });
     case 75:
       return deeds.unpinned({ by, name, channel: where });
+    case 141:
+      return text.automod[141]({ by });
+    case 140:
+    case 142:
+    case 143:
+    case 144:
+    case 145:
+    case 146:
+      return text.automod[entry.action_type]({ by, rule: options.auto_moderation_rule_name ?? target(entry) });
     case 121:
       return deeds.commandsLimited({ by, name: nameIn(guildId, options.application_id ?? "") });
     default:
@@ -177,7 +187,7 @@ export interface Line {
 
 /** Return the changes of an entry that a person understands, one per line. */
 export function linesOf(entry: AuditEntry, guildId: Id): Line[] {
-  return (entry.changes ?? []).flatMap((change) => {
+  return (entry.changes ?? []).flatMap(settingsOf).flatMap((change) => {
     if (SILENT.has(change.key)) return [];
     if (WHOLE.test(change.key)) return [];
     if (change.key === "role_ids") return [{ what: text.fields.role_ids, is: ((change.new_value ?? change.old_value) as Id[]).map((id) => roles[guildId]?.[id]?.name ?? text.deleted).join(", ") }];
@@ -190,6 +200,22 @@ export function linesOf(entry: AuditEntry, guildId: Id): Line[] {
     if (!both && (change.key === "name" || change.key === "position" || NOTHING.has(was ?? is ?? ""))) return [];
     return [{ what: (text.fields as Record<string, string>)[change.key] ?? change.key.replace(/_/g, " "), was, is }];
   });
+}
+
+/** Return a change itself, or for the trigger of an automod rule one change for each setting. */
+function settingsOf(change: AuditChange): AuditChange[] {
+  if (change.key !== "trigger_metadata") return [change];
+  const [was = {}, is = {}] = [change.old_value, change.new_value] as (Record<string, unknown> | undefined)[];
+  return Object.keys({ ...was, ...is }).map((key) => ({ key, old_value: was[key], new_value: is[key] }));
+}
+
+/** Return one entry of a list in an automod rule, or the name of an object. */
+function listed(key: string, one: unknown, guildId: Id): string {
+  if (key === "actions") return text.automodActions[(one as { type: 1 }).type];
+  if (key === "presets") return text.automodPresets[one as 1];
+  if (key === "exempt_roles") return roles[guildId]?.[one as Id]?.name ?? text.deleted;
+  if (key === "exempt_channels") return channelOf(one as Id);
+  return typeof one === "string" ? one : ((one as { name?: string }).name ?? "");
 }
 
 /** Return the change of a command's limit for one role, member or channel. */
@@ -231,7 +257,7 @@ function shown(key: string, given: unknown, guildId: Id): string | undefined {
   if (key.endsWith("auto_archive_duration")) return span(Number(given) * 60);
   const choices = FORUM_CHOICES[key];
   if (choices) return choices[String(given)];
-  if (Array.isArray(given)) return given.map((one: { name?: string }) => one.name ?? "").join(", ");
+  if (Array.isArray(given)) return given.map((one) => listed(key, one, guildId)).join(", ") || undefined;
   if (key === "color") return given === 0 ? text.noColour : `#${Number(given).toString(16).padStart(6, "0")}`;
   if (key.endsWith("rate_limit_per_user")) return given === 0 ? text.off : span(Number(given));
   if (key === "max_age") return given === 0 ? text.never : span(Number(given));

@@ -18,6 +18,7 @@ const SIGNS: Record<number, IconName> = {
   12: "megaphone",
   18: "thread",
   21: "thread",
+  24: "shield",
   27: "stage",
   28: "stage",
   29: "mic",

@@ -81,6 +81,7 @@ export default function Invite(props: { code: string }): JSX.Element {
   const invite = lookUp(() => props.code);
   const [busy, setBusy] = createSignal(false);
   const [error, setError] = createSignal("");
+  const [banned, setBanned] = createSignal(false);
   const found = () => invite()?.found;
   const member = () => guilds[found()?.guild.id ?? ""] !== undefined;
   const title = () => {
@@ -99,6 +100,7 @@ export default function Invite(props: { code: string }): JSX.Element {
       enter(joined, { replace: true });
     } catch (failure) {
       setError(reasonOf(failure));
+      setBanned(failure instanceof Refusal && failure.code === 40007);
       setBusy(false);
     }
   };
@@ -120,6 +122,11 @@ export default function Invite(props: { code: string }): JSX.Element {
           <p class="bad" role="alert">
             {error()}
           </p>
+        </Show>
+        <Show when={banned()}>
+          <Button wide onClick={() => navigate("/settings/cases")}>
+            {text.appeal}
+          </Button>
         </Show>
         <Show
           when={found()}

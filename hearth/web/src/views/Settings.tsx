@@ -21,6 +21,7 @@ import styles from "./Settings.module.css";
 const VoiceSettings = lazy(() => import("./VoiceSettings.tsx"));
 const Notifications = lazy(() => import("./Notifications.tsx"));
 const Authorizations = lazy(() => import("./Authorizations.tsx"));
+const Cases = lazy(() => import("./Cases.tsx"));
 const Keys = lazy(() => import("./Keys.tsx"));
 const Applications = lazy(() => import("./applications/Applications.tsx"));
 const GuildSettings = lazy(() => import("./GuildSettings.tsx"));
@@ -34,6 +35,7 @@ const TABS: [tab: string, name: string, icon: IconName][] = [
   ["notifications", text.tabs.notifications, "bell"],
   ["keys", text.tabs.keys, "keyboard"],
   ["voice", text.tabs.voice, "mic"],
+  ["cases", text.tabs.cases, "shield"],
   ["applications", text.tabs.applications, "code"],
 ];
 const APPLICATION_TABS: typeof TABS = [
@@ -159,6 +161,11 @@ export default function Settings(): JSX.Element {
           <Match when={tab() === "authorized"}>
             <Suspense>
               <Authorizations />
+            </Suspense>
+          </Match>
+          <Match when={tab() === "cases"}>
+            <Suspense>
+              <Cases />
             </Suspense>
           </Match>
           <Match when={tab() === "keys"}>

@@ -1,8 +1,8 @@
 // Reads a browser's statistics of a media connection.
-import { voice } from "../i18n/voice.ts";
+import { voiceQuality } from "../i18n/voiceQuality.ts";
 import type { Counted } from "./quality.ts";
 
-const text = voice.quality;
+const text = voiceQuality;
 
 /** Video that a connection carries, described in words. */
 export interface Carried {

@@ -1,7 +1,7 @@
 // Rates a connection by the browser's statistics, and explains problems.
-import { voice } from "../i18n/voice.ts";
+import { voiceQuality } from "../i18n/voiceQuality.ts";
 
-const text = voice.quality;
+const text = voiceQuality;
 
 export interface Counted {
   /** Milliseconds to the server and back, or null if not known yet. */

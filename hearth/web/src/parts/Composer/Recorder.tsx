@@ -3,7 +3,7 @@ import { createSignal, type JSX, onCleanup, onMount, Show } from "solid-js";
 import { record, type Recorded, type Recorder as Running, sendRecorded } from "../../actions/recording.ts";
 import { reasonOf } from "../../core/refusal.ts";
 import type { Id } from "../../core/types.ts";
-import { composer } from "../../i18n/composer.ts";
+import { voiceRecording } from "../../i18n/voiceRecording.ts";
 import type { SentFile } from "../../store/outbox.ts";
 import { IconButton } from "../../ui/Button.tsx";
 import { say } from "../../ui/toast.tsx";
@@ -72,7 +72,7 @@ export default function Recorder(props: { channelId: Id; onSend: (file: SentFile
       ref={box}
       class={styles.recorder}
       role="group"
-      aria-label={composer.voice.label}
+      aria-label={voiceRecording.label}
       tabindex="-1"
       onKeyDown={(event) => {
         if (event.key === "Escape") props.onClose();
@@ -82,19 +82,19 @@ export default function Recorder(props: { channelId: Id; onSend: (file: SentFile
         event.stopPropagation();
       }}
     >
-      <IconButton icon="trash" label={composer.voice.discard} tip="above" onClick={props.onClose} />
+      <IconButton icon="trash" label={voiceRecording.discard} tip="above" onClick={props.onClose} />
       <Show
         when={taken()}
         fallback={
           <>
             <span class={styles.dot} aria-hidden="true" />
-            <span class={styles.time} role="timer" aria-label={composer.voice.recording}>
+            <span class={styles.time} role="timer" aria-label={voiceRecording.recording}>
               {minutes(seconds())}
             </span>
             <span class={styles.bars}>
               <Bars bars={levels()} played={1} />
             </span>
-            <IconButton icon="stop" label={composer.voice.stop} tip="above" disabled={seconds() === 0} onClick={() => void stop()} />
+            <IconButton icon="stop" label={voiceRecording.stop} tip="above" disabled={seconds() === 0} onClick={() => void stop()} />
           </>
         }
       >
@@ -104,7 +104,7 @@ export default function Recorder(props: { channelId: Id; onSend: (file: SentFile
           </span>
         )}
       </Show>
-      <IconButton icon="send" label={busy() ? composer.voice.sending : composer.voice.send} tip="above" class={styles.send} disabled={busy() || (seconds() === 0 && !taken())} onClick={() => void send()} />
+      <IconButton icon="send" label={busy() ? voiceRecording.sending : voiceRecording.send} tip="above" class={styles.send} disabled={busy() || (seconds() === 0 && !taken())} onClick={() => void send()} />
     </div>
   );
 }

@@ -98,7 +98,7 @@ export default function Act(props: { guildId: Id; userIds: Id[]; what: Deed; onC
           onChange={(event) => setSeconds(Number(event.currentTarget.value))}
         />
       </Show>
-      <TextField label={text.reason} hint={text.reasonHint} maxlength="512" value={reason()} onInput={(event) => setReason(event.currentTarget.value)} />
+      <TextField label={text.reason} hint={what === "ban" ? text.banReasonHint : text.reasonHint} maxlength="512" value={reason()} onInput={(event) => setReason(event.currentTarget.value)} />
     </Dialog>
   );
 }

@@ -6,11 +6,21 @@ import { Button, IconButton } from "../../ui/Button.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { install } from "../../ui/install.ts";
 import { attempt, say } from "../../ui/toast.tsx";
+import { CaseNotices } from "../cases/Notices.tsx";
 import { offersNewer, reload } from "../update.ts";
 import styles from "./Hints.module.css";
 import { byHand, currentHint, endHint } from "./hints.ts";
 
 export default function Hints(): JSX.Element {
+  return (
+    <>
+      <Hint />
+      <CaseNotices />
+    </>
+  );
+}
+
+function Hint(): JSX.Element {
   const [busy, setBusy] = createSignal(false);
   const notify = async () => {
     setBusy(true);

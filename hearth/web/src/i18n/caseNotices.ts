@@ -1,0 +1,15 @@
+// Notices under the header about reports, appeals and blocked names.
+import { texts } from "./index.ts";
+
+export const caseNotices = texts("caseNotices", {
+  reports: { one: "{count} report is waiting.", other: "{count} reports are waiting." },
+  appeals: { one: "{count} appeal is waiting.", other: "{count} appeals are waiting." },
+  many: { reports: "Many reports are waiting.", appeals: "Many appeals are waiting." },
+  review: "Review",
+  hide: "Hide until the next one",
+  reportDecided: "The moderators have reviewed your report.",
+  appealDecided: "Your appeal has been decided.",
+  read: "See the outcome",
+  blockedName: "Your name isn't allowed in this community. You can only read until you change it.",
+  rename: "Change name",
+});

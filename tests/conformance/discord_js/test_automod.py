@@ -1,0 +1,23 @@
+"""discord.js manages automod rules."""
+
+from tests.conformance.discord_js.conftest import Den
+
+
+async def test_a_rule(den: Den) -> None:
+    told = await den.run(
+        await den.node(),
+        """
+        const rules = guild.autoModerationRules;
+        const made = await rules.create({
+          name: "Mentions", eventType: 1, triggerType: 5, triggerMetadata: {mentionTotalLimit: 4},
+          actions: [{type: 2, metadata: {channel}}], exemptChannels: [channel],
+        });
+        await made.setEnabled(true);
+        const rule = await rules.fetch({autoModerationRule: made.id, force: true});
+        const count = (await rules.fetch()).size;
+        await rule.delete();
+        const entry = (await guild.fetchAuditLogs({type: 142})).entries.first();
+        return [rule.enabled, rule.triggerMetadata.mentionTotalLimit, count, entry.target.name];
+        """,
+    )
+    assert told == [True, 4, 1, "Mentions"]
