@@ -23,10 +23,12 @@ from hearth.world.upkeep import check, purge_orphans
 from tests.actions.house import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, House
 from tests.actions.test_attachments import sent
 from tests.actions.test_departures import operate
+from tests.actions.test_forums import make_forum
 from tests.actions.undoing import (
     HERE,
     MODERATING,
     WEEK_S,
+    expire,
     history,
     listed,
     mods_may,
@@ -202,6 +204,26 @@ async def test_the_job_erases_everything_when_the_time_is_over(house: House) -> 
     directory = house.owner.directory
     assert (await directory.kept_copies(id), await blobs(house)) == ([], 0)
     assert (await directory.home_of(HIDDEN), await house.owner.log.channels()) == (None, [TEXT])
+
+
+async def test_a_forum_returns_whole_and_leaves_no_file_or_word_in_the_end(alone: House) -> None:
+    house, world = alone, alone.owner
+    forum = int((await make_forum(house))["id"])
+    body = {"name": "post", "message": {"content": "treasure"}}
+    post = int((await house.call("create_thread", BOB, body, channel_id=forum))["id"])
+    await say(house, BOB, "treasure", post, uploads=[await sent(house)])
+    before = await state(house), unsigned(await history(house, post)), await traces(house, 0)
+    for id in (post, forum):
+        await house.call("delete_channel", ANN, channel_id=id)
+    await undo(house, action_ids=[each["id"] for each in await listed(house, deleted="true")])
+    after = await state(house), unsigned(await history(house, post)), await traces(house, 0)
+    assert world.search is not None
+    assert (after, await blobs(house), await world.search.channels()) == (before, 1, [post])
+    await house.call("delete_channel", ANN, channel_id=forum)
+    await expire(house)
+    await traces(house, 0)
+    assert (await blobs(house), await world.search.channels()) == (0, [])
+    assert await world.log.channels() == []
 
 
 async def test_only_the_owner_erases_before_the_time(house: House) -> None:

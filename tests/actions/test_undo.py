@@ -1,14 +1,20 @@
 """Undo of a moderator's actions: effects, later changes by others, and rights."""
 
+import asyncio
 import random
 from contextlib import suppress
 
 import pytest
 
+from hearth.actions.moderation import undo as undo_module
 from hearth.core.errors import INVALID_FORM, MISSING_PERMISSIONS, UNKNOWN_ACTION, Refused
+from hearth.core.models.members import Hold
 from hearth.core.permissions import P
 from hearth.core.wire import timestamp
 from tests.actions.house import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, House
+from tests.actions.newcomers import in_guild
+from tests.actions.test_automod import NAMES, rule
+from tests.actions.test_welcome import RULES
 from tests.actions.undoing import (
     HERE,
     MODERATING,
@@ -331,3 +337,59 @@ async def test_pruned_members_return(house: House) -> None:
     assert outlooks(await listed(house)) == [("removed", "ready")]
     await undo(house)
     assert await state(house) == before
+    (entry,) = await house.owner.directory.audit_entries(GUILD, 10, action_type=24)
+    assert (entry.target_id, b"restored_members" in (entry.changes or b"")) == (None, True)
+
+
+async def test_people_return_under_the_present_rules(house: House) -> None:
+    async def holds_after_return() -> int:
+        await undo(house)
+        holds = (await state(house))["members"][BOB].holds
+        await in_guild(house, "delete_guild_member", CAT, user_id=BOB)
+        return holds
+
+    await mods_may(house, MODERATING)
+    gate = "update_member_verification"
+    await in_guild(house, gate, ANN, {"enabled": True, "form_fields": [RULES]})
+    await house.call("leave_guild", BOB, **HERE)
+    await rejoin(house)
+    await in_guild(house, "delete_guild_member", CAT, user_id=BOB)
+    assert await holds_after_return() == Hold.RULES
+    await in_guild(house, gate, ANN, {"enabled": False})
+    at = await rule(house, **{**NAMES, "trigger_metadata": {"keyword_filter": ["bob"]}})
+    assert await holds_after_return() == Hold.AUTOMOD
+    await house.call("delete_auto_moderation_rule", ANN, **at)
+    assert await holds_after_return() == 0
+
+
+@pytest.mark.parametrize("action", ["kick", "ban"])
+async def test_people_return_into_the_raid_queue_with_its_notice(house: House, action: str) -> None:
+    await mods_may(house, MODERATING)
+    await house.call("leave_guild", BOB, **HERE)
+    await rejoin(house)
+    await say(house, BOB, "hello")
+    await in_guild(house, "update_raid_protection", ANN, {"active": True})
+    before = (await state(house))["members"], await history(house)
+    await in_guild(house, "decide_raid_queue", CAT, {"action": action})
+    await settled(house)
+    await in_guild(house, "update_raid_protection", ANN, {"active": False})
+    assert (await history(house), (await state(house))["guild"].raid_detected_at_ms) == ([], None)
+    await undo(house)
+    after = await state(house)
+    assert (after["members"], await history(house)) == before
+    assert after["guild"].raid_detected_at_ms is not None
+
+
+async def test_many_messages_return_without_the_lock_of_the_guild(
+    house: House, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(undo_module, "MOST_AWAITED", 1)
+    for text in ("one", "two"):
+        await say(house, BOB, text)
+    before = await history(house)
+    await in_guild(house, "delete_recent_messages", CAT, {"user_id": str(BOB)})
+    async with house.owner.keeping.setdefault(GUILD, asyncio.Lock()):  # No message can return.
+        assert len((await undo(house))["undone"]) == 1
+        await in_guild(house, "update_guild", ANN, {"name": "still works"})
+    await settled(house)
+    assert await history(house) == before

@@ -59,7 +59,7 @@ async def undo(house: House, who: int = ANN, **body: object) -> Any:
 
 async def settled(house: House) -> None:
     """Wait for deletions that run in the background."""
-    names = ("ban-sweep", "purge-channels", "erase-copies")
+    names = ("ban-sweep", "purge-channels", "erase-copies", "restore-messages")
     await asyncio.gather(*(each for each in asyncio.all_tasks() if each.get_name() in names))
     await asyncio.sleep(0)
 

@@ -1,6 +1,7 @@
 """Lists the actions of moderators with their effects, and takes them back."""
 
 from collections.abc import Sequence
+from contextlib import suppress
 
 from hearth.actions.messages.keeping import restore_messages
 from hearth.actions.messages.sweeping import shielded
@@ -28,6 +29,9 @@ from hearth.world.scopes import InGuild
 
 MOST_ACTIONS = 10_000
 """Maximum actions of one undo. If an account has more, a repetition takes the next ones."""
+
+MOST_AWAITED = 1000
+"""Maximum messages that are restored before the reply. Until then, the guild's lock is held."""
 
 MINE_S = 300
 """Seconds in which undo_my_actions finds an action."""
@@ -137,8 +141,16 @@ async def _undo(
         await commit.run()
     # Actions that were undone before may have messages left, after a full disk.
     ids = [*map(int, reply.undone), *(each.id for each in actions if each.undone)]
-    await shielded(here.world, restore_messages(here, ids))
+    if sum(count for id in ids for count in draft.messages.get(id, {}).values()) > MOST_AWAITED:
+        here.world.tasks.start(_restore_later(here, ids), name="restore-messages")
+    else:
+        await shielded(here.world, restore_messages(here, ids))
     return reply
+
+
+async def _restore_later(here: InGuild, action_ids: Sequence[int]) -> None:
+    with suppress(Refused):  # The disk is full. `finish_restores` tries again.
+        await restore_messages(here, action_ids)
 
 
 def _is_kept(effect: EffectObject) -> bool:

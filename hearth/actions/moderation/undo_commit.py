@@ -1,5 +1,6 @@
 """Turns the draft of an undo into one commit, with its events and audit entries."""
 
+import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
 
@@ -7,6 +8,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.guilds import channels, members, roles
+from hearth.actions.messages.automod import profile_catch, with_hold
 from hearth.actions.moderation.draft import Draft
 from hearth.actions.moderation.step import Step
 from hearth.actions.threads.changes import mark_message, thread_audit
@@ -32,11 +34,12 @@ from hearth.core.ids import MAX_ID
 from hearth.core.models.audit import AuditAction as A
 from hearth.core.models.bans import Ban
 from hearth.core.models.channels import Channel
-from hearth.core.models.members import Member
+from hearth.core.models.members import Hold, Member
 from hearth.core.models.roles import Role
 from hearth.core.models.threads import Thread, ThreadFilter, ThreadMember
 from hearth.core.models.undo import DeletedChannel, ModeratorAction
 from hearth.core.models.webhooks import in_channel
+from hearth.core.models.welcome import GATE
 from hearth.core.patch import Change
 from hearth.core.threads import rows_of
 from hearth.world.recording import record
@@ -75,7 +78,11 @@ class UndoCommit(Struct):
         self.beside += await record(here.world, inverse, pairs)
         if step.finished:
             self.beside.append(replace(action, undone=True))
-        self.audit += self._audits(pairs)
+        if action.action_type != A.MEMBER_PRUNE:
+            self.audit += self._audits(pairs)
+        elif pairs:  # One entry for all, like the prune itself.
+            changes = [Change("restored_members", None, len(pairs))]
+            self.audit.append(Audit(A.MEMBER_UPDATE, None, changes))
         for each in step.effects:
             if each.kind == "messages":
                 author = int(each.user_id) if each.user_id else None
@@ -91,6 +98,7 @@ class UndoCommit(Struct):
         await self._members()
         await self._channels()
         threads = self._threads()
+        self._notice_of_queue()
         for _, guild in draft.guild.changed():
             self.save += filter(None, [guild])
             self.tell.append(GuildUpdate())
@@ -138,8 +146,11 @@ class UndoCommit(Struct):
             elif was is not None:
                 self.delete.append(was)
                 self.tell.append(GuildBanRemove(was))
-        for was, now in changed:
-            if now is not None:
+        for at, (was, drafted) in enumerate(changed, 1):
+            if at % members.SLICE == 0:
+                await asyncio.sleep(0)
+            if drafted is not None:
+                now = drafted if was else await self._with_present_holds(drafted)
                 self.save.append(now)
                 self.tell.append(GuildMemberUpdate(now) if was else GuildMemberAdd(now))
                 state = here.snapshot.voice_states.get(now.user_id)
@@ -148,6 +159,21 @@ class UndoCommit(Struct):
             elif was is not None:
                 self.delete.append(was)
                 self.tell.append(GuildMemberRemove(was))
+
+    async def _with_present_holds(self, member: Member) -> Member:
+        """Return somebody who comes back. Their name and the rules may have changed meanwhile."""
+        if member.holds & Hold.RULES and GATE not in self.here.guild.features:
+            member = replace(member, holds=member.holds & ~Hold.RULES)
+        return with_hold(member, await profile_catch(self.here, member))
+
+    def _notice_of_queue(self) -> None:
+        """Show moderators the notice of the raid again if people return into its queue."""
+        draft = self.draft
+        guild = draft.guild.get(self.here.guild.id)
+        back = (now for was, now in draft.members.changed() if now and not was)
+        if guild and not guild.raid_detected_at_ms and any(m.holds & Hold.QUEUE for m in back):
+            draft.guild.put(guild.id, replace(guild, raid_detected_at_ms=self.here.world.wall_ms()))
+            draft.end_step(accept=True)
 
     async def _channels(self) -> None:
         """Add changed channels. The hub tells each session which ones it gains and loses."""

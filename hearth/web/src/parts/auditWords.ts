@@ -53,6 +53,7 @@ export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(entry
   const code = String(value(entry, "code", "old_value") ?? value(entry, "code", "new_value") ?? "");
   const where = channelOf(options.channel_id);
   if (entry.changes?.[0]?.key === "restored_messages") return deeds.restored({ by });
+  if (entry.changes?.[0]?.key === "restored_members") return deeds.returnedMany({ by });
   if (entry.changes?.[0]?.key === "restored") return deeds.returned({ by, name });
   const event = plannedIn(guildId).find((one) => one.id === id)?.name ?? target(entry);
   switch (entry.action_type) {
