@@ -61,7 +61,7 @@ def content_of(snapshot: Snapshot, sees: Callable[[Channel], bool]) -> TemplateG
 
 
 def _named(numbers: Mapping[int, int], id: int | None) -> str | None:
-    return str(numbers[id]) if id in numbers else None
+    return str(numbers[id]) if id is not None and id in numbers else None
 
 
 def _role(role: Role, number: int) -> TemplateRole:
