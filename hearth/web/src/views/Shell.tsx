@@ -263,9 +263,7 @@ export default function Shell(): JSX.Element {
             </Suspense>
           </Match>
           <Match when={path().startsWith("/events")}>
-            <Suspense>
-              <EventLink />
-            </Suspense>
+            <EventLink />
           </Match>
           <Match when={place().guild === "@me"}>
             <Header title={shell.friends} />
