@@ -1,7 +1,7 @@
 // Actions on guilds: create and join them, and change their channels, invites, roles and members.
+// The first page does not load this file.
 import { createEffect, createRoot } from "solid-js";
 import { request } from "../api/client.ts";
-import type { Move } from "../core/order.ts";
 import { followers } from "../core/sync.ts";
 import type { ThreadDefaults } from "../core/threads.ts";
 import { type Channel, ChannelType, type Guild, type Id, type Invite, type Overwrite, type Role, type User } from "../core/types.ts";
@@ -10,7 +10,6 @@ import { guilds } from "../store/guilds.ts";
 import { apply } from "../store/index.ts";
 import { leaving } from "../store/place.ts";
 import { learn } from "../store/users.ts";
-import { command } from "./session.ts";
 
 const ARRIVAL_MS = 5000;
 
@@ -114,18 +113,6 @@ export function voiceRegions(guildId: Id): Promise<{ id: string; name: string }[
 
 export async function changeChannel(channelId: Id, change: Partial<ChannelForm> | ThreadDefaults): Promise<void> {
   apply("CHANNEL_UPDATE", await request<Channel>("PATCH", `/channels/${channelId}`, { body: change }));
-}
-
-/** Move channels. The change is visible at once, and undone if the server refuses. */
-export async function moveChannels(guildId: Id, moves: Move[]): Promise<void> {
-  const before = moves.flatMap((move) => (channels[move.id] ? [{ ...(channels[move.id] as Channel) }] : []));
-  for (const move of moves) apply("CHANNEL_UPDATE", { ...channels[move.id], ...move });
-  try {
-    await request("PATCH", `/guilds/${guildId}/channels`, { body: moves });
-  } catch (error) {
-    for (const channel of before) apply("CHANNEL_UPDATE", { ...channels[channel.id], position: channel.position, parent_id: channel.parent_id });
-    throw error;
-  }
 }
 
 export async function deleteChannel(channelId: Id): Promise<void> {
@@ -242,14 +229,4 @@ export async function timeOut(guildId: Id, userId: Id, seconds: number, reason: 
 
 export async function rename(guildId: Id, userId: Id | "@me", nick: string | null): Promise<void> {
   await request("PATCH", `/guilds/${guildId}/members/${userId}`, { body: { nick } });
-}
-
-/** Request parts of the member list of a large guild, by index. */
-export function subscribe(guildId: Id, channelId: Id, ranges: [number, number][]): void {
-  command(14, { guild_id: guildId, typing: true, activities: true, threads: false, channels: { [channelId]: ranges } });
-}
-
-/** Request members by the beginning of their name. They arrive as an event. */
-export function findMembers(guildId: Id, query: string, limit = 10): void {
-  command(8, { guild_id: guildId, query, limit, presences: true });
 }

@@ -1,6 +1,6 @@
 // A field that finds a member by typing: a few matches are offered below it.
 import { createEffect, createMemo, createSignal, createUniqueId, For, type JSX, on, onCleanup, Show } from "solid-js";
-import { findMembers } from "../actions/guilds.ts";
+import { findMembers } from "../actions/members.ts";
 import { fit } from "../core/fit.ts";
 import type { Id } from "../core/types.ts";
 import { permissions } from "../i18n/permissions.ts";

@@ -1,6 +1,6 @@
 // Members who can see a channel: first by separately shown roles, then online, then offline.
 import { createEffect, createMemo, createSignal, For, type JSX, on, onCleanup, onMount, Show } from "solid-js";
-import { subscribe } from "../actions/guilds.ts";
+import { subscribe } from "../actions/members.ts";
 import { P, resolve } from "../core/permissions.ts";
 import type { Channel, Id } from "../core/types.ts";
 import { profile } from "../i18n/profile.ts";

@@ -1,6 +1,6 @@
 // Moving channels by drag and drop, by keyboard and by menu.
 import { createSignal } from "solid-js";
-import { moveChannels } from "../actions/guilds.ts";
+import { moveChannels } from "../actions/channelOrder.ts";
 import { moves, type Spot, step } from "../core/order.ts";
 import { type Channel, ChannelType, type Id } from "../core/types.ts";
 import { shell } from "../i18n/shell.ts";

@@ -6,7 +6,6 @@ import { common } from "../i18n/common.ts";
 import { shell } from "../i18n/shell.ts";
 import { Composer } from "../parts/Composer/Composer.tsx";
 import { ModalHost } from "../parts/ComponentsHost.tsx";
-import { Connection } from "../parts/Connection.tsx";
 import { ChannelTree } from "../parts/ChannelTree.tsx";
 import { Dialogs } from "../parts/Dialogs.tsx";
 import { openDialog } from "../parts/dialogs.ts";
@@ -23,6 +22,7 @@ import { useShortcuts } from "../parts/shortcuts.ts";
 import { setSwitching, switching } from "../parts/switcher.ts";
 import { EarlySearch } from "../parts/Search/EarlySearch.tsx";
 import { Timeline } from "../parts/Timeline/Timeline.tsx";
+import { showHints, Under } from "../parts/Under.tsx";
 import { ViewerHost } from "../parts/ViewerHost.tsx";
 import { channelName, channels, isPrivate, isVoice, isWritten, mayIn, signedName } from "../store/channels.ts";
 import { guilds } from "../store/guilds.ts";
@@ -30,10 +30,8 @@ import { chatting, pane, panel, place, setChatting, setPane, setPanel, setPlace 
 import { membersOpen, places, setPlaces } from "../store/prefs.ts";
 import { totalMentions } from "../store/reads.ts";
 import { search } from "../store/search.ts";
-import { serverAlerts } from "../store/serverAlerts.ts";
 import { session } from "../store/session.ts";
 import { painted, whenSettled } from "../store/settled.ts";
-import { viewing } from "../store/viewAs.ts";
 import { calls, own, ringing } from "../store/voice.ts";
 import { backCloses } from "../ui/back.ts";
 import { Button } from "../ui/Button.tsx";
@@ -62,14 +60,7 @@ const MemberList = lazy(loadMembers);
 const [membersLoaded, setMembersLoaded] = createSignal(false);
 const Room = lazy(() => import("../parts/Room/Room.tsx"));
 const VoicePanel = lazy(() => import("../parts/VoicePanel.tsx"));
-const VoiceStrip = lazy(() => import("../parts/VoiceStrip.tsx"));
 const Ringing = lazy(() => import("../parts/Ringing.tsx"));
-const loadHints = () => import("../parts/hints/Hints.tsx");
-const Hints = lazy(loadHints);
-const [hintsLoaded, setHintsLoaded] = createSignal(false);
-const Notices = lazy(() => import("../parts/welcome/Notices.tsx"));
-const ServerAlerts = lazy(() => import("../parts/ServerAlerts.tsx"));
-const ViewBanner = lazy(() => import("../parts/desk/ViewBanner.tsx"));
 const Discover = lazy(() => import("./outside/Discover.tsx"));
 const EventLink = lazy(() => import("../parts/events/EventLink.tsx"));
 const Switcher = lazy(() => import("../parts/Switcher.tsx"));
@@ -133,7 +124,7 @@ export default function Shell(): JSX.Element {
 
   // Ctrl F must find the search box at once, and what takes the place of a channel must not blink.
   whenSettled(() => Promise.all([loadSearch(), loadFriends(), loadLost()]));
-  whenSettled(() => loadHints().then(() => setHintsLoaded(true)));
+  whenSettled(showHints);
   whenSettled(() => import("../parts/share/arrivals.ts").then((arrivals) => arrivals.askForPlace()));
   // The member list follows the first messages, also without a server. After a failure it waits for a connection.
   const showMembers = () => loadMembers().then(() => setMembersLoaded(true));
@@ -330,48 +321,6 @@ export default function Shell(): JSX.Element {
       <Show when={switching()}>
         <Suspense>
           <Switcher onClose={() => setSwitching(false)} />
-        </Suspense>
-      </Show>
-    </div>
-  );
-}
-
-/** Under the header: trouble with the connection or the server, on narrow screens a stay in voice, and hints. */
-function Under(props: { children?: JSX.Element }): JSX.Element {
-  /** The community, if it greets newcomers or has paused anything. */
-  const guarded = () => {
-    const one = guilds[place().guild ?? ""];
-    return one?.incidents_data || one?.features?.some((feature) => /GATE|ONBOARDING|WELCOME|GUIDE/.test(feature)) ? one : undefined;
-  };
-  return (
-    <div>
-      <Suspense>{props.children}</Suspense>
-      <Connection />
-      <Show when={viewing()}>
-        <Suspense>
-          <ViewBanner />
-        </Suspense>
-      </Show>
-      <Show when={guarded()} keyed>
-        {(one) => (
-          <Suspense>
-            <Notices guild={one} />
-          </Suspense>
-        )}
-      </Show>
-      <Show when={serverAlerts().length}>
-        <Suspense>
-          <ServerAlerts />
-        </Suspense>
-      </Show>
-      <Show when={own.phase !== "none"}>
-        <Suspense>
-          <VoiceStrip />
-        </Suspense>
-      </Show>
-      <Show when={hintsLoaded()}>
-        <Suspense>
-          <Hints />
         </Suspense>
       </Show>
     </div>

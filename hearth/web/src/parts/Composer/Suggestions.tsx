@@ -1,6 +1,6 @@
 // Suggestions above the composer: they complete a name that a person started to type.
 import { type Accessor, createMemo, createSignal, For, type JSX, Show } from "solid-js";
-import { findMembers } from "../../actions/guilds.ts";
+import { findMembers } from "../../actions/members.ts";
 import type { Channel, Id } from "../../core/types.ts";
 import { composer } from "../../i18n/composer.ts";
 import { channels, may } from "../../store/channels.ts";

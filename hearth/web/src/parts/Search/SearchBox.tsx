@@ -1,6 +1,6 @@
 // The search field: words, and filters as pieces that can be removed.
 import { createMemo, createSignal, createUniqueId, For, type JSX, onMount, Show } from "solid-js";
-import { findMembers } from "../../actions/guilds.ts";
+import { findMembers } from "../../actions/members.ts";
 import { find } from "../../actions/search.ts";
 import { begunFilter, splitFilters, withFilter } from "../../core/search.ts";
 import type { Channel } from "../../core/types.ts";

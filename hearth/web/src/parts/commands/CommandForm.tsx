@@ -1,6 +1,6 @@
 // The fields of a command, in place of the composer.
 import { createEffect, createMemo, createSignal, For, type JSX, on, onCleanup, onMount, Show, untrack } from "solid-js";
-import { findMembers } from "../../actions/guilds.ts";
+import { findMembers } from "../../actions/members.ts";
 import { type Entry, labelOf, type Option } from "../../core/commands.ts";
 import { collect, type Fields, type Filled, isClosed, isProblem, type Problem, read, spread } from "../../core/commandValues.ts";
 import type { Channel } from "../../core/types.ts";

@@ -1,6 +1,6 @@
 // A select of any kind: a button with the chosen values, and the list that it opens.
 import { createEffect, createMemo, createSignal, createUniqueId, For, type JSX, on, onCleanup, onMount, Show } from "solid-js";
-import { findMembers } from "../../actions/guilds.ts";
+import { findMembers } from "../../actions/members.ts";
 import { meetMembers } from "../../actions/messages.ts";
 import type { Select } from "../../core/components.ts";
 import type { Id } from "../../core/types.ts";
