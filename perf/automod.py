@@ -4,17 +4,21 @@ from __future__ import annotations
 
 import json
 import random
+from contextlib import ExitStack, closing
 from http.client import HTTPConnection
+from statistics import mean
 from typing import Any
 
 import harness
 import peers
 import seed
 from harness import Failed, median, say, spread
-from rows import Figure, Scale, Values, row, world
+from rows import Figure, Scale, Values, row
 
 MOST_US = 100
 CHARACTERS = 700
+POSTS = 50
+"""Posts of one turn. With short turns, both servers meet the same speed of the machine."""
 
 PATTERNS = [
     r"\bfree\s+(nitro|robux|gift)s?\b",
@@ -48,8 +52,8 @@ def _call(connection: HTTPConnection, token: str, method: str, path: str, body: 
 
 @row("automod")
 def automod(scale: Scale) -> list[Figure]:
-    """Let a member post in turns with and without a rule that blocks none of the posts."""
-    made, rng = world(1), random.Random(18)
+    """Post in turns to two servers. One has a rule that blocks none of the posts."""
+    rng = random.Random(18)
     keywords = _words(rng, 1000, 5)
     vocabulary = [w for w in _words(rng, 5000, 2) if not any(each in w for each in keywords)]
     # Half of the keywords have wildcards.
@@ -65,31 +69,36 @@ def automod(scale: Scale) -> list[Figure]:
             "regex_patterns": PATTERNS,
         },
     }
-    member, rules = (
-        made.tokens.read_text().split()[0],
-        f"/guilds/{made.guild}/auto-moderation/rules",
-    )
-    posts = scale.of(400, 100)
     cpu_us: dict[str, Values] = {"without": [], "with": []}
-    with peers.hearth(made.data) as server:
-        connection = HTTPConnection(server.host, server.port)
+    worlds = {kind: seed.make(harness.BUILD / f"automod-{kind}" / "data", 1) for kind in cpu_us}
+    with ExitStack() as stack:
+        servers = {kind: stack.enter_context(peers.hearth(worlds[kind].data)) for kind in worlds}
+        lines = {
+            kind: stack.enter_context(closing(HTTPConnection(server.host, server.port)))
+            for kind, server in servers.items()
+        }
+        rules = f"/guilds/{worlds['with'].guild}/auto-moderation/rules"
+        _call(lines["with"], worlds["with"].owner_token, "POST", rules, rule)
 
-        def post(count: int) -> None:
-            for _ in range(count):
+        def turn(kind: str) -> float:
+            """Post new texts, and return the server's microseconds for each."""
+            made, began_ns = worlds[kind], servers[kind].cpu_ns()
+            member, path = (
+                made.tokens.read_text().split()[0],
+                f"/channels/{made.channels[0]}/messages",
+            )
+            for _ in range(POSTS):
                 text = " ".join(rng.choices(vocabulary, k=CHARACTERS // 3))[:CHARACTERS]
-                path = f"/channels/{made.channels[0]}/messages"
-                _call(connection, member, "POST", path, {"content": text.capitalize()})
+                _call(lines[kind], member, "POST", path, {"content": text.capitalize()})
+            return (servers[kind].cpu_ns() - began_ns) / 1000 / POSTS
 
-        for i, order in enumerate(harness.rounds(scale.of(scale.rounds * 3, 2), list(cpu_us))):
-            for kind in order:
-                saved = kind == "with" and _call(connection, made.owner_token, "POST", rules, rule)
-                post(posts // 2)
-                began_ns = server.cpu_ns()
-                post(posts)
-                cpu_us[kind].append((server.cpu_ns() - began_ns) / 1000 / posts)
-                if saved:
-                    _call(connection, made.owner_token, "DELETE", f"{rules}/{saved['id']}", {})
-            say(f"  round {i + 1}: " + ", ".join(f"{k} {v[-1]:.0f} µs" for k, v in cpu_us.items()))
-        connection.close()
+        for i in range(scale.rounds + 1):
+            turns: dict[str, Values] = {kind: [] for kind in cpu_us}
+            for order in harness.rounds(scale.of(20, 2), list(cpu_us)):
+                for kind in order:
+                    turns[kind].append(turn(kind))
+            say(f"  round {i}: " + ", ".join(f"{k} {mean(v):.0f} µs" for k, v in turns.items()))
+            for kind in turns if i else ():  # Round 0 only warms up.
+                cpu_us[kind].append(mean(turns[kind]))
     added = [a - b for a, b in zip(cpu_us["with"], cpu_us["without"], strict=True)]
     return [Figure("automod", spread(added, 0), f"≤ {MOST_US}", median(added) <= MOST_US, cpu_us)]
