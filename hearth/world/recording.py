@@ -16,7 +16,14 @@ from hearth.core.models.channels import Channel
 from hearth.core.models.guilds import Guild, Snapshot
 from hearth.core.models.members import Member
 from hearth.core.models.roles import Role
-from hearth.core.models.undo import DeletedChannel, KeptBlob, KeptMember, ModeratorAction
+from hearth.core.models.undo import (
+    DeletedChannel,
+    Effect,
+    KeptBlob,
+    KeptMember,
+    MembersRemoved,
+    ModeratorAction,
+)
 from hearth.world.world import World
 
 AGAINST_ONE = frozenset({20, 22, 23, 24, 25})
@@ -57,7 +64,7 @@ async def record_commit(
 
 async def record(world: World, action: ModeratorAction, pairs: Sequence[Pair]) -> list[Noun]:
     """Return an action with the effects of `pairs`, and what is kept for it; or nothing."""
-    effects = effects_of(pairs)
+    effects = tuple([await _with_threads(world, action, each) for each in effects_of(pairs)])
     if not effects:
         return []
     rows: list[Noun] = [replace(action, effects=effects)]
@@ -84,6 +91,14 @@ async def record(world: World, action: ModeratorAction, pairs: Sequence[Pair]) -
         KeptBlob(action_id=action.id, name=a.path, blob=a.blob, user_id=a.user_id, asset=a)
         for a in assets
     ]
+
+
+async def _with_threads(world: World, action: ModeratorAction, effect: Effect) -> Effect:
+    """Add the threads that removed members lose. The snapshot lacks the archived ones."""
+    if not isinstance(effect, MembersRemoved):
+        return effect
+    joined = await world.directory.threads_joined_by(action.guild_id, effect.user_ids)
+    return replace(effect, threads=tuple(joined))
 
 
 def icon_path(role_id: int) -> str:

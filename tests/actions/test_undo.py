@@ -7,6 +7,7 @@ from contextlib import suppress
 import pytest
 
 from hearth.actions.moderation import undo as undo_module
+from hearth.actions.people.visits import write_visits
 from hearth.core.errors import INVALID_FORM, MISSING_PERMISSIONS, UNKNOWN_ACTION, Refused
 from hearth.core.models.members import Hold
 from hearth.core.permissions import P
@@ -15,6 +16,7 @@ from tests.actions.house import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, House
 from tests.actions.newcomers import in_guild
 from tests.actions.test_automod import NAMES, rule
 from tests.actions.test_welcome import RULES
+from tests.actions.threads import PRIVATE, member_ids, put_away, start
 from tests.actions.undoing import (
     HERE,
     MODERATING,
@@ -339,6 +341,24 @@ async def test_pruned_members_return(house: House) -> None:
     assert await state(house) == before
     (entry,) = await house.owner.directory.audit_entries(GUILD, 10, action_type=24)
     assert (entry.target_id, b"restored_members" in (entry.changes or b"")) == (None, True)
+
+
+@pytest.mark.parametrize("name", ["ban_user_from_guild", "prune_guild"])
+async def test_people_return_into_their_threads(house: House, name: str) -> None:
+    await mods_may(house, MODERATING | P.MANAGE_GUILD | P.MANAGE_THREADS)
+    ids = active, archived, deleted = [await start(house, BOB, PRIVATE) for _ in "123"]
+    await put_away(house, archived)
+    await write_visits(house.owner)
+    house.clock.seconds += 3 * 24 * 3600
+    await in_guild(house, name, CAT, {"days": 1}, user_id=BOB)
+    await house.call("delete_channel", ANN, channel_id=deleted)
+    assert await member_ids(house, active) == []
+    house.told()
+    await undo(house)
+    assert house.told().count("THREAD_MEMBERS_UPDATE") == 1
+    await undo(house, user_id=str(ANN))
+    assert [await member_ids(house, id) for id in ids] == [[BOB]] * 3
+    await state(house)
 
 
 async def test_people_return_under_the_present_rules(house: House) -> None:

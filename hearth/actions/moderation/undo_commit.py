@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from hearth.actions.guilds import channels, members, roles
 from hearth.actions.messages.automod import profile_catch, with_hold
+from hearth.actions.messages.in_threads import MOST_MEMBERS, can_join, memberships
 from hearth.actions.moderation.draft import Draft
 from hearth.actions.moderation.step import Step
 from hearth.actions.threads.changes import mark_message, thread_audit
@@ -28,7 +29,7 @@ from hearth.core.events.guilds import (
     GuildRoleUpdate,
     GuildUpdate,
 )
-from hearth.core.events.threads import ThreadCreate
+from hearth.core.events.threads import ThreadCreate, ThreadMembersUpdate
 from hearth.core.events.voice import VoiceStateUpdate
 from hearth.core.ids import MAX_ID
 from hearth.core.models.audit import AuditAction as A
@@ -37,7 +38,7 @@ from hearth.core.models.channels import Channel
 from hearth.core.models.members import Hold, Member
 from hearth.core.models.roles import Role
 from hearth.core.models.threads import Thread, ThreadFilter, ThreadMember
-from hearth.core.models.undo import DeletedChannel, ModeratorAction
+from hearth.core.models.undo import DeletedChannel, MembersRemoved, ModeratorAction
 from hearth.core.models.webhooks import in_channel
 from hearth.core.models.welcome import GATE
 from hearth.core.patch import Change
@@ -62,6 +63,8 @@ class UndoCommit(Struct):
     beside: list[Noun] = []
     audit: list[Audit] = []
     tell: list[Event] = []
+    joined: dict[int, set[int]] = {}
+    """The people who return, by the threads that they had joined."""
 
     async def add(self, step: Step) -> None:
         """Add the open step. The undo itself is recorded as an action of the caller."""
@@ -76,6 +79,11 @@ class UndoCommit(Struct):
             undoes=action.id,
         )
         self.beside += await record(here.world, inverse, pairs)
+        back = {now.user_id for was, now in pairs if was is None and isinstance(now, Member)}
+        for effect in action.effects:
+            for thread_id, user_id in effect.threads if isinstance(effect, MembersRemoved) else ():
+                if user_id in back:
+                    self.joined.setdefault(thread_id, set()).add(user_id)
         if step.finished:
             self.beside.append(replace(action, undone=True))
         if action.action_type != A.MEMBER_PRUNE:
@@ -120,6 +128,24 @@ class UndoCommit(Struct):
         for each in threads:
             with suppress(Refused):  # The disk is full. The thread works without the flag.
                 await mark_message(here, each.parent_id or 0, each.id, has_thread=True)
+        with suppress(Refused):  # The disk is full. People can join or be added again.
+            await self._rejoin_threads()
+
+    async def _rejoin_threads(self) -> None:
+        """Put people back into their threads, after the commit that made them members."""
+        here, snapshot = self.here, self.here.home.snapshot
+        if not self.joined or snapshot is None:
+            return
+        save: list[Noun] = []
+        tell: list[Event] = []
+        for thread in await here.world.directory.threads(here.guild.id, self.joined, deleted=True):
+            id, room = thread.channel.id, MOST_MEMBERS - len(thread.members)
+            user_ids = sorted(each for each in self.joined[id] if each in snapshot.members)[:room]
+            save += memberships(here, id, user_ids)
+            if id in snapshot.threads and (added := can_join(snapshot, thread.channel, user_ids)):
+                tell.append(ThreadMembersUpdate(id, added=tuple(added)))
+        if save:
+            await here.commit(save=save, tell=tell)
 
     def _roles(self) -> None:
         for was, now in self.draft.roles.changed():

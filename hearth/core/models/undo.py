@@ -69,10 +69,12 @@ class RoleDeleted(Struct, frozen=True, tag="role_deleted"):
     role: Role
 
 
-class MembersRemoved(Struct, frozen=True, tag="removed"):
+class MembersRemoved(Struct, frozen=True, tag="removed", omit_defaults=True):
     """Members who were kicked, banned or pruned. Each person has a `KeptMember`."""
 
     user_ids: tuple[int, ...]
+    threads: tuple[tuple[int, int], ...] = ()
+    """The threads that they had joined, as pairs of a thread's and a user's ID."""
 
 
 class BanChanged(Struct, frozen=True, tag="ban"):

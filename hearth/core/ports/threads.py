@@ -49,6 +49,12 @@ class Threads(Protocol):
         """Return a user's memberships in active and archived threads, by thread ID."""
         ...
 
+    async def threads_joined_by(
+        self, guild_id: int, user_ids: Iterable[int]
+    ) -> list[tuple[int, int]]:
+        """Return the memberships of these members, as pairs of a thread's and a user's ID."""
+        ...
+
     async def guilds_with_idle_threads(self, wall_ms: int) -> list[int]:
         """Return the guilds with active threads that are due to be archived, ascending."""
         ...

@@ -143,6 +143,19 @@ class ThreadQueries(Queries):
     async def thread_memberships(self, user_id: int) -> list[ThreadMember]:
         return await self._many(THREAD_MEMBERS, "WHERE user_id = ? ORDER BY thread_id", user_id)
 
+    async def threads_joined_by(
+        self, guild_id: int, user_ids: Iterable[int]
+    ) -> list[tuple[int, int]]:
+        wanted = list(user_ids)
+
+        def read(connection: Connection) -> list[tuple[int, int]]:
+            condition, ids = connection.among("user_id", wanted)
+            rest = f"WHERE {condition} AND guild_id = ? ORDER BY user_id, thread_id"
+            found = THREAD_MEMBERS.many(connection, rest, (ids, guild_id))
+            return [(each.thread_id, each.user_id) for each in found]
+
+        return await self._database.read(read)
+
     async def guilds_with_idle_threads(self, wall_ms: int) -> list[int]:
         limit = "CAST(? AS BIGINT) - auto_archive_duration * 60000"
         source = (
