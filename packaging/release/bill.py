@@ -15,6 +15,8 @@ from release.base import PACKAGES, ROOT, Build, Failure, run, sha256
 
 _WEB = ROOT / "hearth" / "web"
 _LICENCE_FILE = re.compile(r"licen[cs]e|copying|notice", re.IGNORECASE)
+_NOTICES = Path(__file__).with_name("notices")
+"""Licences of code that a wheel has compiled in and does not name, by the wheel's name."""
 _SHARED_NOTICE = {
     "libpython3.11-stdlib": "libpython3.11-minimal",
     "libgcc-s1": "gcc-12-base",
@@ -136,6 +138,8 @@ def _python_parts(build: Build) -> Iterator[Part]:
             text = f"By {authors}. Licence: {expression or stated}. Its text is in other sections."
         if inside:
             text += "\n\nThe package brings these libraries: " + ", ".join(x.name for x in inside)
+        if (notice := _NOTICES / f"{name}.txt").exists():
+            text += "\n\n" + notice.read_text()
         yield Part(component, f"{name} {version}", text)
 
 

@@ -52,6 +52,7 @@ def test_the_bill_and_the_licences_name_the_bundled_software(release: Release, t
     licences = release.file(".licenses.txt").read_text()
     assert [name for name in names if name not in licences] == []
     assert "GNU LESSER GENERAL PUBLIC LICENSE" in licences
+    assert "The Abseil Authors" in licences
 
 
 def test_the_locks_of_a_release_follow_the_others() -> None:
