@@ -331,3 +331,13 @@ async def test_the_cap_outlasts_the_account_and_only_administrators_lift_it(hous
     house.told()
     assert await readable(house) == {TEXT, HIDDEN}
     await house.refused(USERS_ONLY, "update_guild_bots", APP, {"capped": True}, **HERE)
+
+
+async def test_a_capped_bot_counts_no_private_threads_beyond_the_cap(house: House) -> None:
+    await capped_administrator(house)
+    for members in ([APP], [APP], [APP, CAT]):
+        made = await house.call("create_thread", ANN, {"name": "t", "type": 12}, channel_id=TEXT)
+        for user_id in members:
+            await house.call("add_thread_member", ANN, channel_id=int(made["id"]), user_id=user_id)
+    found = await house.call("thread_search", APP, query={"limit": "1"}, channel_id=TEXT)
+    assert (len(found["threads"]), found["total_results"], found["has_more"]) == (1, 1, False)

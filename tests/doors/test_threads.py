@@ -28,3 +28,18 @@ async def test_ready_has_joined_threads_and_opcode_14_brings_the_others(den: Den
     form.add_field("files[0]", b"eggs", filename="a.txt")
     assert (await den.bob.call("POST", f"/channels/{ids[0]}/messages", data=form)).status == 200
     assert (await gateway.event("THREAD_MEMBER_UPDATE"))["id"] == ids[0]
+
+
+async def test_private_threads_come_and_go_with_manage_threads(den: Den) -> None:
+    bot, guild = den.bot(), f"/guilds/{den.guild}"
+    made = await den.ann.post(f"/channels/{den.channel}/threads", {"name": "t", "type": 12})
+    role = (await den.ann.post(f"{guild}/roles", {"permissions": str(1 << 34)})).body["id"]
+    robot, person = await bot.connect(), await den.bob.connect()
+    for who in (bot, den.bob):
+        await den.ann.call("PUT", f"{guild}/members/{who.id}/roles/{role}")
+    synced = await robot.event("THREAD_LIST_SYNC")
+    assert [each["id"] for each in synced["threads"]] == [made.body["id"]]
+    await den.ann.call("PATCH", f"{guild}/roles/{role}", json={"permissions": "0"})
+    synced = await robot.event("THREAD_LIST_SYNC")
+    assert (synced["threads"], synced["channel_ids"]) == ([], [str(den.channel)])
+    assert (await person.event("THREAD_DELETE"))["id"] == made.body["id"]

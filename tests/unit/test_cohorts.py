@@ -54,7 +54,7 @@ def guild() -> Snapshot:
 
 def room(snapshot: Snapshot) -> GuildSessions:
     """Return an empty room for a guild."""
-    return GuildSessions(GUILD, tables(snapshot), snapshot.channels)
+    return GuildSessions(GUILD, tables(snapshot), snapshot)
 
 
 def session(user_id: int) -> Session:

@@ -65,6 +65,7 @@ async def list_my_private_archived_threads(here: InChannel, query: JoinedQuery) 
         parent_id=_parent_id(here),
         private=True,
         member_id=here.who.user_id,
+        sponsor_id=_limiting_sponsor(here),
         archived=True,
         before=query.before,
         sort_by="id",
@@ -88,6 +89,7 @@ async def thread_search(here: InChannel, query: ThreadSearchQuery) -> FoundPosts
     wanted = ThreadFilter(
         parent_id=_parent_id(here),
         member_id=None if sees_all else here.who.user_id,
+        sponsor_id=_limiting_sponsor(here),
         archived=query.archived,
         before=query.max_id,
         after=query.min_id,
@@ -108,6 +110,14 @@ async def thread_search(here: InChannel, query: ThreadSearchQuery) -> FoundPosts
     if in_forum:
         found.first_messages = await first_messages(here, [int(each.id) for each in page.threads])
     return found
+
+
+def _limiting_sponsor(here: InChannel) -> int | None:
+    """Return the sponsor of a capped bot, unless they see all private threads of the channel."""
+    snapshot = here.snapshot
+    sponsor_id = snapshot.sponsors().get(here.who.user_id)
+    sponsor = snapshot.members.get(sponsor_id or 0)
+    return None if sponsor and moderates(snapshot, sponsor, here.channel) else sponsor_id
 
 
 def _parent_id(here: InChannel) -> int:

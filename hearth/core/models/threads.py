@@ -262,13 +262,15 @@ class ThreadSearchQuery(Struct, kw_only=True):
 class ThreadFilter(Struct, frozen=True, kw_only=True):
     """The threads of one channel that a list or a search asks the directory for.
 
-    With a `member_id`, private threads count only if this user has joined them. `before` and
-    `after` limit the IDs, and `archived_before_ms` the time of archiving.
+    With a `member_id`, private threads count only if this user has joined them, and likewise with
+    a `sponsor_id`. `before` and `after` limit the IDs, and `archived_before_ms` the time of
+    archiving.
     """
 
     parent_id: int
     private: bool | None = None
     member_id: int | None = None
+    sponsor_id: int | None = None
     archived: bool | None = None
     archived_before_ms: int | None = None
     before: int | None = None

@@ -7,7 +7,6 @@ of their own, have cohorts of their own. There is no input or output here.
 from collections.abc import Hashable, Iterable, Iterator
 
 from hearth.core.events.base import Event
-from hearth.core.models.channels import Channel
 from hearth.core.models.guilds import Snapshot
 from hearth.core.visibility import Views, changes, cohort_key
 from hearth.net.gateway.session import Cohort, Session
@@ -16,13 +15,13 @@ from hearth.net.gateway.session import Cohort, Session
 class GuildSessions:
     """The sessions of one guild in this process, by cohort."""
 
-    __slots__ = ("_by_channel", "_by_messages", "channels", "cohorts", "guild_id", "views")
+    __slots__ = ("_by_channel", "_by_messages", "cohorts", "guild_id", "known", "views")
 
-    def __init__(self, guild_id: int, views: Views, channels: dict[int, Channel]) -> None:
+    def __init__(self, guild_id: int, views: Views, known: Snapshot) -> None:
         self.guild_id = guild_id
         self.views = views
-        self.channels = channels
-        """The channels as the sessions know them."""
+        self.known = known
+        """The guild with its channels and roles as the sessions know them."""
         self.cohorts: dict[Hashable, Cohort] = {}
         self._by_channel: dict[int, list[Cohort]] = {}
         self._by_messages: dict[int, list[Cohort]] = {}

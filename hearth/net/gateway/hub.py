@@ -33,6 +33,7 @@ from hearth.net.gateway.copies import PrivateCopies
 from hearth.net.gateway.pump import Pump
 from hearth.net.gateway.session import Session
 from hearth.net.gateway.subscriptions import Subscriptions
+from hearth.net.gateway.threads import moderation_turns
 from hearth.net.gateway.voices import Voices, voices_in
 from hearth.world.gate import call
 from hearth.world.home import Home
@@ -113,7 +114,7 @@ class Hub:
         assert home.views is not None
         guild = self.guilds.get(home.key)
         if guild is None:
-            guild = GuildSessions(home.key, home.views, home.snapshot.channels)
+            guild = GuildSessions(home.key, home.views, home.snapshot)
             self.guilds[home.key] = guild
         guild.join(session, home.snapshot)
 
@@ -236,7 +237,7 @@ class Hub:
                 self._suspend(noun.bot_id, home)
         assert home.views is not None
         # A session that loses a channel sees the channel's old settings, never the new ones.
-        known, guild.channels = guild.channels, snapshot.channels
+        known, guild.known = guild.known, snapshot
         movers = [
             session
             for noun in commit.save
@@ -246,8 +247,10 @@ class Hub:
         anybody = commit.moves_sight
         if not movers and not anybody:
             return
+        concerned = guild.sessions() if anybody else movers
+        turns = moderation_turns(known, snapshot, home.views, concerned)
         for sessions, gained, lost in guild.regroup(home.views, snapshot, movers, anybody=anybody):
-            gone = lost_order([known[channel_id] for channel_id in lost])
+            gone = lost_order([known.channels[channel_id] for channel_id in lost])
             come = gained_order([snapshot.channels[channel_id] for channel_id in gained])
             events: list[Event] = [ChannelDelete(channel) for channel in gone]
             events += [ChannelCreate(channel) for channel in come]
@@ -260,6 +263,8 @@ class Hub:
             self.audience.send_all(sessions, planned, home)
             if snapshot.voice_states:
                 self.audience.send_all(sessions, voices_in(snapshot, gained, gone=False), home)
+        for session, gained, lost in turns:
+            self.audience.threads.turn(session, home, gained, lost)
 
     def _suspend(self, bot_id: int, home: Home) -> None:
         """Take a guild from a stranded bot as in an outage, so that the bot keeps its data."""

@@ -4,12 +4,13 @@ A public thread has the audience of its channel. A private one has its members a
 its channel. Threads are no part of `Views`, so that they neither split nor regroup cohorts.
 """
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from copy import copy
 from functools import lru_cache
 
 import msgspec
 from msgspec import Raw
+from msgspec.structs import replace
 
 from hearth.core.events.base import Event, Intent
 from hearth.core.events.threads import (
@@ -26,6 +27,7 @@ from hearth.core.models.channels import Channel, ChannelType
 from hearth.core.models.guilds import Snapshot
 from hearth.core.models.threads import Thread, ThreadCount, ThreadObject, thread_object
 from hearth.core.thread_access import moderates, sees, visible_threads
+from hearth.core.visibility import Views, cohort_key
 from hearth.net.gateway.codec import Payload
 from hearth.net.gateway.cohorts import GuildSessions
 from hearth.net.gateway.session import Cohort, Session
@@ -55,6 +57,38 @@ def first_threads(session: Session, home: Home) -> list[ThreadObject | Raw]:
 def _thread_json(thread: Thread) -> Raw:
     """Return a thread as cached JSON. Its newest message can be a second behind."""
     return Raw(_encode(thread_object(thread)))
+
+
+def moderation_turns(
+    before: Snapshot, after: Snapshot, views: Views, sessions: Iterable[Session]
+) -> list[tuple[Session, list[int], list[int]]]:
+    """Return (session, channel IDs gained, channel IDs lost) for the sight of all private threads.
+
+    Only channels count that have such threads and stay visible. Call this before regrouping,
+    because members change in place, and only the cohorts still know the former roles.
+    """
+    private = (each.channel for each in after.threads.values())
+    ids = {each.parent_id or 0 for each in private if each.type == ChannelType.PRIVATE_THREAD}
+    ids = sorted(i for i in ids if i in before.channels and i in after.channels)
+    known: dict[Hashable, tuple[list[int], list[int]]] = {}
+    found: list[tuple[Session, list[int], list[int]]] = []
+    for session in sessions if ids else ():
+        cohort, member = session.cohort(views.guild_id), after.members.get(session.user_id)
+        if cohort is None or member is None:
+            continue
+        key = cohort, cohort_key(views, after.the_guild, member)
+        if key not in known:
+            gained, lost = known[key] = [], []
+            former = replace(member, roles=cohort.roles)
+            for i in ids:
+                old, new = before.channels[i], after.channels[i]
+                now = moderates(after, member, new)
+                turned = now != moderates(before, former, old)
+                if turned and sees(before, former, old) and sees(after, member, new):
+                    (gained if now else lost).append(i)
+        if any(known[key]):
+            found.append((session, *known[key]))
+    return found
 
 
 class ThreadAudience:
@@ -173,6 +207,22 @@ class ThreadAudience:
             own = visible_threads(snapshot, member, own)
             if own or parent_ids is None:
                 self._send([session], ThreadListSync(session.user_id, own, parent_ids), home)
+
+    def turn(self, session: Session, home: Home, gained: list[int], lost: list[int]) -> None:
+        """Tell a session that it now sees all private threads of channels, or no longer does.
+
+        A bot gets the channels' threads anew. A person's client only forgets the hidden ones.
+        """
+        snapshot, me, parent_ids = home.snapshot, session.user_id, gained + lost
+        assert snapshot is not None
+        threads = [t for t in snapshot.threads.values() if t.channel.parent_id in parent_ids]
+        seen = visible_threads(snapshot, snapshot.members[me], threads)
+        if not session.wants_all:
+            self._send([session], ThreadListSync(me, seen, parent_ids), home)
+            return
+        still = {each.channel.id for each in seen}
+        for channel in (each.channel for each in threads if each.channel.id not in still):
+            self._send([session], ThreadDelete(channel.id, channel), home)
 
     def _send(self, sessions: Iterable[Session], event: Event, home: Home, intent: int = 0) -> None:
         """Tell those of `sessions` that have the event's intent, or else the given one."""

@@ -51,6 +51,7 @@ def _where(wanted: ThreadFilter) -> tuple[str, list[Value]]:
     given: list[tuple[str, Value]] = [
         ("parent_id = ?", wanted.parent_id),
         (f"(type <> 12 OR {_JOINED})", wanted.member_id),
+        (f"(type <> 12 OR {_JOINED})", wanted.sponsor_id),
         ("archived = ?", None if wanted.archived is None else int(wanted.archived)),
         ("archive_changed_ms < ?", wanted.archived_before_ms),
         ("id < ?", wanted.before),
