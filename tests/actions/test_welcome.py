@@ -12,6 +12,7 @@ from hearth.core.errors import (
     UNKNOWN_JOIN_REQUEST,
 )
 from hearth.core.permissions import P
+from hearth.core.wire import timestamp
 from tests.actions.house import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, House
 from tests.actions.newcomers import DAN, EVE, accounts, faults, in_guild, invite, let_mods, member
 from tests.conformance.facts import reply_faults
@@ -108,6 +109,19 @@ async def test_an_applicant_is_no_member_until_approved(house: House) -> None:
     await in_guild(house, "delete_guild_member", user_id=DAN)
     house.told()
     await house.refused(UNKNOWN_GUILD, "get_member_verification", DAN, guild_id=GUILD)
+
+
+async def test_revoking_an_invite_takes_its_roles_from_those_who_wait(house: House) -> None:
+    guest = await role(house)
+    revoked = await gate(house, WHY, role_ids=[guest])
+    await house.call("accept_invite", DAN, code=revoked)
+    await house.call("accept_invite", EVE, code=await invite(house, role_ids=[guest]))
+    await house.call("invite_revoke", ANN, code=revoked)
+    for who, roles in ((DAN, []), (EVE, [guest])):
+        id = int((await in_guild(house, "submit_join_request", who, answers("a")))["id"])
+        verdict = {"action": "APPROVED"}
+        await in_guild(house, "action_guild_join_request", ANN, verdict, request_id=id)
+        assert (await member(house, who))["roles"] == roles
 
 
 async def test_a_rejection_lasts_a_day_and_a_ban_stops_an_approval(house: House) -> None:
@@ -207,3 +221,13 @@ async def test_the_welcome_screen_and_the_guide_name_only_visible_channels(house
     assert len(guide["new_member_actions"]) == len(guide["resource_channels"]) == 1
     features = (await in_guild(house, "get_guild"))["features"]
     assert features == ["GUILD_SERVER_GUIDE", "WELCOME_SCREEN_ENABLED"]
+
+
+async def test_a_timeout_outlasts_leaving_until_it_is_lifted(house: House) -> None:
+    code, key = await invite(house), "communication_disabled_until"
+    for until in (timestamp(house.owner.wall_ms() + 3_600_000), None):
+        await in_guild(house, "update_guild_member", ANN, {key: until}, user_id=BOB)
+        await in_guild(house, "update_guild_member", ANN, {"nick": "New"}, user_id=BOB)
+        await in_guild(house, "leave_guild", BOB)
+        await house.call("accept_invite", BOB, code=code)
+        assert (await member(house, BOB))[key] == until

@@ -41,7 +41,7 @@ from hearth.core.models.invites import (
 )
 from hearth.core.models.members import Hold, Member
 from hearth.core.models.users import user_json
-from hearth.core.models.welcome import VanityAddress
+from hearth.core.models.welcome import JoinRequest, VanityAddress
 from hearth.core.operations import Principal, operation
 from hearth.core.outsiders import open_to_all
 from hearth.core.patch import Change
@@ -309,8 +309,12 @@ async def invite_revoke(here: ByInvite, code: str) -> InviteObject:
         if missing := (P.MANAGE_CHANNELS | P.VIEW_CHANNEL) & ~there:
             raise lacking(missing)
     shown = await _object(here.world, invite, here.snapshot)
+    waiting: list[JoinRequest] = []
+    if invite.role_ids:
+        waiting = await here.world.directory.join_requests_by_invite(invite.guild_id, invite.code)
     await here.commit(
         delete=[invite],
+        beside=[replace(each, role_ids=()) for each in waiting],
         audit=[Audit(AuditAction.INVITE_DELETE, None, _changes(invite, None))],
         tell=[InviteDelete(invite)],
     )

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from contextlib import suppress
 
-from msgspec import Struct
+from msgspec import Struct, json
 from msgspec.structs import replace
 
 from hearth.actions.guilds.raid_alarm import count_join, is_alarmed, waiting_in
@@ -12,16 +12,24 @@ from hearth.core.commits import Noun
 from hearth.core.errors import BANNED, INVITES_PAUSED, MAX_GUILDS, MAX_MEMBERS, Refused
 from hearth.core.events.guilds import GuildMemberAdd
 from hearth.core.events.messages import MessageCreate
+from hearth.core.ids import created_ms
 from hearth.core.models.channels import TEXT_CHANNELS
 from hearth.core.models.desk import Arrival
 from hearth.core.models.guilds import Snapshot
-from hearth.core.models.members import BYPASSES_VERIFICATION, STARTED_ONBOARDING, Hold, Member
+from hearth.core.models.members import (
+    BYPASSES_VERIFICATION,
+    MAX_TIMEOUT_MS,
+    STARTED_ONBOARDING,
+    Hold,
+    Member,
+)
 from hearth.core.models.messages import Message, MessageType
 from hearth.core.models.raids import MOST_WAITING
 from hearth.core.models.welcome import APPROVAL, APPROVED, GATE, ONBOARDING, JoinRequest
 from hearth.core.permissions import P, outranks, resolve
 from hearth.core.ports.message_log import Entry, Kind
 from hearth.core.record import encode
+from hearth.core.wire import parse_timestamp
 from hearth.world.scopes import Audit, InGuild
 
 MOST_MEMBERS = 500_000
@@ -77,6 +85,7 @@ async def join(here: InGuild, user_id: int, way: Way) -> Member | None:
         holds |= Hold.RULES
     flags = member.flags | (STARTED_ONBOARDING if ONBOARDING in features else 0)
     member = replace(member, holds=member.holds | holds, flags=flags)
+    member = replace(member, communication_disabled_until_ms=await _running_timeout(here, user_id))
     await world.load_users([user_id])
     here.tell((), save=[world.user(user_id)])
     member = await screen_profile(here, member)
@@ -131,6 +140,23 @@ async def _start_request(here: InGuild, user_id: int, way: Way) -> None:
             role_ids=way.role_ids,
         )
         await here.commit(beside=[request, *way.beside], delete=way.delete)
+
+
+async def _running_timeout(here: InGuild, user_id: int) -> int | None:
+    """Return the end of a timeout from an earlier stay. The audit log has each change of one."""
+    now, before = here.world.wall_ms(), None
+    while page := await here.world.directory.audit_entries(
+        here.guild.id, 200, before=before, target_id=user_id
+    ):
+        for entry in page:
+            if created_ms(entry.id) < now - MAX_TIMEOUT_MS:
+                return None
+            for change in json.decode(entry.changes or b"[]"):
+                if change["key"] == "communication_disabled_until":
+                    until_ms = parse_timestamp(change.get("new_value") or "") or 0
+                    return until_ms if until_ms > now else None
+        before = page[-1].id
+    return None
 
 
 def _givable(snapshot: Snapshot, way: Way, wall_ms: int) -> tuple[int, ...]:

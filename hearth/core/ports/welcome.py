@@ -40,6 +40,10 @@ class Welcomes(Protocol):
         """Return a guild's join requests in one state: newest first, with `after` oldest first."""
         ...
 
+    async def join_requests_by_invite(self, guild_id: int, code: str) -> list[JoinRequest]:
+        """Return the join requests that came by an invite and are not approved."""
+        ...
+
     async def count_join_requests(self, guild_id: int, status: str) -> int:
         """Return the number of a guild's join requests in one state."""
         ...

@@ -2,6 +2,7 @@
 
 from hearth.core.ids import MAX_ID
 from hearth.core.models.welcome import (
+    APPROVED,
     InviteTargets,
     JoinRequest,
     OnboardingAnswers,
@@ -50,6 +51,10 @@ class WelcomeQueries(Queries):
         below = MAX_ID if before is None else min(before, MAX_ID)
         above = min(after or 0, MAX_ID)
         return await self._many(JOIN_REQUESTS, rest, guild_id, status, above, below, limit)
+
+    async def join_requests_by_invite(self, guild_id: int, code: str) -> list[JoinRequest]:
+        rest = "WHERE guild_id = ? AND invite_code = ? AND status <> ?"
+        return await self._many(JOIN_REQUESTS, rest, guild_id, code, APPROVED)
 
     async def count_join_requests(self, guild_id: int, status: str) -> int:
         statement = "SELECT count(*) FROM join_requests WHERE guild_id = ? AND status = ?"
