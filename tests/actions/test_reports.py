@@ -1,6 +1,9 @@
 """Reports and appeals: context, sight, outcomes and the operator; in one World and in two."""
 
+import asyncio
 from typing import Any
+
+from msgspec.structs import replace
 
 from hearth.actions.moderation.appeals import AGAIN_MS
 from hearth.actions.moderation.reports import KEEP_MS, MOST_OPEN, trim_reports
@@ -146,3 +149,40 @@ async def test_the_operator_overrules_a_denial(house: House) -> None:
     wish = {"appeal": found["id"], "state": "accepted"}
     assert (await house.call("decide_appeal_as_operator", 0, wish))["moderator"] is None
     assert (await my_ban(house))["lifted"]
+
+
+async def test_the_reasons_of_bots_and_of_the_operator_stay_private(house: House) -> None:
+    house.principals[0] = OPERATOR
+    house.bots.add(ANN)
+    at: dict[str, Any] = {"guild_id": GUILD, "user_id": BOB}
+    for who in (ANN, 0):
+        await house.call("ban_user_from_guild", who, reason="Cat told us", **at)
+        assert (await my_ban(house))["reason"] is None
+        assert (await house.call("get_guild_ban", ANN, **at))["reason"] == "Cat told us"
+        await house.call("unban_user_from_guild", who, **at)
+
+
+async def test_a_reporter_learns_that_no_moderator_can_read_the_report(house: House) -> None:
+    async def has_reader(user_id: int) -> bool:
+        made = await house.call("report_member", BOB, SPAM, guild_id=GUILD, user_id=user_id)
+        return made["has_reader"]
+
+    assert (await has_reader(ANN), await has_reader(CAT)) == (False, True)
+    await moderate(house)
+    assert await has_reader(ANN)
+    assert len(await queue(house, CAT)) == 1
+
+
+async def test_reading_an_outcome_waits_for_a_decision_that_is_being_made(house: House) -> None:
+    at = await ban_and_appeal(house)
+    await house.call("decide_appeal", ANN, {"state": "denied"}, **at)
+    directory = house.owner.directory
+    async with (await house.owner.home(GUILD)).busy.turn:
+        reading = asyncio.create_task(house.call("ack_my_cases", BOB))
+        for _ in range(10):  # Without the lock, these reads give the task the time to write.
+            await directory.appeals_by(BOB)
+        (denied,) = await directory.appeals_by(BOB)
+        await house.owner.write([replace(denied, state="accepted")])
+    await reading
+    (after,) = await directory.appeals_by(BOB)
+    assert (denied.seen, after.state, after.seen) == (False, "accepted", True)

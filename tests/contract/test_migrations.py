@@ -73,6 +73,15 @@ def golden(request: pytest.FixtureRequest, tmp_path: Path) -> tuple[Path, list[A
     return tmp_path / "old.db", msgspec.json.decode(dump.with_suffix(".json").read_bytes())
 
 
+def kept(old: Any, now: Any) -> bool:
+    """Return whether a value is unchanged, apart from new fields in it or in nested records."""
+    if isinstance(old, dict) and isinstance(now, dict):
+        return all(key in now and kept(value, now[key]) for key, value in old.items())
+    if isinstance(old, list) and isinstance(now, list):
+        return len(old) == len(now) and all(map(kept, old, now))
+    return old == now
+
+
 async def test_a_golden_dump_can_be_opened(golden: tuple[Path, list[Any]], tmp_path: Path) -> None:
     file, held = golden
     directory = await SqlDirectory.open(file)
@@ -81,7 +90,7 @@ async def test_a_golden_dump_can_be_opened(golden: tuple[Path, list[Any]], tmp_p
     assert len(found) == len(held)
     for kind, fields in held:
         # Record types have gained fields since then, but lost none.
-        assert any(kind == name and fields.items() <= now.items() for name, now in found), fields
+        assert any(kind == name and kept(fields, now) for name, now in found), fields
     assert await directory.cursor("unread") == 9
     assert await directory.check() == []
     await directory.close()

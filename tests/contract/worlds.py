@@ -403,7 +403,7 @@ upload = PendingUpload(
     animated=True,
 )
 ASSETS = [ann_avatar, role_icon, dm_icon, emoji_asset, sticker_asset]
-ban = Ban(guild_id=GUILD, user_id=BOB, reason="spam", id=930)
+ban = Ban(guild_id=GUILD, user_id=BOB, reason="spam", id=930, reason_shown=True)
 invite = Invite(
     code="aB3",
     guild_id=GUILD,

@@ -291,3 +291,16 @@ async def test_access_to_private_messages_is_logged(den: Den) -> None:
         ("read_private_messages", dm),
         ("read_private_messages", dm),
     ]
+
+
+async def test_the_operator_lists_denies_and_accepts_an_appeal(den: Den) -> None:
+    data, guild = den.server.data, f"/guilds/{den.guild}"
+    await den.ann.call("PUT", f"{guild}/bans/{den.bob.id}", json={})
+    id = (await den.bob.post(f"{guild}/appeals", {"text": "So\n\x1b[2Jsorry"})).body["id"]
+    listed = shown(data, "appeal", "list", "--guild", den.guild)
+    assert f"open: {den.bob.name} in Den\n" in listed
+    assert "\x1b" not in listed
+    assert admin(data, "appeal", "deny", id, "--answer", "Not yet")["state"] == "denied"
+    assert "answer: Not yet" in shown(data, "appeal", "list", "--decided")
+    assert shown(data, "appeal", "accept", id) == f"{den.bob.name} can join Den again.\n"
+    assert refused(data, "appeal", "deny", id) == "This was already decided"

@@ -1150,6 +1150,7 @@ INTERNAL = {
     "end_temporary_stay",
     "is_connected",
     "sweep_banned",
+    "mark_cases_seen",
     "erase_actions",
     "erase_deletions",
     "finish_restoring",

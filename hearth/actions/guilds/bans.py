@@ -170,7 +170,13 @@ async def _add(here: InGuild, user_ids: list[int], sweeps: list[BanSweep], delet
     The audit entries name the period whose messages are deleted.
     """
     bans = [
-        Ban(guild_id=here.guild.id, user_id=i, reason=here.reason, id=here.world.make_id())
+        Ban(
+            guild_id=here.guild.id,
+            user_id=i,
+            reason=here.reason,
+            id=here.world.make_id(),
+            reason_shown=here.who.kind == "user",
+        )
         for i in user_ids
     ]
     # Other processes need the user for GUILD_BAN_ADD, even if the user was never a member.

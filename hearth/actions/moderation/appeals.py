@@ -1,6 +1,7 @@
 """Appeals against bans, and each person's view of their own bans and reports."""
 
 from collections.abc import Sequence
+from contextlib import suppress
 
 from msgspec.structs import replace
 
@@ -32,12 +33,14 @@ from hearth.core.models.reports import (
     MyBanObject,
     MyCasesObject,
     QueueQuery,
+    Report,
     case_fields,
 )
 from hearth.core.models.users import user_object
-from hearth.core.operations import operation
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.patch import Change
 from hearth.core.permissions import P
+from hearth.world.gate import call
 from hearth.world.scopes import AsPerson, Audit, InGuild
 from hearth.world.world import World
 
@@ -91,7 +94,7 @@ async def cases_of(world: World, user_id: int) -> MyCasesObject:
             MyBanObject(
                 guild_id=str(guild_id),
                 guild_name=names.get(guild_id, ""),
-                reason=ban.reason if ban is not None and ban.id else None,
+                reason=ban.reason if ban is not None and ban.reason_shown else None,
                 lifted=ban is None,
                 appeal=None if appeal is None else my_appeal_object(appeal),
                 can_appeal=ban is not None and _can_appeal(appeal, wall_ms),
@@ -104,11 +107,26 @@ async def cases_of(world: World, user_id: int) -> MyCasesObject:
 @operation("POST", "/users/@me/cases/ack", rate=Rate(20, per=10))
 async def ack_my_cases(here: AsPerson) -> None:
     """Mark the outcomes of the caller's reports and appeals as read."""
-    directory, me = here.world.directory, here.who.user_id
-    cases = [*await directory.reports_by(me), *await directory.appeals_by(me)]
-    if unseen := [replace(e, seen=True) for e in cases if e.state != OPEN and not e.seen]:
-        await here.world.write(unseen)
+    world, me = here.world, here.who.user_id
+    guild_ids = {each.guild_id for each in await _unseen(world, me)}
+    for guild_id in guild_ids:
+        with suppress(Refused):  # The guild was deleted meanwhile. Or the outcome stays unread.
+            at = {"guild_id": guild_id, "user_id": me}
+            await call(world, OPERATIONS["mark_cases_seen"], SYSTEM, at)
+    if guild_ids:
         here.tell([CasesUpdate(me)])
+
+
+@operation(commits=True)
+async def mark_cases_seen(here: InGuild, user_id: int) -> None:
+    """Mark a person's outcomes in one guild as read, under the lock that decisions take."""
+    unseen = await _unseen(here.world, user_id)
+    await here.world.write([replace(e, seen=True) for e in unseen if e.guild_id == here.guild.id])
+
+
+async def _unseen(world: World, user_id: int) -> list[Report | Appeal]:
+    cases = [*await world.directory.reports_by(user_id), *await world.directory.appeals_by(user_id)]
+    return [each for each in cases if each.state != OPEN and not each.seen]
 
 
 @operation("POST", "/guilds/{guild_id}/appeals", commits=True, rate=Rate(5, per=60))

@@ -1,6 +1,6 @@
 """Reports: members report messages and people, and moderators decide."""
 
-from msgspec.structs import replace
+from msgspec.structs import asdict, replace
 
 from hearth.actions.messages.reading import all_readable, load_named, message_of
 from hearth.core.automod.texts import written_in
@@ -10,9 +10,11 @@ from hearth.core.ids import MAX_ID
 from hearth.core.limits import Rate
 from hearth.core.models.audit import AuditAction
 from hearth.core.models.channels import ChannelType
+from hearth.core.models.members import Member
 from hearth.core.models.messages import WRITTEN, Message, author_of
 from hearth.core.models.reports import (
     OPEN,
+    FiledReportObject,
     MyReportObject,
     QueueQuery,
     Quote,
@@ -26,7 +28,7 @@ from hearth.core.models.reports import (
 from hearth.core.models.users import UserObject, user_object
 from hearth.core.operations import operation
 from hearth.core.patch import Change
-from hearth.core.permissions import P
+from hearth.core.permissions import P, has_message_access, resolve
 from hearth.world.scopes import Audit, InGuild, InMessages
 from hearth.world.world import World
 
@@ -52,7 +54,9 @@ _REPORTING = Rate(10, per=60)
     commits=True,
     rate=_REPORTING,
 )
-async def report_message(here: InMessages, message_id: int, body: ReportCreate) -> MyReportObject:
+async def report_message(
+    here: InMessages, message_id: int, body: ReportCreate
+) -> FiledReportObject:
     """Report a message to a guild's moderators, with the messages around it as they are now."""
     report = _new(here, body)
     message, log, channel = message_of(here, message_id), here.world.log, here.channel
@@ -77,7 +81,7 @@ async def report_message(here: InMessages, message_id: int, body: ReportCreate) 
 
 
 @operation("POST", "/guilds/{guild_id}/members/{user_id}/reports", commits=True, rate=_REPORTING)
-async def report_member(here: InGuild, user_id: int, body: ReportCreate) -> MyReportObject:
+async def report_member(here: InGuild, user_id: int, body: ReportCreate) -> FiledReportObject:
     """Report a member to a guild's moderators, with the profile as it is now."""
     report = _new(here, body)
     member, user = here.member_of(user_id), here.home.user(user_id)
@@ -115,7 +119,7 @@ def _quote(here: InGuild, message: Message) -> Quote:
     )
 
 
-async def _file(here: InGuild, report: Report) -> MyReportObject:
+async def _file(here: InGuild, report: Report) -> FiledReportObject:
     """Put a report into the queue. A second one about the same thing only changes the reason."""
     if report.user_id == report.reporter_id:
         raise invalid_form((("category",), "REPORT_OF_SELF", "You cannot report yourself."))
@@ -128,7 +132,21 @@ async def _file(here: InGuild, report: Report) -> MyReportObject:
         text = f"You have {MOST_OPEN} open reports here. Wait until moderators have decided some."
         raise invalid_form((("category",), "REPORTS_MAX_OPEN", text))
     await here.commit(beside=[report], tell=[ReportsUpdate()])
-    return my_report_object(report, here.guild.name)
+    shown = asdict(my_report_object(report, here.guild.name))
+    return FiledReportObject(**shown, has_reader=_has_reader(here, report))
+
+
+def _has_reader(here: InGuild, report: Report) -> bool:
+    """Return whether any person can see a report. The owner sees all that are about others."""
+    if report.user_id != here.guild.owner_id:
+        return True
+    snapshot, rights = here.snapshot, P.MODERATE_MEMBERS | P.ADMINISTRATOR
+    roles = {role.id for role in snapshot.roles.values() if role.permissions & rights}
+    return bool(roles) and any(
+        _may_see(here, member, report) and not here.home.user(member.user_id).bot
+        for member in snapshot.members.values()
+        if report.guild_id in roles or not roles.isdisjoint(member.roles)
+    )
 
 
 def my_report_object(report: Report, guild_name: str) -> MyReportObject:
@@ -150,8 +168,7 @@ def my_report_object(report: Report, guild_name: str) -> MyReportObject:
 @operation("GET", "/guilds/{guild_id}/reports", needs=P.MODERATE_MEMBERS)
 async def list_reports(here: InGuild, query: QueueQuery) -> list[ReportObject]:
     """Return the open or decided reports that the caller may see, the newest first."""
-    _require_person(here)
-    found = await _visible(here, query)
+    found = await _visible(here, _moderator(here), query)
     named = (i for each in found for i in (each.reporter_id, each.user_id, each.moderator_id))
     await here.world.load_users({each for each in named if each})
     return [_shown(here.world, each) for each in found]
@@ -162,9 +179,9 @@ async def list_reports(here: InGuild, query: QueueQuery) -> list[ReportObject]:
 )
 async def decide_report(here: InGuild, report_id: int, body: ReportDecision) -> ReportObject:
     """Close a report and all others about the same message, and tell their reporters."""
-    _require_person(here)
+    me = _moderator(here)
     report = await here.world.directory.report(report_id)
-    if report is None or report.guild_id != here.guild.id or not _may_see(here, report):
+    if report is None or report.guild_id != here.guild.id or not _may_see(here, me, report):
         raise Refused(UNKNOWN_CASE)
     if report.state != OPEN:
         raise Refused(CASE_DECIDED)
@@ -194,40 +211,42 @@ async def decide_report(here: InGuild, report_id: int, body: ReportDecision) -> 
     return _shown(here.world, decided[0])
 
 
-def _require_person(here: InGuild) -> None:
-    """Refuse bots: reports name their reporters, and quote messages whatever a bot's intents."""
-    if here.who.kind != "user":
+def _moderator(here: InGuild) -> Member:
+    """Return the caller. Refuse bots: reports name reporters, and quote whatever the intents."""
+    if here.who.kind != "user" or here.member is None:
         raise Refused(USERS_ONLY)
+    return here.member
 
 
-async def _visible(here: InGuild, query: QueueQuery) -> list[Report]:
+async def _visible(here: InGuild, me: Member, query: QueueQuery) -> list[Report]:
     found: list[Report] = []
     before = MAX_ID if query.before is None else query.before
     while len(found) < query.limit:
         page = await here.world.directory.reports(here.guild.id, _PAGE, before, query.decided)
-        found += [each for each in page if _may_see(here, each)]
+        found += [each for each in page if _may_see(here, me, each)]
         if len(page) < _PAGE:
             break
         before = page[-1].id
     return found[: query.limit]
 
 
-def _may_see(here: InGuild, report: Report) -> bool:
-    """Return whether the caller may see a report: never about themselves or a hidden place.
+def _may_see(here: InGuild, member: Member, report: Report) -> bool:
+    """Return whether a member may see a report: never about themselves or a hidden place.
 
     Reports from a deleted channel are left to administrators, who could read every channel.
     """
-    if report.user_id == here.who.user_id:
+    snapshot, wall_ms = here.snapshot, here.world.wall_ms()
+    rights = resolve(snapshot, member, None, wall_ms)
+    if report.user_id == member.user_id or not rights & P.MODERATE_MEMBERS:
         return False
-    if report.channel_id is None or here.permissions & P.ADMINISTRATOR:
+    if report.channel_id is None or rights & P.ADMINISTRATOR:
         return True
-    channel = here.snapshot.channels.get(report.parent_id or report.channel_id)
+    channel = snapshot.channels.get(report.parent_id or report.channel_id)
+    if channel is None:
+        return False
+    there = resolve(snapshot, member, channel, wall_ms)
     needs = P.READ_MESSAGE_HISTORY | (P.MANAGE_THREADS if report.private_thread else 0)
-    return (
-        channel is not None
-        and here.has_message_access(channel)
-        and here.permissions_in(channel) & needs == needs
-    )
+    return has_message_access(snapshot, member, channel, there) and there & needs == needs
 
 
 def _shown(world: World, report: Report) -> ReportObject:

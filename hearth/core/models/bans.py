@@ -13,13 +13,15 @@ DAY_S = 24 * 3600
 class Ban(Struct, frozen=True, gc=False, kw_only=True):
     """A user who cannot join a guild.
 
-    Bans from before appeals existed have the `id` 0. Their reason is not shown to the user.
+    Bans from before appeals existed have the `id` 0. The user reads the reason only with
+    `reason_shown`, which is for people's bans: the client tells them so. Bots are not told.
     """
 
     guild_id: int
     user_id: int
     reason: str | None = None
     id: int = 0
+    reason_shown: bool = False
 
 
 class BanSweep(Struct, frozen=True, gc=False, kw_only=True):

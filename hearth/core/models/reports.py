@@ -104,6 +104,12 @@ class MyReportObject(Case, gc=False, kw_only=True):
     seen: bool
 
 
+class FiledReportObject(MyReportObject, gc=False, kw_only=True):
+    """A report that was just made. `has_reader` tells whether any moderator can see it now."""
+
+    has_reader: bool
+
+
 class ReportObject(Case, gc=False, kw_only=True):
     """A report as moderators see it."""
 

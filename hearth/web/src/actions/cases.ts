@@ -13,9 +13,10 @@ export interface Queues {
 /** Number of cases in a page of a queue. */
 export const PAGE = 50;
 
-/** Report a message, or without one the person. */
-export async function report(guildId: Id, userId: Id, message: Message | undefined, body: { category: Category; comment: string }): Promise<void> {
-  await request("POST", message ? `/channels/${message.channel_id}/messages/${message.id}/reports` : `/guilds/${guildId}/members/${userId}/reports`, { body });
+/** Report a message, or without one the person. Return whether any moderator can read the report. */
+export async function report(guildId: Id, userId: Id, message: Message | undefined, body: { category: Category; comment: string }): Promise<boolean> {
+  const path = message ? `/channels/${message.channel_id}/messages/${message.id}/reports` : `/guilds/${guildId}/members/${userId}/reports`;
+  return (await request<{ has_reader: boolean }>("POST", path, { body })).has_reader;
 }
 
 export async function appeal(guildId: Id, text: string): Promise<void> {

@@ -21,6 +21,7 @@ export const cases = texts("cases", {
     comment: "Details (optional)",
     send: "Send report",
     sent: "Report sent. You'll be told the outcome.",
+    unread: "Report saved, but no other moderator can read it. For help, contact the operator of this server.",
   },
   measures: {
     jump: "Go to message",

@@ -149,7 +149,7 @@ export const dialogs = texts("dialogs", {
     nickname: "Nickname",
     reason: "Reason",
     reasonHint: "Shown in the audit log.",
-    banReasonHint: "Shown in the audit log. The banned person can read it.",
+    banReasonHint: "The banned person can read this reason, but not your name. Also shown in the audit log.",
   },
   direct: {
     title: "New message",

@@ -19,8 +19,11 @@ const text = cases.report;
 export default function ReportDialog(props: { guildId: Id; userId: Id; message?: Message; onClose: () => void }): JSX.Element {
   const [category, setCategory] = createSignal<Category>();
   const [comment, setComment] = createSignal("");
+  const [unread, setUnread] = createSignal(false);
   const form = sending(async () => {
-    await report(props.guildId, props.userId, props.message, { category: category() as Category, comment: comment() });
+    const read = await report(props.guildId, props.userId, props.message, { category: category() as Category, comment: comment() });
+    // The dialog stays open, so that the warning cannot be missed.
+    if (!read) return void setUnread(true);
     props.onClose();
     say(text.sent);
   });
@@ -30,11 +33,11 @@ export default function ReportDialog(props: { guildId: Id; userId: Id; message?:
     <Dialog
       title={words.title({ name })}
       intro={words.intro}
-      cancel
+      cancel={!unread()}
       onClose={props.onClose}
       onSubmit={() => category() && void form.send()}
       actions={
-        <Button type="submit" kind="primary" disabled={!category()} busy={form.busy()}>
+        <Button type="submit" kind="primary" disabled={!category() || unread()} busy={form.busy()}>
           {text.send}
         </Button>
       }
@@ -48,9 +51,9 @@ export default function ReportDialog(props: { guildId: Id; userId: Id; message?:
       </Show>
       <Choice tall label={text.why} value={category() as Category} options={CATEGORIES.map((one) => [one, cases.categories[keyOf(one)]])} onChange={setCategory} />
       <TextArea label={text.comment} rows="2" maxlength="1000" value={comment()} onInput={(event) => setComment(event.currentTarget.value)} />
-      <Show when={form.error()}>
+      <Show when={form.error() || unread()}>
         <p class="bad" role="alert">
-          {form.error()}
+          {form.error() || text.unread}
         </p>
       </Show>
     </Dialog>
