@@ -82,3 +82,12 @@ async def test_an_owner_takes_back_what_a_moderator_did(
     await expect(page.get_by_text("There is nothing to undo in this period.")).to_be_visible()
     assert (await ann.get(f"/channels/{general}")).body["name"] == "general"
     assert reader.faults == inspector.faults == []
+
+    # People who only manage channels find the page too.
+    await ann.patch(f"{at}/roles/{crew}", {"permissions": "16"})
+    reader = await Reader.open(browser, server, "cat")
+    page = reader.page
+    await reader.go("Den")
+    await page.get_by_role("banner").get_by_role("button", name="Den").click()
+    await page.get_by_role("menuitem", name="Community settings").click()
+    await expect(page.get_by_role("link", name="Undo")).to_be_visible()

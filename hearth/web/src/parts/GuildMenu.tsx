@@ -14,7 +14,7 @@ import { muteItem } from "./muting.ts";
 import { readGuilds } from "./reading.ts";
 
 /** Each of these permissions gives access to a part of the settings. */
-const SETTINGS: Permission[] = ["MANAGE_GUILD", "MANAGE_ROLES", "MANAGE_WEBHOOKS", "KICK_MEMBERS", "BAN_MEMBERS", "MODERATE_MEMBERS", "MANAGE_MESSAGES", "VIEW_AUDIT_LOG", "CREATE_GUILD_EXPRESSIONS", "MANAGE_GUILD_EXPRESSIONS"];
+const SETTINGS: Permission[] = ["MANAGE_GUILD", "MANAGE_ROLES", "MANAGE_CHANNELS", "MANAGE_THREADS", "MANAGE_WEBHOOKS", "KICK_MEMBERS", "BAN_MEMBERS", "MODERATE_MEMBERS", "MANAGE_MESSAGES", "VIEW_AUDIT_LOG", "CREATE_GUILD_EXPRESSIONS", "MANAGE_GUILD_EXPRESSIONS"];
 
 export default function GuildMenu(props: { guild: Guild; at: Spot; onClose: () => void }): JSX.Element {
   const id = () => props.guild.id;
