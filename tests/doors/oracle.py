@@ -171,6 +171,7 @@ class Oracle:
             for channel_id in sorted(sees - saw):
                 yield "CHANNEL_CREATE", self.channel(home, snapshot.channels[channel_id])
             yield from self.of_gained(home, session, sorted(sees - saw))
+            yield from self.of_kept(home, session, sorted(sees & saw))
         for event in commit.tell:
             yield from self.of_event(home, session, sees, event)
         moved = [e for e in commit.tell if e.name in ("GUILD_MEMBER_ADD", "GUILD_MEMBER_REMOVE")]
@@ -179,6 +180,10 @@ class Oracle:
 
     def of_gained(self, home: Home, session: Session, channel_ids: list[int]) -> Told:
         """Return the events that follow those of gained channels. Only threads have some."""
+        yield from ()
+
+    def of_kept(self, home: Home, session: Session, channel_ids: list[int]) -> Told:
+        """Return the events about channels that stay visible. Only threads have some."""
         yield from ()
 
     def of_event(self, home: Home, session: Session, sees: set[int], event: Event) -> Told:

@@ -1,6 +1,7 @@
 """The random guilds of `test_leaks.py` with threads: events, lists and the audit log."""
 
 from contextlib import suppress
+from itertools import product
 from typing import Any
 
 import pytest
@@ -38,6 +39,30 @@ class ThreadOracle(Oracle):
 
     private: dict[int, int]
     """The channel of each private thread that ever existed."""
+
+    moderated: dict[int, set[tuple[int, int]]]
+    """For each guild, the users and the channels in which they see all private threads."""
+
+    def watch(self, home: Home) -> None:
+        super().watch(home)
+        snapshot = home.snapshot
+        assert snapshot is not None
+        pairs = product(snapshot.members, snapshot.channels)
+        self.moderated[home.key] = {each for each in pairs if sees_thread(snapshot, *each, ())}
+
+    def of_kept(self, home: Home, session: Session, channel_ids: list[int]) -> Told:
+        snapshot, me, had = home.snapshot, session.user_id, self.moderated[home.key]
+        assert snapshot is not None
+        private = {t.channel.parent_id for t in snapshot.threads.values() if t.channel.type == 12}
+        now = {i: sees_thread(snapshot, me, i, ()) for i in channel_ids if i in private}
+        turned = sorted((i for i in now if now[i] != ((me, i) in had)), key=lambda i: not now[i])
+        threads = [each for each in snapshot.threads.values() if each.channel.parent_id in turned]
+        seen = [each for each in threads if may_see(snapshot, me, each)]
+        if session.wants_all:
+            for each in (each.channel for each in threads if each not in seen):
+                yield told(home, events.ThreadDelete(each.id, each))
+        elif turned:
+            yield told(home, events.ThreadListSync(me, seen, turned))
 
     def of_gained(self, home: Home, session: Session, channel_ids: list[int]) -> Told:
         assert home.snapshot is not None
@@ -114,7 +139,7 @@ class ThreadPlay(Play):
         self.private: dict[int, int] = {}
         for oracle in self.oracles:
             assert isinstance(oracle, ThreadOracle)
-            oracle.private = self.private
+            oracle.private, oracle.moderated = self.private, {}
         await super().begin()
         for _ in range(4):
             self.connect()
