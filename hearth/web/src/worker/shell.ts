@@ -35,12 +35,16 @@ const ROUTES: Route[] = [
 async function keep(): Promise<void> {
   const mine = await caches.open(NAME + version);
   await mine.add(new Request("/", { cache: "no-cache" }));
-  // One after the other: a page may be loading at the same time.
-  for (const file of files) {
-    const had = await caches.match(file);
-    if (had && file.startsWith("/assets/")) await mine.put(file, had);
-    else await mine.add(file);
-  }
+  const left = [...files];
+  const lane = async () => {
+    for (let file = left.shift(); file; file = left.shift()) {
+      const had = await caches.match(file);
+      if (had && file.startsWith("/assets/")) await mine.put(file, had);
+      else await mine.add(file);
+    }
+  };
+  // Three at a time: a page may be loading too, and browsers open six connections to a server.
+  await Promise.all([lane(), lane(), lane()]);
 }
 
 async function clean(): Promise<void> {
