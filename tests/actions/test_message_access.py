@@ -31,6 +31,8 @@ FORMS: Mapping[str, dict[str, Any]] = {
         "content": "hello",
         "due_at_ms": 1,
     },
+    "create_poll_vote": {"answer_ids": [1]},
+    "follow_channel": {"webhook_channel_id": "1"},
     "report_message": {"category": "spam"},
     "show_saved": {"message_ids": [1]},
     "start_interaction": {

@@ -6,7 +6,7 @@ from hearth.core.ids import MAX_ID
 from hearth.core.models.bans import Ban
 from hearth.core.models.users import User
 from hearth.store.directory import SqlDirectory
-from tests.contract import worlds
+from tests.contract import undos, worlds
 from tests.contract.worlds import ANN, GUILD
 
 
@@ -60,8 +60,10 @@ async def test_the_audit_log_can_be_filtered(world: SqlDirectory) -> None:
 
 
 async def test_referenced_blobs_are_listed_once(world: SqlDirectory) -> None:
-    # Expect the blobs of images, an attachment and an upload, once each.
-    held = sorted({*(each.blob for each in worlds.ASSETS), b"\x07\xf8", b"\x07\xf9"})
+    # Expect the blobs of images, an attachment, an upload and a restorable picture, once each.
+    held = sorted(
+        {*(each.blob for each in (*worlds.ASSETS, undos.picture)), b"\x07\xf8", b"\x07\xf9"}
+    )
     assert await world.held_blobs(b"", 100) == held
     assert await world.held_blobs(held[0], 2) == held[1:3]
     assert await world.held_blobs(held[-1], 5) == []

@@ -1141,6 +1141,7 @@ INTERNAL = {
     "count_template_use",
     "archive_idle_threads",
     "enter_thread",
+    "open_webhook_post",
     "start_interaction",
     "announce_commands",
     "confirm_address",
