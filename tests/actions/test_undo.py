@@ -294,6 +294,16 @@ async def test_somebody_who_came_back_gets_the_roles_but_may_leave_for_good(hous
     assert BOB not in (await state(house))["members"]
 
 
+async def test_undoing_a_moderator_repeats_no_mistake_that_they_took_back(house: House) -> None:
+    await mods_may(house, MODERATING)
+    before = await state(house)
+    await time_out(house, CAT)
+    await undo(house, CAT)
+    assert await listed(house) == []
+    assert (await undo(house))["undone"] == []
+    assert await state(house) == before
+
+
 async def test_an_unban_is_undone_with_its_reason(house: House) -> None:
     await mods_may(house, MODERATING)
     await house.call("ban_user_from_guild", ANN, user_id=BOB, reason="spam", **HERE)

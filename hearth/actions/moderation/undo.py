@@ -46,14 +46,17 @@ async def list_moderator_actions(here: InGuild, query: ActionsQuery) -> ActionsO
     world = here.world
     if query.user_id != here.who.user_id:
         here.require(P.VIEW_AUDIT_LOG)
-    actions = await world.directory.standing_actions(
+    after = oldest_id(here, query.seconds)
+    page = await world.directory.standing_actions(
         here.guild.id,
         query.limit,
-        after=oldest_id(here, query.seconds),
+        after=after,
         before=query.before,
         user_id=query.user_id,
         deleted=query.deleted,
     )
+    of_account = query.user_id is not None and not query.deleted
+    actions = await _without_corrections(here, page, after) if of_account else page
     draft = await draft_for(here, actions)
     shown = [_object(step) async for step, _ in steps(here, draft, actions) if step.effects]
     if query.deleted:
@@ -63,7 +66,7 @@ async def list_moderator_actions(here: InGuild, query: ActionsQuery) -> ActionsO
     return ActionsObject(
         actions=shown,
         users=[user_object(user) for id in sorted(named) if (user := world.known_user(id))],
-        before=str(actions[-1].id) if len(actions) == query.limit else None,
+        before=str(page[-1].id) if len(page) == query.limit else None,
         keep_seconds=world.settings.keep_deleted_s,
     )
 
@@ -85,6 +88,7 @@ async def undo_moderator_actions(here: InGuild, body: Undo) -> UndoneObject:
         actions = await directory.standing_actions(
             here.guild.id, MOST_ACTIONS, after=after, user_id=body.user_id
         )
+        actions = await _without_corrections(here, actions, after)
         # Without this, a repetition would take the first undo back.
         actions = [each for each in actions if each.user_id != me or each.undoes is None]
     else:
@@ -118,6 +122,21 @@ def oldest_id(here: InGuild, seconds: int | None = None) -> int:
     """Return the ID above which actions are kept, or are younger than `seconds`."""
     keep_s = here.world.settings.keep_deleted_s
     return first_id(here.world.wall_ms() - min(seconds or keep_s, keep_s) * 1000)
+
+
+async def _without_corrections(
+    here: InGuild, actions: Sequence[ModeratorAction], after: int
+) -> Sequence[ModeratorAction]:
+    """Return the actions without those that took back the same account's action above `after`.
+
+    Undoing such a correction would repeat the mistake.
+    """
+    ids = [each.undoes for each in actions if each.undoes and each.undoes > after]
+    if not ids:
+        return actions
+    earlier = await here.world.directory.moderator_actions(here.guild.id, ids)
+    mistakes = {(each.id, each.user_id) for each in earlier if each.undoes is None}
+    return [each for each in actions if (each.undoes, each.user_id) not in mistakes]
 
 
 async def _undo(
