@@ -7,7 +7,7 @@ import type { Id, Role } from "../core/types.ts";
 import { community } from "../i18n/community.ts";
 import { sight } from "../i18n/sight.ts";
 import { afterDryRun, effectsOf } from "../parts/desk/dryRun.tsx";
-import { rankOf } from "../parts/desk/rights.ts";
+import { isBelowMe } from "../parts/desk/rights.ts";
 import { startViewing } from "../parts/desk/viewing.ts";
 import { GROUPS, hintOf, wordsOf } from "../parts/permissionWords.ts";
 import { askToDeleteRole } from "../parts/questions.ts";
@@ -80,7 +80,7 @@ function Editor(props: { guildId: Id; role: Role; onDeleted: () => void }): JSX.
   const look = (): Look => draft()?.look ?? lookOf(props.role);
   const set = (change: Partial<Look>) => edit(props.guildId, props.role, change);
   const everyone = () => props.role.id === props.guildId;
-  const can = () => mayIn(props.guildId, "MANAGE_ROLES") && (everyone() || props.role.position < rankOf(props.guildId, myId()));
+  const can = () => mayIn(props.guildId, "MANAGE_ROLES") && (everyone() || isBelowMe(props.guildId, props.role));
   const mine = () => permissionsIn(props.guildId, undefined, myId());
   const save = () => {
     const id = props.role.id;

@@ -4,9 +4,11 @@ import { remove } from "../../actions/messages.ts";
 import type { Id, Message } from "../../core/types.ts";
 import { cases } from "../../i18n/cases.ts";
 import { channels, may, mayIn } from "../../store/channels.ts";
+import { myId } from "../../store/session.ts";
 import { Button } from "../../ui/Button.tsx";
 import { navigate } from "../../ui/router.ts";
 import { say } from "../../ui/toast.tsx";
+import { rankOf } from "../desk/rights.ts";
 import { confirm, openDialog } from "../dialogs.ts";
 import styles from "./cases.module.css";
 
@@ -17,7 +19,8 @@ export function Measures(props: { guildId: Id; userId?: Id; channelId?: Id | nul
   // The client does not know every archived thread.
   const deletes = () => (channels[props.channelId ?? ""] ? may(channels[props.channelId ?? ""], "MANAGE_MESSAGES") : mayIn(props.guildId, "MANAGE_MESSAGES"));
   const run = () => remove({ id: props.messageId, channel_id: props.channelId } as Message).then(() => say(text.deleted));
-  const offered = () => [...(props.rename ? [["rename", "MANAGE_NICKNAMES"] as const] : []), ...MEASURES].filter(([, needs]) => props.userId && mayIn(props.guildId, needs));
+  const below = () => props.userId && rankOf(props.guildId, myId()) > rankOf(props.guildId, props.userId);
+  const offered = () => [...(props.rename ? [["rename", "MANAGE_NICKNAMES"] as const] : []), ...MEASURES].filter(([, needs]) => below() && mayIn(props.guildId, needs));
   return (
     <div class={styles.measures} data-free>
       <Show when={props.messageId}>

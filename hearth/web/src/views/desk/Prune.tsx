@@ -4,10 +4,9 @@ import { listPrunable, prune } from "../../actions/desk.ts";
 import type { Id } from "../../core/types.ts";
 import { desk } from "../../i18n/desk.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
-import { rankOf } from "../../parts/desk/rights.ts";
+import { isBelowMe } from "../../parts/desk/rights.ts";
 import { span } from "../../parts/durations.ts";
 import { nameIn, rolesOf } from "../../store/guilds.ts";
-import { myId } from "../../store/session.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { SelectField, TextField } from "../../ui/Field.tsx";
@@ -28,7 +27,7 @@ export function Prune(props: { guildId: Id; onClose: () => void; onDone: () => v
   const query = () => ({ days: days(), include_roles: included() });
   const roster = createRoster(query, (asked) => listPrunable(props.guildId, asked));
   const { state } = roster;
-  const roles = () => rolesOf(props.guildId).filter((role) => role.id !== props.guildId && !role.managed && role.position < rankOf(props.guildId, myId()));
+  const roles = () => rolesOf(props.guildId).filter((role) => role.id !== props.guildId && !role.managed && isBelowMe(props.guildId, role));
   const remove = async () => {
     // More people become inactive while the dialog is open.
     if ((await listPrunable(props.guildId, { ...query(), limit: 1 })).total > state.total) {
