@@ -51,10 +51,17 @@ QUIET_S = 60.0
 
 
 def start_consumers(world: World) -> list[asyncio.Task[None]]:
-    """Start the consumers of the message log's journal."""
+    """Start the consumers of the message log's journal, and the jobs that must end with them.
+
+    All of them read the log, so a stopping server cancels them before it closes the log.
+    """
+    start = world.tasks.start
+    consumers = unread, attachments, search, crossposts, running
     return [
-        world.tasks.start(each.run(world), name=each.__name__)
-        for each in (unread, attachments, search, crossposts, running)
+        *(start(each.run(world), name=each.__name__) for each in consumers),
+        start(keep_archiving(world), name="threads"),
+        start(end_polls(world), name="polls"),
+        start(run_expiry(world), name="expiry"),
     ]
 
 
@@ -73,8 +80,6 @@ def start_jobs(
     start(_end_stays(world), name="stays")
     start(remind(world), name="reminders")
     start(send_scheduled(world), name="scheduled-messages")
-    start(keep_archiving(world), name="threads")
-    start(end_polls(world), name="polls")
     start(run_events(world), name="scheduled-events")
     start(keep_alerts(world), name="alerts")
     if world.mail.on:
@@ -82,7 +87,6 @@ def start_jobs(
         start(run_digests(world), name="digests")
     # Clean-up of stored data.
     start(_keep_exports(world), name="exports")
-    start(run_expiry(world), name="expiry")
     start(_trim(world), name="trim")
     start(_collect_blobs(world), name="blobs")
     start(_compare_blobs(world), name="comparison")
