@@ -19,6 +19,7 @@ BEYOND = {
     "GuildIncomingWebhookResponse": {"last_used_at"},  # Hearth's own
     "GuildIncidentsDataResponse": {"raid_detected_at"},
     "GuildMemberResponse": {"holds"},  # Hearth's own
+    "GuildTemplateChannelResponse": {"exact_type", "link_previews"},  # Hearth's own
     "ChannelFollowerWebhookResponse": {"last_used_at"},
     "PrivateApplicationResponse": {"summary"},
     "IntegrationApplicationResponse": {"summary"},

@@ -57,6 +57,8 @@ class House:
         self.people["anonymous"] = nobody
         self.clients = [*self.people.values(), self.victim, self.bad]
         self.targets: list[int] = []
+        self.spare: list[int] = []
+        """The channels of the present test. A guild cannot hold those of all tests."""
 
     async def build(self) -> None:
         """Create the roles, highest first: with equal positions, the older role ranks higher."""
@@ -102,7 +104,8 @@ class House:
             permission_overwrites=[blind],
             **more,
         )
-        return int(made["id"])
+        self.spare.append(int(made["id"]))
+        return self.spare[-1]
 
     async def message(self, channel: int) -> int:
         """Send a message as the victim, and return its ID."""
@@ -543,6 +546,15 @@ async def no_template(house: House) -> dict[str, Any]:
     return {}
 
 
+async def a_template_for_all(house: House) -> dict[str, Any]:
+    """Return a template, after the bot has left the guilds of other rows: it may have only ten."""
+    bot = house.people["bot"]
+    for guild in (await bot.get("/users/@me/guilds")).body:
+        if int(guild["id"]) != house.guild:
+            await bot.delete(f"/users/@me/guilds/{guild['id']}")
+    return await a_template(house)
+
+
 async def a_template(house: House) -> dict[str, Any]:
     path = f"/guilds/{house.guild}/templates"
     known = await house.do("GET", path) or [await house.do("POST", path, name="House")]
@@ -963,7 +975,9 @@ REST: dict[str, Row] = {
     "create_guild_template": Row(in_guild(200), P.MANAGE_GUILD, {"name": "x"}, no_template),
     "list_guild_templates": Row(in_guild(200), P.MANAGE_GUILD, prepare=a_template),
     "get_guild_template": Row(by_token(200), prepare=a_template),
-    "create_guild_from_template": Row(signed_in(201), body={"name": "Copy"}, prepare=a_template),
+    "create_guild_from_template": Row(
+        signed_in(201), body={"name": "Copy"}, prepare=a_template_for_all
+    ),
     "sync_guild_template": Row(in_guild(200), P.MANAGE_GUILD, prepare=a_template),
     "update_guild_template": Row(in_guild(200), P.MANAGE_GUILD, {"name": "y"}, a_template),
     "delete_guild_template": Row(in_guild(200), P.MANAGE_GUILD, prepare=a_template),
@@ -1263,6 +1277,8 @@ def built(server: Server) -> House:
 async def house(built: House) -> AsyncIterator[House]:
     """Yield the guild, and close its connections after the test."""
     yield built
+    while built.spare:
+        await built.owner.delete(f"/channels/{built.spare.pop()}")
     await built.close()
 
 

@@ -469,10 +469,3 @@ async def test_more_empty_lists(den: Den) -> None:
     )
     assert told == dict.fromkeys(told, 0)
     assert len(told) == 15
-
-
-async def test_creating_unsupported_objects_is_refused(den: Den) -> None:
-    node = await den.node()
-    for code in ("guild.createTemplate('template')",):
-        refused = await node.ask("run", **den.at, code=f"return {code}", values={})
-        assert (refused["error"]["code"], refused["error"]["status"]) == (40006, 403), code
