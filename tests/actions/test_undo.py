@@ -300,6 +300,7 @@ async def test_undoing_a_moderator_repeats_no_mistake_that_they_took_back(house:
     await time_out(house, CAT)
     await undo(house, CAT)
     assert await listed(house) == []
+    assert str(CAT) not in {each["user_id"] for each in await listed(house, limit=100)}
     assert (await undo(house))["undone"] == []
     assert await state(house) == before
 

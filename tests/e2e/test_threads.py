@@ -109,6 +109,7 @@ async def use_a_forum(page: Page, bob: Client, forum: str, look: Look) -> None:
     await look(page, "new post")
     await page.get_by_role("button", name="Post", exact=True).click()
     await expect(page.get_by_role("article").get_by_role("img", name="a.png")).to_be_visible()
+    await expect(page.get_by_role("main").locator("textarea")).to_be_focused()
     await choose(page, "Post options", "Pin post")
     await look(page, "post")
 

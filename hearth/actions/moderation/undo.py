@@ -55,8 +55,7 @@ async def list_moderator_actions(here: InGuild, query: ActionsQuery) -> ActionsO
         user_id=query.user_id,
         deleted=query.deleted,
     )
-    of_account = query.user_id is not None and not query.deleted
-    actions = await _without_corrections(here, page, after) if of_account else page
+    actions = page if query.deleted else await _without_corrections(here, page, after)
     draft = await draft_for(here, actions)
     shown = [_object(step) async for step, _ in steps(here, draft, actions) if step.effects]
     if query.deleted:

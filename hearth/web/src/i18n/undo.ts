@@ -33,7 +33,7 @@ export const undo = texts("undo", {
     overwriteHint: "Otherwise, everything that somebody else has changed or used since stays as it is.",
     run: { one: "Undo {count} action", other: "Undo {count} actions" },
     done: { one: "{count} action was undone.", other: "{count} actions were undone." },
-    left: { one: "{count} action stays, wholly or in part.", other: "{count} actions stay, wholly or in part." },
+    left: { one: "{count} of the selected actions stays, wholly or in part.", other: "{count} of the selected actions stay, wholly or in part." },
   },
   more: "Show more",
   moreEffects: { one: "{count} more effect", other: "{count} more effects" },

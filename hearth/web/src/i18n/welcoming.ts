@@ -8,6 +8,7 @@ export const welcoming = texts("welcoming", {
   remove: "Remove {name}",
   emoji: "Choose an emoji",
   noEmoji: "Remove the emoji",
+  voiceChannel: "{name} (voice)",
   hiddenChannel: "A channel that you can't see",
   question: "Question {number}",
   addQuestion: "Add question",

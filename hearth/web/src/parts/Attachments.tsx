@@ -3,8 +3,9 @@ import { createSignal, For, type JSX, lazy, Match, Show, Suspense, Switch } from
 import { hereUrl, saveUrl } from "../core/cdn.ts";
 import { bytes } from "../core/duration.ts";
 import { fileName, fit, isPicture, isSpoiler } from "../core/files.ts";
-import type { Attachment } from "../core/types.ts";
+import type { Attachment, Id } from "../core/types.ts";
 import { files as words } from "../i18n/files.ts";
+import { channels } from "../store/channels.ts";
 import { blurred } from "../ui/blurred.ts";
 import { Icon } from "../ui/Icon.tsx";
 import styles from "./Attachments.module.css";
@@ -17,13 +18,17 @@ const ALONE = { width: 420, height: 320 };
 
 type Shown = Attachment & { width: number; height: number };
 
-export function Attachments(props: { list: Attachment[] | undefined }): JSX.Element {
+/** The flag with which a media channel hides the downloads of pictures and videos in its posts. */
+const HIDE_MEDIA_DOWNLOAD_OPTIONS = 1 << 15;
+
+export function Attachments(props: { list: Attachment[] | undefined; channelId?: Id }): JSX.Element {
+  const hideDownload = () => Boolean((channels[channels[props.channelId ?? ""]?.parent_id ?? ""]?.flags ?? 0) & HIDE_MEDIA_DOWNLOAD_OPTIONS);
   const pictures = () => (props.list ?? []).filter(isPicture);
   const others = () => (props.list ?? []).filter((one) => !isPicture(one));
   const open = (file: Attachment) => {
     const shown = pictures().filter((one) => !isSpoiler(one) || one.id === file.id);
     const list = shown.map((one) => ({ url: hereUrl(one.url), name: fileName(one), description: one.description, width: one.width, height: one.height }));
-    setViewing({ pictures: list, at: shown.findIndex((one) => one.id === file.id) });
+    setViewing({ pictures: list, at: shown.findIndex((one) => one.id === file.id), hideDownload: hideDownload() });
   };
   return (
     <Show when={props.list?.length}>
@@ -33,7 +38,7 @@ export function Attachments(props: { list: Attachment[] | undefined }): JSX.Elem
             <For each={pictures()}>{(file) => <Picture file={file} alone={pictures().length === 1} onOpen={() => open(file)} />}</For>
           </div>
         </Show>
-        <For each={others()}>{(file) => <Other file={file} />}</For>
+        <For each={others()}>{(file) => <Other file={file} hideDownload={hideDownload()} />}</For>
       </div>
     </Show>
   );
@@ -71,7 +76,7 @@ function Picture(props: { file: Shown; alone: boolean; onOpen: () => void }): JS
   );
 }
 
-function Other(props: { file: Attachment }): JSX.Element {
+function Other(props: { file: Attachment; hideDownload: boolean }): JSX.Element {
   const kind = () => props.file.content_type?.split("/")[0];
   const url = () => hereUrl(props.file.url);
   const [broken, setBroken] = createSignal(false);
@@ -100,6 +105,7 @@ function Other(props: { file: Attachment }): JSX.Element {
                 <video
                   src={url()}
                   controls
+                  controlslist={props.hideDownload ? "nodownload" : undefined}
                   playsinline
                   preload="metadata"
                   aria-label={props.file.description || fileName(props.file)}
@@ -108,9 +114,11 @@ function Other(props: { file: Attachment }): JSX.Element {
                   onError={() => setBroken(true)}
                 />
               </Show>
-              <figcaption>
-                <FileLink file={props.file} />
-              </figcaption>
+              <Show when={now() !== "video" || !props.hideDownload}>
+                <figcaption>
+                  <FileLink file={props.file} />
+                </figcaption>
+              </Show>
             </figure>
           )}
         </Match>

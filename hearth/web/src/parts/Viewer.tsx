@@ -94,9 +94,11 @@ export default function Viewer(props: { viewing: Viewing; onClose: () => void })
           </span>
         </Show>
         <IconButton icon={zoomed() ? "zoomOut" : "zoomIn"} label={zoomed() ? words.zoomOut : words.zoomIn} onClick={() => zoom()} />
-        <a class={styles.save} href={saveUrl(one().url)} download={one().name} aria-label={words.save} data-tip={words.save}>
-          <Icon name="download" />
-        </a>
+        <Show when={!props.viewing.hideDownload}>
+          <a class={styles.save} href={saveUrl(one().url)} download={one().name} aria-label={words.save} data-tip={words.save}>
+            <Icon name="download" />
+          </a>
+        </Show>
         <IconButton icon="close" label={common.close} onClick={props.onClose} />
       </header>
       <div

@@ -14,6 +14,8 @@ export interface Viewing {
   pictures: Picture[];
   /** Index of the first picture to show. */
   at: number;
+  /** Show no button that saves a picture. */
+  hideDownload?: boolean;
 }
 
 export const [viewing, setViewing] = createSignal<Viewing | null>(null);

@@ -120,7 +120,7 @@ export default function Search(props: { channel: Channel }): JSX.Element {
                             if (!(event.target as Element).closest("a, button, video, audio") && !getSelection()?.toString()) jumpTo(message);
                           }}
                         >
-                          <Attachments list={message.flags & MessageFlag.COMPONENTS_V2 ? [] : message.attachments} />
+                          <Attachments list={message.flags & MessageFlag.COMPONENTS_V2 ? [] : message.attachments} channelId={message.channel_id} />
                           <Embeds list={message.embeds} guildId={props.channel.guild_id} text={message.content} />
                           <Button tabindex="-1" class={styles.jump} onClick={() => jumpTo(message)}>
                             {words.jump}

@@ -1,7 +1,7 @@
 // The actions that the person may take as a moderator. The server checks each of them again.
-import type { Permission } from "../../core/permissions.ts";
+import { P, type Permission } from "../../core/permissions.ts";
 import type { Id, Role } from "../../core/types.ts";
-import { mayIn } from "../../store/channels.ts";
+import { channels, mayIn } from "../../store/channels.ts";
 import { guilds, memberOf, rolesOf } from "../../store/guilds.ts";
 import { myId } from "../../store/session.ts";
 
@@ -28,4 +28,18 @@ export const isBelowMe = (guildId: Id, role: Role): boolean => roleRank(guildId,
 export function givableRoles(guildId: Id): Role[] {
   if (!mayIn(guildId, "MANAGE_ROLES")) return [];
   return rolesOf(guildId).filter((role) => role.id !== guildId && !role.managed && isBelowMe(guildId, role));
+}
+
+/** Nobody can choose a role that has one of these permissions. The server has the same list. */
+const POWERS: Permission[] = [
+  ...MODERATORS, "ADMINISTRATOR", "MANAGE_CHANNELS", "MANAGE_WEBHOOKS", "MANAGE_GUILD_EXPRESSIONS", "MANAGE_THREADS",
+  "MANAGE_NICKNAMES", "MANAGE_EVENTS", "VIEW_AUDIT_LOG", "MUTE_MEMBERS", "DEAFEN_MEMBERS", "MOVE_MEMBERS",
+];
+
+/** Return the roles that the person can offer to newcomers: those without powers, also in single channels. */
+export function offerableRoles(guildId: Id): Role[] {
+  const hasPower = (bits: string | bigint) => POWERS.some((name) => BigInt(bits) & P[name]);
+  const overwrites = Object.values(channels).flatMap((one) => (one?.guild_id === guildId && one.permission_overwrites) || []);
+  const empowered = new Set(overwrites.filter((one) => hasPower(one.allow)).map((one) => one.id));
+  return givableRoles(guildId).filter((role) => !hasPower(role.permissions) && !empowered.has(role.id));
 }

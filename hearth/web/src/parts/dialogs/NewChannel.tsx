@@ -45,6 +45,9 @@ export default function NewChannel(props: { guildId: Id; parentId: Id | null; on
         options={KINDS.map((each) => [each, text.kinds[each]])}
         onChange={setKind}
       />
+      <p class="soft small" aria-live="polite">
+        {text.purposes[kind()]}
+      </p>
       <TextField
         label={dialogs.name}
         placeholder={text.examples[kind()]}

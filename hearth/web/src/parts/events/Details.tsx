@@ -15,7 +15,7 @@ import { sending } from "../../ui/sending.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { Face } from "../Face.tsx";
 import styles from "./Events.module.css";
-import { mayChange, whenOf } from "./words.ts";
+import { answer, mayChange, whenOf } from "./words.ts";
 
 const text = events.dates;
 
@@ -72,7 +72,7 @@ export function Details(props: { event: Planned; loads: number; reload: () => Pr
                     </Show>
                   </span>
                   <Show when={!date().is_canceled}>
-                    <Button class={styles.attend} kind="quiet" icon={date().attends ? "check" : undefined} aria-pressed={date().attends} onClick={() => run(() => attendDate(event, date(), !date().attends))}>
+                    <Button class={styles.attend} kind="quiet" icon={date().attends ? "check" : undefined} aria-pressed={date().attends} onClick={() => run(() => answer(event, () => attendDate(event, date(), !date().attends)))}>
                       {date().attends ? events.attending : events.attend}
                     </Button>
                   </Show>

@@ -17,7 +17,7 @@ import { attempt } from "../../ui/toast.tsx";
 import { confirm } from "../dialogs.ts";
 import { Markdown } from "../Markdown.tsx";
 import styles from "./Events.module.css";
-import { iconOf, mayChange, placeOf, whenOf } from "./words.ts";
+import { answer, iconOf, mayChange, placeOf, whenOf } from "./words.ts";
 
 const WEEK_S = 604_800;
 
@@ -84,7 +84,7 @@ export function EventCard(props: { event: Planned; whole: boolean; reload: () =>
               {text.join}
             </Button>
           </Show>
-          <Button class={styles.attend} icon={event.user_rsvp ? "check" : "bell"} aria-pressed={!!event.user_rsvp} onClick={() => run(() => attend(event, !event.user_rsvp))}>
+          <Button class={styles.attend} icon={event.user_rsvp ? "check" : "bell"} aria-pressed={!!event.user_rsvp} onClick={() => run(() => answer(event, () => attend(event, !event.user_rsvp)))}>
             {event.user_rsvp ? text.attending : text.attend}
           </Button>
           <Show when={!props.whole}>

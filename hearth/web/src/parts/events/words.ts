@@ -6,6 +6,7 @@ import { locale } from "../../i18n/index.ts";
 import { channels, may, mayIn } from "../../store/channels.ts";
 import { myId } from "../../store/session.ts";
 import type { IconName } from "../../ui/Icon.tsx";
+import { whyHeld } from "../held.ts";
 
 const SHOWN = { weekday: "short", day: "numeric", month: "short", hour: "numeric", minute: "2-digit" } as const;
 const soon = new Intl.DateTimeFormat(locale, SHOWN);
@@ -32,3 +33,10 @@ export function mayHost(guildId: string, where: number, channel: Channel | undef
 }
 
 export const mayChange = (event: Planned): boolean => mayHost(event.guild_id, event.entity_type, channels[event.channel_id ?? ""], event.creator_id === myId());
+
+/** Send the person's answer to an event. If they are held back, fail with that reason. */
+export async function answer(event: Planned, send: () => Promise<unknown>): Promise<void> {
+  const why = whyHeld(event.guild_id);
+  if (why) throw new Error(why);
+  await send();
+}

@@ -14,6 +14,7 @@ import { Button } from "../../ui/Button.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { below, Menu, type MenuItem, type Spot } from "../../ui/Menu.tsx";
 import { draftOf } from "../drafts.ts";
+import { whyHeld } from "../held.ts";
 import { Markdown } from "../Markdown.tsx";
 import { FindField } from "../threads/FindField.tsx";
 import { foundThreads } from "../threads/found.ts";
@@ -108,7 +109,7 @@ export default function Forum(props: { forum: Channel }): JSX.Element {
             </Button>
           </div>
           <Show when={!mayPost()}>
-            <p class="soft small">{text.closed}</p>
+            <p class="soft small">{whyHeld(forum.guild_id) ?? text.closed}</p>
           </Show>
         </Show>
         <h2 class={isWriting() && searching() && found.threads().length ? styles.heading : "unseen"}>{isWriting() && searching() ? text.similar : text.posts}</h2>

@@ -57,6 +57,8 @@ export function NewPost(props: { forum: Channel; title: Draft; onClose: () => vo
     draft(id, "");
     title.clear();
     navigate(pathOf(made));
+    // The form is gone, and the composer of the post follows it.
+    document.querySelector<HTMLElement>("main textarea")?.focus();
   });
   return (
     <form

@@ -9,7 +9,7 @@ import { welcoming as text } from "../../i18n/welcoming.ts";
 import { draftOf } from "../../parts/drafts.ts";
 import { EmojiPickerHost, openPicker } from "../../parts/EmojiPickerHost.tsx";
 import { Sign } from "../../parts/welcome/pieces.tsx";
-import { channelName, channels, channelTree } from "../../store/channels.ts";
+import { channelName, channels, channelTree, isVoice } from "../../store/channels.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { loaded } from "../../ui/loaded.ts";
@@ -140,7 +140,11 @@ export function EmojiButton(props: { guildId: Id; of: { emoji?: SmallEmoji } }):
   );
 }
 
-export const nameOfChannel = (id: Id): string => (channels[id] ? `#${channelName(channels[id])}` : text.hiddenChannel);
+export function nameOfChannel(id: Id): string {
+  const channel = channels[id];
+  if (!channel) return text.hiddenChannel;
+  return isVoice(channel) ? text.voiceChannel({ name: channelName(channel) }) : `#${channelName(channel)}`;
+}
 
 export const channelChoices = (guildId: Id): [Id, string][] =>
   channelTree(guildId).flatMap((branch) => branch.channels).filter((one) => one.type !== ChannelType.CATEGORY).map((one) => [one.id, nameOfChannel(one.id)]);

@@ -5,7 +5,7 @@ import { addFieldWords } from "../../core/refusals.ts";
 import type { Id } from "../../core/types.ts";
 import type { Onboarding as Settings, Option, Prompt } from "../../core/welcome.ts";
 import { welcoming } from "../../i18n/welcoming.ts";
-import { givableRoles } from "../../parts/desk/rights.ts";
+import { offerableRoles } from "../../parts/desk/rights.ts";
 import { Several } from "../../parts/welcome/pieces.tsx";
 import { RolesDialog } from "../../parts/welcome/RolesDialog.tsx";
 import { roles } from "../../store/guilds.ts";
@@ -81,7 +81,7 @@ function Answer(props: { guildId: Id; prompt: Prompt; option: Option; index: num
         <Tools list={props.prompt.options} index={props.index} name={name()} keep={1} />
       </div>
       <div class={styles.pair}>
-        <Several label={text.roles} error={props.error} chosen={option.role_ids} offered={givableRoles(props.guildId).map((one) => [one.id, one.name])} nameOf={(id) => roles[props.guildId]?.[id]?.name ?? id} onChange={(ids) => (option.role_ids = ids)} />
+        <Several label={text.roles} error={props.error} chosen={option.role_ids} offered={offerableRoles(props.guildId).map((one) => [one.id, one.name])} nameOf={(id) => roles[props.guildId]?.[id]?.name ?? id} onChange={(ids) => (option.role_ids = ids)} />
         <Several label={text.channels} chosen={option.channel_ids} offered={channelChoices(props.guildId)} nameOf={nameOfChannel} onChange={(ids) => (option.channel_ids = ids)} />
       </div>
     </div>

@@ -1,0 +1,16 @@
+// The reason why a member can only read in a whole community.
+import type { Id } from "../core/types.ts";
+import { Hold } from "../core/welcome.ts";
+import { composer } from "../i18n/composer.ts";
+import { newcomers } from "../i18n/newcomers.ts";
+import { mayIn } from "../store/channels.ts";
+import { memberOf } from "../store/guilds.ts";
+import { myId } from "../store/session.ts";
+
+/** Return why the person is held back in a community, or undefined if they are not. */
+export function whyHeld(guildId: Id | undefined): string | undefined {
+  const holds = memberOf(guildId, myId())?.holds;
+  if (!holds || mayIn(guildId, "ADMINISTRATOR")) return undefined;
+  if (holds & Hold.RULES) return newcomers.notice.rules;
+  return holds & Hold.QUEUE ? newcomers.notice.queue : composer.closed.held;
+}
