@@ -115,8 +115,8 @@ async def test_members_change_their_own_nickname_and_bio(house: House) -> None:
 
 
 async def test_unsupported_fields_are_named_in_the_error(house: House) -> None:
-    body = {"home_header": "data:image/png;base64,"}
-    refused = await house.refused(FEATURE_DISABLED, "update_guild", ANN, body, guild_id=GUILD)
+    body, name = {"target_application_id": "5"}, "create_channel_invite"
+    refused = await house.refused(FEATURE_DISABLED, name, ANN, body, channel_id=TEXT)
     assert list(refused.more["errors"]) == list(body)
     where = {"guild_id": GUILD, "user_id": 5}
     await house.refused(BOTS_ONLY, "add_guild_member", ANN, {"access_token": "x"}, **where)

@@ -11,7 +11,7 @@ FILE = Path(__file__).parent / "js/node_modules/discord-api-types/rest/common.js
 CODED = {name: row for name, row in ROWS.items() if row.code}
 
 PEOPLES = {
-    *("EFFECT_OUTSIDE_VOICE", "FORWARD_WITH_MORE"),
+    *("EFFECT_OUTSIDE_VOICE", "FORWARD_WITH_MORE", "INVITES_PAUSED"),
     *("ACCOUNT_DISABLED", "OWNS_GUILDS", "CANNOT_TIME_OUT", "NO_FRIEND_REQUESTS"),
     *("BOTS_ASK_NOBODY", "NOT_WITH_ONESELF", "NOT_FRIENDS", "FRIENDS_ALREADY"),
     *("MFA_ENABLED_ALREADY", "MFA_NOT_ENABLED", "INVALID_MFA_CODE", "INVALID_MFA_TICKET"),

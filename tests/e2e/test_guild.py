@@ -259,9 +259,11 @@ async def test_the_audit_log_bans_and_invites_can_be_searched(
     await expect(invites).to_have_count(100)
     await invites.last.get_by_role("button", name="Revoke").focus()
     await expect(invites).to_have_count(130)
-    # Bob has none of these permissions, and sees no such tabs.
+    # Bob has none of these permissions, and sees no such tabs. He can restore channels.
     other = await Reader.open(browser, server, "bob")
     await other.page.goto(f"{server.url}/settings/guild/{guild}/overview")
     tabs = other.page.get_by_role("navigation", name="Settings").get_by_role("link")
-    await expect(tabs).to_have_text(["Overview", "Roles", "Emoji", "Stickers"])
+    await expect(tabs).to_have_text(
+        ["Overview", "Roles", "Emoji", "Stickers", "Soundboard", "Undo"]
+    )
     assert reader.faults == other.faults == []
