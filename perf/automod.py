@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import random
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
 from http.client import HTTPConnection
 from statistics import mean
@@ -17,7 +18,8 @@ from rows import Figure, Scale, Values, row
 
 MOST_US = 100
 CHARACTERS = 700
-POSTS = 50
+SENDERS = 16
+POSTS = 96
 """Posts of one turn. With short turns, both servers meet the same speed of the machine."""
 
 PATTERNS = [
@@ -50,7 +52,7 @@ def _call(connection: HTTPConnection, token: str, method: str, path: str, body: 
     return json.loads(data or b"null")
 
 
-@row("automod")
+@row("automod", "automod.quiet")
 def automod(scale: Scale) -> list[Figure]:
     """Post in turns to two servers. One has a rule that blocks none of the posts."""
     rng = random.Random(18)
@@ -69,36 +71,47 @@ def automod(scale: Scale) -> list[Figure]:
             "regex_patterns": PATTERNS,
         },
     }
-    cpu_us: dict[str, Values] = {"without": [], "with": []}
-    worlds = {kind: seed.make(harness.BUILD / f"automod-{kind}" / "data", 1) for kind in cpu_us}
+    kinds = ["without", "with"]
+    worlds = {kind: seed.make(harness.BUILD / f"automod-{kind}" / "data", 1) for kind in kinds}
     with ExitStack() as stack:
-        servers = {kind: stack.enter_context(peers.hearth(worlds[kind].data)) for kind in worlds}
+        servers = {kind: stack.enter_context(peers.hearth(worlds[kind].data)) for kind in kinds}
+        pool = stack.enter_context(ThreadPoolExecutor(SENDERS))
         lines = {
-            kind: stack.enter_context(closing(HTTPConnection(server.host, server.port)))
+            kind: [
+                stack.enter_context(closing(HTTPConnection(server.host, server.port)))
+                for _ in range(SENDERS)
+            ]
             for kind, server in servers.items()
         }
         rules = f"/guilds/{worlds['with'].guild}/auto-moderation/rules"
-        _call(lines["with"], worlds["with"].owner_token, "POST", rules, rule)
+        _call(lines["with"][0], worlds["with"].owner_token, "POST", rules, rule)
 
-        def turn(kind: str) -> float:
+        def turn(kind: str, senders: int) -> float:
             """Post new texts, and return the server's microseconds for each."""
-            made, began_ns = worlds[kind], servers[kind].cpu_ns()
-            member, path = (
-                made.tokens.read_text().split()[0],
-                f"/channels/{made.channels[0]}/messages",
-            )
-            for _ in range(POSTS):
-                text = " ".join(rng.choices(vocabulary, k=CHARACTERS // 3))[:CHARACTERS]
-                _call(lines[kind], member, "POST", path, {"content": text.capitalize()})
+            member = worlds[kind].tokens.read_text().split()[0]
+            path = f"/channels/{worlds[kind].channels[0]}/messages"
+            words = (rng.choices(vocabulary, k=CHARACTERS // 3) for _ in range(POSTS))
+            texts = [" ".join(each)[:CHARACTERS].capitalize() for each in words]
+
+            def send(number: int) -> None:
+                for text in texts[number::senders]:
+                    _call(lines[kind][number], member, "POST", path, {"content": text})
+
+            began_ns = servers[kind].cpu_ns()
+            list(pool.map(send, range(senders)))
             return (servers[kind].cpu_ns() - began_ns) / 1000 / POSTS
 
-        for i in range(scale.rounds + 1):
-            turns: dict[str, Values] = {kind: [] for kind in cpu_us}
-            for order in harness.rounds(scale.of(20, 2), list(cpu_us)):
-                for kind in order:
-                    turns[kind].append(turn(kind))
-            say(f"  round {i}: " + ", ".join(f"{k} {mean(v):.0f} µs" for k, v in turns.items()))
-            for kind in turns if i else ():  # Round 0 only warms up.
-                cpu_us[kind].append(mean(turns[kind]))
-    added = [a - b for a, b in zip(cpu_us["with"], cpu_us["without"], strict=True)]
-    return [Figure("automod", spread(added, 0), f"≤ {MOST_US}", median(added) <= MOST_US, cpu_us)]
+        def measure(key: str, senders: int) -> Figure:
+            cpu_us: dict[str, Values] = {kind: [] for kind in kinds}
+            for i in range(scale.rounds + 1):
+                turns: dict[str, Values] = {kind: [] for kind in kinds}
+                for order in harness.rounds(scale.of(12, 2), kinds):
+                    for kind in order:
+                        turns[kind].append(turn(kind, senders))
+                say(f"  round {i}: " + ", ".join(f"{k} {mean(v):.0f} µs" for k, v in turns.items()))
+                for kind in kinds if i else ():  # Round 0 only warms up.
+                    cpu_us[kind].append(mean(turns[kind]))
+            added = [a - b for a, b in zip(cpu_us["with"], cpu_us["without"], strict=True)]
+            return Figure(key, spread(added, 0), f"≤ {MOST_US}", median(added) <= MOST_US, cpu_us)
+
+        return [measure("automod", SENDERS), measure("automod.quiet", 1)]

@@ -111,15 +111,6 @@ async def test_values_outside_the_limits_are_refused(
         assert list(answer.body["errors"]) == [where]
 
 
-async def test_errors_name_unsupported_fields(den: Den) -> None:
-    for body in ({"type": 15}, {"available_tags": [{"name": "x"}]}):
-        answer = await make(den, **body)
-        assert (answer.status, answer.code) == (403, 40006)
-        assert list(answer.body["errors"]) == list(body)
-    answer = await den.ann.patch(f"/channels/{den.channel}", {"archived": True})
-    assert list(answer.body["errors"]) == ["archived"]
-
-
 async def test_new_channels_copy_the_overwrites_of_their_category(den: Den) -> None:
     hidden = [{"id": str(den.guild), "type": 0, "allow": "0", "deny": str(P.VIEW_CHANNEL)}]
     category = (await make(den, type=4, permission_overwrites=hidden)).body

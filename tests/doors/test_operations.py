@@ -1241,7 +1241,7 @@ of the API.
 
 @pytest.fixture(
     scope="module",
-    params=[1, 2, pytest.param(0, marks=pytest.mark.soak)],
+    params=[pytest.param(1, marks=pytest.mark.soak), 2, pytest.param(0, marks=pytest.mark.soak)],
     ids=["one worker", "two workers", "cluster"],
 )
 def server(

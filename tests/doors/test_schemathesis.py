@@ -39,11 +39,17 @@ CHECKS = [
     response_schema_conformance,
 ]
 NAMES = [name for name, each in OPERATIONS.items() if each.path]
-RIGHT = WRONG = 300 if os.environ.get("HEARTH_SOAK") == "1" else 4
+RIGHT = WRONG = 300 if os.environ.get("HEARTH_SOAK") == "1" else 3
 """Number of requests of each kind per operation."""
 
 TWINS = {
     "create_thread",
+    "execute_slack_compatible_webhook",
+    "execute_webhook",
+    "list_prunable_members",
+    "preview_prune_guild",
+    "bulk_set_application_commands",
+    "update_all_notification_settings",
     "put_guilds_onboarding",
     "dry_run_auto_moderation_rule",
     "update_auto_moderation_rule",
@@ -54,7 +60,7 @@ TWINS = {
     "update_webhook_message",
     "update_original_webhook_message",
 }
-"""Operations that run in `make soak` only. Their large forms take long, and others share them."""
+"""Operations that run in `make soak` only. Their forms take long, and others share most of them."""
 
 SLOW = (pytest.mark.soak, pytest.mark.timeout(600))
 

@@ -506,6 +506,7 @@ async def test_a_voice_message_is_recorded_and_played(server: Server, browser: B
     assert ann.faults == bob.faults == eye.faults == []
 
 
+@pytest.mark.soak
 async def test_voice_reconnects_after_disconnects_and_restarts(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:
