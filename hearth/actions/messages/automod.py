@@ -74,52 +74,68 @@ async def _screen(
 
 
 async def _catches(here: InChannel, text: str, *, edit: bool) -> list[Catch]:
-    snapshot, member, wall_ms = here.snapshot, here.member, here.world.wall_ms()
+    member = here.member
     if not text or member is None or here.who.kind != "user":
         return []
-    if not is_checked(snapshot, member, here.home.user(member.user_id), wall_ms):
-        return []
-    places = places_of(snapshot, here.channel)
-    post = Post(
-        text=text,
-        author_id=member.user_id,
-        joined_at_ms=member.joined_at_ms,
-        channel_id=here.channel.id,
-        wall_ms=wall_ms,
-        edit=edit,
-    )
     both: tuple[str, str] | None = None
     caught: list[Catch] = []
-    for rule in snapshot.automod_rules.values():
+    for rule in here.snapshot.automod_rules.values():
         if not rule.enabled or rule.trigger_type == Trigger.MEMBER_PROFILE:
             continue
-        if is_exempt(rule, member, places):
-            continue
+        match = None
         try:
             both = both or forms(text)
-            match = await _match(here, rule, post, both)
+            if rule.trigger_type in WITH_WORDS:
+                # Nearly all texts are harmless, and then nobody needs to know about exemptions.
+                found = await _find_words(here, rule, text, both)
+                match = found if found is not None and _applies(here, member, rule) else None
+            elif _applies(here, member, rule):
+                match = await _find_spam(here, member, rule, text, both, edit=edit)
         except Exception as error:  # noqa: BLE001 - whatever fails, the text goes through
             await report_fault(here, rule, error)
-            continue
         if match is not None:
             caught.append(Catch(rule, match, text))
     return caught
 
 
-async def _match(
-    here: InGuild, rule: AutomodRule, post: Post, both: tuple[str, str]
+def _applies(here: InChannel, member: Member, rule: AutomodRule) -> bool:
+    snapshot, user = here.snapshot, here.home.user(member.user_id)
+    if is_exempt(rule, member, places_of(snapshot, here.channel)):
+        return False
+    return is_checked(snapshot, member, user, here.world.wall_ms())
+
+
+async def _find_spam(
+    here: InChannel,
+    member: Member,
+    rule: AutomodRule,
+    text: str,
+    both: tuple[str, str],
+    *,
+    edit: bool,
+) -> Match | None:
+    post = Post(
+        text=text,
+        author_id=member.user_id,
+        joined_at_ms=member.joined_at_ms,
+        channel_id=here.channel.id,
+        wall_ms=here.world.wall_ms(),
+        edit=edit,
+        invites_elsewhere=rule.trigger_type == Trigger.SPAM and await invites_elsewhere(here, text),
+    )
+    return match_post(rule, None, here.home.automod.recent, post, both)
+
+
+async def _find_words(
+    here: InGuild, rule: AutomodRule, text: str, both: tuple[str, str]
 ) -> Match | None:
     watch, clock = here.home.automod, here.world.clock
-    if rule.trigger_type not in WITH_WORDS:
-        if rule.trigger_type == Trigger.SPAM and await invites_elsewhere(here, post.text):
-            post = replace(post, invites_elsewhere=True)
-        return match_post(rule, None, watch.recent, post, both)
     words = await watch.words(rule)
     began = clock.now()
     if began < watch.slow_until:
-        match = await asyncio.to_thread(words.find, post.text, *both)
+        match = await asyncio.to_thread(words.find, text, *both)
     else:
-        match = words.find(post.text, *both)
+        match = words.find(text, *both)
     # Linear time can still be long, and one guild's patterns must not delay all others.
     if clock.now() - began > SLOW_S:
         watch.slow_until = began + 60

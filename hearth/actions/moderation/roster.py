@@ -26,8 +26,6 @@ from hearth.world.scopes import InGuild
 Filter = Callable[[Sequence[Member]], list[Member]]
 """Return those of some members who fit. A call for each member would take twice as long."""
 
-_UNKNOWN = User(id=0, username="")
-
 _place: Callable[[Member], tuple[int, int]] = attrgetter("joined_at_ms", "user_id")
 
 
@@ -48,9 +46,12 @@ async def find_guild_members(here: AsModerator, query: RosterQuery) -> RosterObj
         filters.append(await inactive_for(here, query.inactive_days))
     text = query.query.strip().removeprefix("@").casefold()
     if text:
-        formerly = await here.world.directory.formerly_named(here.guild.id, text)
+        formerly, at_present = await asyncio.gather(
+            here.world.directory.formerly_named(here.guild.id, text),
+            _users_named([*here.snapshot.users.values()], text),
+        )
         by_id = {int(text)} if text.isascii() and text.isdecimal() else set[int]()
-        filters.append(_named(here, text, formerly | by_id))
+        filters.append(_named(text, formerly | at_present | by_id))
     return await roster(here, filters, query, signals, text)
 
 
@@ -67,22 +68,30 @@ def _plain_filters(here: InGuild, query: RosterQuery) -> Iterable[Filter]:
         yield lambda some: [each for each in some if each.joined_at_ms < before_ms]
 
 
-def _named(here: InGuild, text: str, also: set[int]) -> Filter:
-    """Return the filter for members with `text` in a name, and for the members in `also`."""
-    user_of = here.snapshot.users.get
+async def _users_named(users: Sequence[User], text: str) -> set[int]:
+    """Return the IDs of the users with `text` in a name. Other work runs in between.
 
-    def named(some: Sequence[Member]) -> list[Member]:
-        return [
-            each
-            for each in some
+    A pass over all users is faster than finding the user of each member.
+    """
+    found: set[int] = set()
+    for at in range(0, len(users), SLICE):
+        found |= {
+            each.id
+            for each in users[at : at + SLICE]
             # Usernames are lowercase already.
-            if text in (user := user_of(each.user_id, _UNKNOWN)).username
-            or (user.global_name and text in user.global_name.casefold())
-            or (each.nick and text in each.nick.casefold())
-            or each.user_id in also
-        ]
+            if text in each.username or (each.global_name and text in each.global_name.casefold())
+        }
+        await asyncio.sleep(0)
+    return found
 
-    return named
+
+def _named(text: str, also: set[int]) -> Filter:
+    """Return the filter for members with `text` in their nickname, and for those in `also`."""
+    return lambda some: [
+        each
+        for each in some
+        if each.user_id in also or (each.nick and text in each.nick.casefold())
+    ]
 
 
 async def inactive_for(here: InGuild, days: int) -> Filter:
@@ -147,7 +156,8 @@ async def roster(
     active = await last_active(here, ids)
     formerly: dict[int, str] = {}
     if text:
-        named = {each.user_id for each in _named(here, text, set())(page)}
+        at_present = await _users_named([here.home.user(each) for each in ids], text)
+        named = {each.user_id for each in _named(text, at_present)(page)}
         others = set(ids) - named
         formerly = await here.world.directory.former_names_like(here.guild.id, others, text)
     entries = [
