@@ -75,6 +75,7 @@ class Reader:
         # Neither is a notice that arrives after the person has lost its channel.
         known = (
             "net::ERR_",
+            "WebSocket is closed before the connection is established",
             "Service Worker registration blocked",
             "An unknown error occurred when fetching the script.",  # The service worker's.
         )
