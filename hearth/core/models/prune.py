@@ -6,7 +6,7 @@ from typing import Annotated
 from msgspec import Meta, Struct
 
 from hearth.core.models.desk import PageQuery
-from hearth.core.wire import Form, Snowflake
+from hearth.core.wire import Form, Snowflake, path_id
 
 DEFAULT_DAYS = 7
 
@@ -14,11 +14,15 @@ Days = Annotated[int, Meta(ge=1, le=30)]
 RoleIds = Annotated[str, Meta(max_length=5000, pattern=r"^([0-9]{1,19}(, ?[0-9]{1,19})*)?$")]
 """IDs with commas between them. discord.py adds spaces."""
 
+_Text = Annotated[str, Meta(max_length=5000)]
+"""`RoleIds` beside a list. msgspec 0.22 crashes on a pattern there, so `role_ids` checks it."""
+
 
 def role_ids(given: Sequence[str | int] | str | None) -> frozenset[int]:
     """Return the IDs in `include_roles`. Libraries send lists, or texts with commas."""
     parts = [given] if isinstance(given, str) else given or ()
-    return frozenset(int(each) for part in parts for each in str(part).split(",") if each.strip())
+    texts = (each.strip() for part in parts for each in str(part).split(","))
+    return frozenset(path_id("include_roles", each) for each in texts if each)
 
 
 class PruneQuery(Form, kw_only=True):
@@ -40,7 +44,7 @@ class PruneBody(Form, kw_only=True):
 
     days: Days | None = None
     compute_prune_count: bool | None = None
-    include_roles: Annotated[list[Snowflake], Meta(max_length=250)] | RoleIds | None = None
+    include_roles: Annotated[list[Snowflake], Meta(max_length=250)] | _Text | None = None
 
 
 class PruneObject(Struct, gc=False, kw_only=True):
