@@ -44,6 +44,7 @@ async def ask_twice(page: Page, button: Locator, title: str, action: str) -> Loc
 
 
 @pytest.mark.parametrize("width", [1440, 390])
+@pytest.mark.soak
 async def test_a_double_click_deletes_nothing(
     server: Server, browser: Browser, clients: Clients, width: int
 ) -> None:

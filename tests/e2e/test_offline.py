@@ -145,6 +145,7 @@ GONE = """async () => {
 """Wait until the browser has deleted the kept pictures."""
 
 
+@pytest.mark.soak
 async def test_pictures_are_shown_without_a_server(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
@@ -209,6 +210,7 @@ FILES = """async (names) => {
 """Wait until the browser keeps exactly these files."""
 
 
+@pytest.mark.soak
 async def test_the_oldest_file_leaves_the_browser_if_there_is_no_more_room(
     server: Server, browser: Browser
 ) -> None:
@@ -299,6 +301,7 @@ async def test_people_learn_what_they_lost_while_away(
     assert reader.faults == []
 
 
+@pytest.mark.soak
 async def test_texts_leave_a_browser_whose_session_somebody_ended(
     server: Server, browser: Browser, clients: Clients
 ) -> None:

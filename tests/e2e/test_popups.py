@@ -86,6 +86,7 @@ class Opener:
 
 
 @pytest.mark.parametrize("width", [1440, pytest.param(390, marks=pytest.mark.soak)])
+@pytest.mark.soak
 async def test_pop_ups_open_beside_their_button(
     server: Server, browser: Browser, clients: Callable[[str], Client], width: int
 ) -> None:

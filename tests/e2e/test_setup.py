@@ -31,6 +31,7 @@ def started(server: NewServer) -> Iterator[NewServer]:
     assert "Traceback" not in server.log.read_text()
 
 
+@pytest.mark.soak
 async def test_two_people_talk_at_a_domain(browser: Browser, tmp_path: Path) -> None:
     with (
         pebbles.running(tmp_path / "pebble") as pebble,

@@ -93,6 +93,7 @@ async def test_a_passkey_logs_in_and_confirms(browser: Browser, server: Server) 
     assert faults_of(ann) == []
 
 
+@pytest.mark.soak
 async def test_a_person_without_a_password_comes_and_goes(
     browser: Browser, server: Server, clients: Callable[[str], Client]
 ) -> None:

@@ -75,6 +75,7 @@ IS_BACK = (
 
 
 @pytest.mark.parametrize("workers", ["allow", pytest.param("block", marks=pytest.mark.soak)])
+@pytest.mark.soak
 async def test_an_update_keeps_everything_typed(
     server: Server, browser: Browser, clients: Callable[[str], Client], tmp_path: Path, workers: str
 ) -> None:

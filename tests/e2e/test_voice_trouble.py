@@ -144,6 +144,7 @@ REFUSES = """() => {
 
 
 @pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup")
+@pytest.mark.soak
 async def test_an_unavailable_microphone_is_explained(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:
@@ -224,6 +225,7 @@ If all are blocked, long timeouts last a second.
 
 
 @pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup")
+@pytest.mark.soak
 async def test_blocked_routes_are_avoided_or_explained(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:
@@ -276,6 +278,7 @@ VOLUME_IS_FIXED = """() => {
 """Simulates a device on which pages cannot set the volume, such as an iPhone."""
 
 
+@pytest.mark.soak
 async def test_people_without_https_can_only_listen(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:
