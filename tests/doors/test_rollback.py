@@ -186,7 +186,7 @@ def test_the_snapshot_is_a_backup(data: Path, tmp_path: Path) -> None:
 
 @pytest.mark.soak
 @pytest.mark.timeout(0)
-@pytest.mark.parametrize("commit", ["6742cc8", "df2394a5", "253a4e2e", "4c0c57c5"])
+@pytest.mark.parametrize("commit", ["6742cc8", "df2394a5", "253a4e2e", "4c0c57c5", "a6ec461c"])
 async def test_the_earlier_program_opens_the_data_again(tmp_path: Path, commit: str) -> None:
     old, new = Server(tmp_path / "data"), Server(tmp_path / "data")
     old.prefix = earlier.checked_out(commit, tmp_path / "code")

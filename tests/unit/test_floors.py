@@ -35,7 +35,8 @@ FLOORS = {
 
 # Subjects of actions/. Each may import only from those before it.
 SUBJECTS = ("messages", "voice", "threads", "guilds", "people", "webhooks", "community",
-            "bots", "oauth", "notifications", "moderation", "operator")  # fmt: skip
+            "bots", "oauth", "notifications", "moderation", "operator", "imports",
+            "console")  # fmt: skip
 
 # Pure files outside core, which follow the rules of core. A file can be listed before it exists.
 PURE = {

@@ -1,0 +1,1 @@
+"""The operations behind the operator's console in the web client."""

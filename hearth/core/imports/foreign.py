@@ -1,0 +1,233 @@
+"""A community as another service describes it. Every source of an import fills this one model.
+
+Names and meanings are those of Discord's API, so `msgspec` decodes its replies with `strict=False`.
+Nothing here is trusted: texts may be too long, and IDs may refer to nothing. A `url` is whatever
+the source needs to find the file again.
+"""
+
+from typing import Any
+
+from msgspec import Struct
+
+
+class ForeignUser(Struct, kw_only=True, omit_defaults=True):
+    """An author, or somebody who was mentioned or has reacted."""
+
+    id: int
+    username: str = ""
+    global_name: str | None = None
+    bot: bool = False
+    avatar_url: str | None = None
+
+
+class ForeignMember(Struct, kw_only=True, omit_defaults=True):
+    """A member of the old community."""
+
+    user: ForeignUser
+    nick: str | None = None
+    roles: list[int] = []
+    joined_at: str | None = None
+
+
+class ForeignBan(Struct, kw_only=True, omit_defaults=True):
+    """A ban in the old community."""
+
+    user: ForeignUser
+    reason: str | None = None
+
+
+class ForeignRole(Struct, kw_only=True, omit_defaults=True):
+    """A role. The role @everyone has the ID of the community."""
+
+    id: int
+    name: str = ""
+    permissions: int = 0
+    position: int = 0
+    color: int = 0
+    hoist: bool = False
+    mentionable: bool = False
+    managed: bool = False
+    unicode_emoji: str | None = None
+    icon_url: str | None = None
+
+
+class ForeignOverwrite(Struct, kw_only=True):
+    """A channel's rule for a role (`type` 0) or a member (`type` 1)."""
+
+    id: int
+    type: int
+    allow: int = 0
+    deny: int = 0
+
+
+class ForeignTag(Struct, kw_only=True, omit_defaults=True):
+    """A tag of a forum."""
+
+    id: int
+    name: str = ""
+    moderated: bool = False
+    emoji_id: int | None = None
+    emoji_name: str | None = None
+
+
+class ForeignThreadState(Struct, kw_only=True, omit_defaults=True):
+    """The state of a thread."""
+
+    archived: bool = True
+    locked: bool = False
+    invitable: bool = True
+    auto_archive_duration: int = 4320
+    archive_timestamp: str | None = None
+    create_timestamp: str | None = None
+
+
+class ForeignChannel(Struct, kw_only=True, omit_defaults=True):
+    """A category, channel, thread or forum post."""
+
+    id: int
+    type: int
+    name: str = ""
+    parent_id: int | None = None
+    position: int = 0
+    topic: str | None = None
+    nsfw: bool = False
+    flags: int = 0
+    rate_limit_per_user: int = 0
+    bitrate: int | None = None
+    user_limit: int = 0
+    permission_overwrites: list[ForeignOverwrite] | None = None
+    """None if the source does not know who could see the channel."""
+    available_tags: list[ForeignTag] = []
+    applied_tags: list[int] = []
+    owner_id: int | None = None
+    thread_metadata: ForeignThreadState | None = None
+    member_ids: list[int] = []
+    """The members of a thread."""
+
+
+class ForeignEmoji(Struct, kw_only=True, omit_defaults=True):
+    """A custom emoji. Without an `id`, `name` is a standard emoji."""
+
+    id: int | None = None
+    name: str | None = None
+    animated: bool = False
+    roles: list[int] = []
+    url: str | None = None
+
+
+class ForeignSticker(Struct, kw_only=True, omit_defaults=True):
+    """A sticker of the community or of a message."""
+
+    id: int
+    name: str = ""
+    description: str | None = None
+    tags: str = ""
+    format_type: int = 1
+    url: str | None = None
+
+
+class ForeignGuild(Struct, kw_only=True, omit_defaults=True):
+    """A community with its roles, channels, emojis and stickers, but without threads."""
+
+    id: int
+    name: str
+    description: str | None = None
+    icon_url: str | None = None
+    banner_url: str | None = None
+    owner_id: int | None = None
+    system_channel_id: int | None = None
+    rules_channel_id: int | None = None
+    afk_channel_id: int | None = None
+    default_message_notifications: int = 1
+    preferred_locale: str = "en-US"
+    roles: list[ForeignRole] = []
+    channels: list[ForeignChannel] = []
+    emojis: list[ForeignEmoji] = []
+    stickers: list[ForeignSticker] = []
+
+
+class ForeignAttachment(Struct, kw_only=True, omit_defaults=True):
+    """A file of a message. Without a `url`, the source knows that it is lost."""
+
+    id: int
+    filename: str = ""
+    size: int = 0
+    url: str | None = None
+    description: str | None = None
+    duration_secs: float | None = None
+    waveform: str | None = None
+
+
+class ForeignReaction(Struct, kw_only=True, omit_defaults=True):
+    """One emoji under a message. `count` can exceed the number of `users`."""
+
+    emoji: ForeignEmoji
+    count: int = 0
+    users: list[ForeignUser] = []
+
+
+class ForeignReference(Struct, kw_only=True, omit_defaults=True):
+    """The message that a message replies to, or forwards (`type` 1)."""
+
+    type: int = 0
+    message_id: int | None = None
+    channel_id: int | None = None
+    guild_id: int | None = None
+
+
+class ForeignMessage(Struct, kw_only=True, omit_defaults=True):
+    """A message. Its ID gives its time, and its `content` is Discord's Markdown.
+
+    `embeds`, `components`, `poll` and `message_snapshots` have the forms of Discord's replies.
+    """
+
+    id: int
+    author: ForeignUser
+    type: int = 0
+    content: str = ""
+    flags: int = 0
+    edited_timestamp: str | None = None
+    pinned: bool = False
+    webhook_id: int | None = None
+    mention_everyone: bool = False
+    mentions: list[ForeignUser] = []
+    mention_roles: list[int] = []
+    attachments: list[ForeignAttachment] = []
+    sticker_items: list[ForeignSticker] = []
+    reactions: list[ForeignReaction] = []
+    message_reference: ForeignReference | None = None
+    embeds: list[dict[str, Any]] = []
+    components: list[dict[str, Any]] = []
+    message_snapshots: list[dict[str, Any]] = []
+    poll: dict[str, Any] | None = None
+    voters: dict[int, list[ForeignUser]] = {}
+    """The people who chose each answer of the poll, by the answer's ID."""
+
+
+class Loss(Struct, frozen=True, kw_only=True):
+    """Something that does not come over.
+
+    `reason` is a key that screens and commands put into words. `subject` names the file or channel.
+    """
+
+    reason: str
+    subject: str = ""
+    count: int = 1
+
+
+class Survey(Struct, kw_only=True):
+    """The result of looking at a source, before anything is written."""
+
+    guild: ForeignGuild
+    threads: int = 0
+    members: int = 0
+    messages: dict[int, int] = {}
+    """The number of messages by the ID of their channel or thread."""
+    message_bytes: int = 0
+    files: int = 0
+    file_bytes: int = 0
+    exact: bool = True
+    """False if the numbers of messages and files are estimates."""
+    waiting_s: float = 0.0
+    """The expected time that the source itself takes, such as for its rate limits."""
+    losses: list[Loss] = []
