@@ -20,6 +20,7 @@ from hearth.server.backup_schedule import Schedule
 from hearth.server.files import count_bucket, open_files
 from hearth.server.upgrades import before_migration, require_expected_data
 from hearth.server.ways import push_contact
+from hearth.server.import_sources import offer_sources
 from hearth.store.backup import DataBackups
 from hearth.store.blobs_disk import DiskBlobs
 from hearth.store.images import ImagePool
@@ -129,6 +130,7 @@ async def opened(
         if config.backups.place is not None:
             world.backup_schedule = Schedule(config, world)
         files.connect(world, config.storage)
+        offer_sources(config, world)
         stack.push_async_callback(world.read_marks.flush)
         stack.push_async_callback(world.interactions.flush)
         stack.push_async_callback(write_uses, world)

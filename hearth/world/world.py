@@ -57,6 +57,7 @@ from hearth.world.command_lists import CommandLists
 from hearth.world.counters import Counters
 from hearth.world.counting import Counting
 from hearth.world.home import Home
+from hearth.world.importing import Importing
 from hearth.world.indexing import Indexing
 from hearth.world.interactions import Interactions
 from hearth.world.mailing import Mailing
@@ -123,6 +124,7 @@ class World:
         self.epoch = epoch
         self.search, self.indexing = search, Indexing()
         self.counting = Counting()
+        self.importing = Importing()
         self.backups = backups
         self.backup_schedule: BackupSchedule | None = None
 

@@ -1,0 +1,149 @@
+"""The stored state of imports.
+
+An `Import` is one run, from its check to its end. A community can have several. The ledger
+(`ImportedThing`, `ImportedPage`) belongs to the community, and lists all that has ever come over.
+Nothing in the ledger comes a second time, so changes and deletions made here stay.
+"""
+
+from enum import StrEnum
+from typing import Literal
+
+from msgspec import Struct
+
+from hearth.core.imports.foreign import Loss
+
+SourceKind = Literal["discord", "dce", "slack", "hearth"]
+"""Discord's API, DiscordChatExporter's files, Slack's export, or the export of another Hearth."""
+
+
+class SourceWish(Struct, frozen=True, kw_only=True):
+    """Everything that is needed to open a source."""
+
+    kind: str
+    path: str = ""
+    """A folder or zip file: absolute, or relative to the import folder, which it must not leave."""
+    guild_id: int | None = None
+    """The community, if the source has several."""
+    token: str = ""
+    """The token of the bot, for the kind "discord"."""
+
+    def __repr__(self) -> str:
+        return f"SourceWish(kind={self.kind!r})"
+
+
+class State(StrEnum):
+    """The states of an import. They are stored, so never change them."""
+
+    CHECKING = "checking"
+    CHECKED = "checked"
+    FAILED = "failed"
+    """The check has failed. Nothing was written."""
+    RUNNING = "running"
+    PAUSED = "paused"
+    STOPPED = "stopped"
+    """The source or the disk has failed. The import can be resumed."""
+    FOLLOWING = "following"
+    """Everything has come over, and new messages are fetched now and then."""
+    DONE = "done"
+    UNDOING = "undoing"
+    UNDONE = "undone"
+
+
+DRAFTS = frozenset({State.CHECKING, State.CHECKED, State.FAILED})
+"""The states of an import that has not started."""
+
+BUSY = frozenset({State.CHECKING, State.RUNNING, State.FOLLOWING, State.UNDOING})
+"""The states in which a task works on the import."""
+
+
+class Counts(Struct, frozen=True, kw_only=True):
+    """Numbers of things that an import expects, or has brought."""
+
+    channels: int = 0
+    threads: int = 0
+    roles: int = 0
+    emojis: int = 0
+    stickers: int = 0
+    members: int = 0
+    messages: int = 0
+    files: int = 0
+    file_bytes: int = 0
+
+
+class ClosedChannel(Struct, frozen=True):
+    """A channel whose source does not know who could see it."""
+
+    id: int
+    name: str
+
+
+class Check(Struct, frozen=True, kw_only=True):
+    """The result of the check."""
+
+    counts: Counts
+    exact: bool = True
+    duration_s: int = 0
+    needed_bytes: int = 0
+    again: bool = False
+    closed: tuple[ClosedChannel, ...] = ()
+    losses: tuple[Loss, ...] = ()
+
+
+class Import(Struct, frozen=True, kw_only=True):
+    """One run of an import."""
+
+    id: int
+    state: str = State.CHECKING.value
+    kind: str
+    path: str = ""
+    token: bytes | None = None
+    """The sealed token of the bot, until the import no longer needs it."""
+    source_guild_id: int | None = None
+    guild_id: int | None = None
+    """The community, once the check knows it. It exists only after the start."""
+    name: str = ""
+    owner_id: int | None = None
+    follow: bool = False
+    open_channels: bool = False
+    checked: Check | None = None
+    done: Counts = Counts()
+    read: int = 0
+    """The number of messages that were read, including those that were here already."""
+    phase: str = ""
+    channel: str = ""
+    """The name of the channel that is being read."""
+    losses: tuple[Loss, ...] = ()
+    reason: str = ""
+    """The reason of the states FAILED and STOPPED."""
+    subject: str = ""
+    worked_ms: int = 0
+    started_at_ms: int | None = None
+    fetched_at_ms: int | None = None
+    """The time at which everything had last come over."""
+
+
+class ImportCursor(Struct, frozen=True, gc=False, kw_only=True):
+    """The newest message that a run has read in a channel or thread."""
+
+    import_id: int
+    channel_id: int
+    last_id: int
+
+
+class ImportedThing(Struct, frozen=True, gc=False, kw_only=True):
+    """A role, channel, thread, emoji, sticker or ban that has come over, with its ID here."""
+
+    guild_id: int
+    kind: str
+    foreign_id: int
+    local_id: int
+
+
+class ImportedPage(Struct, frozen=True, gc=False, kw_only=True):
+    """Messages of one channel that have come over. `ids` has 8 bytes for each, ascending."""
+
+    guild_id: int
+    channel_id: int
+    first_id: int
+    last_id: int
+    ids: bytes
