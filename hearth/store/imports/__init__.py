@@ -1,0 +1,1 @@
+"""Exports of communities as files: their folder, safe reading, and the sources that read them."""

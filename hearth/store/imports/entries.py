@@ -1,0 +1,74 @@
+"""The files of an export, and the rules for their names."""
+
+import re
+from collections.abc import Iterator
+from typing import Protocol
+
+from msgspec import Struct
+
+from hearth.core.imports.foreign import Loss
+
+PIECE_BYTES = 128 << 10
+"""Bytes that one read returns at most. Decoding them takes well under a millisecond."""
+
+MOST_FILES = 500_000
+"""Maximum files per export. The list of them takes about 400 bytes of memory per file."""
+
+MOST_DEPTH = 32
+"""Maximum number of nested folders."""
+
+_ROOTED = re.compile(r"/|[A-Za-z]:(/|$)")
+
+
+class Entry(Struct, frozen=True, gc=False):
+    """A plain file of an export. `name` is its path from the top, with `/` between the parts."""
+
+    name: str
+    size: int
+
+    @property
+    def folder(self) -> str:
+        """Return the path of the folder that the file is in."""
+        return self.name.rpartition("/")[0]
+
+    @property
+    def filename(self) -> str:
+        """Return the last part of the name."""
+        return self.name.rpartition("/")[2]
+
+
+class Container(Protocol):
+    """A folder or a zip file. Several threads can read at once."""
+
+    def entries(self) -> Iterator[Entry | Loss]:
+        """Yield each plain file, and a loss for anything else. Raises `SourceFailed`."""
+        ...
+
+    def read(self, entry: Entry) -> Iterator[bytes]:
+        """Yield the content as far as it is whole. Then raise `FileLost` if more is missing."""
+        ...
+
+    def close(self) -> None:
+        """Close the files that are open."""
+        ...
+
+
+def inside(path: str, folder: str = "") -> str | None:
+    """Return the name that `path` has, seen from `folder`. Return None if the path leads out."""
+    path = path.replace("\\", "/")
+    if _ROOTED.match(path) or "\0" in path:
+        return None
+    parts = folder.split("/") if folder else []
+    for part in path.split("/"):
+        if part == "..":
+            if not parts:
+                return None
+            parts.pop()
+        elif part not in ("", "."):
+            parts.append(part)
+    return "/".join(parts)
+
+
+def printable(name: str) -> str:
+    """Return a file's name as text that any screen and any database takes."""
+    return "".join(each if each.isprintable() else "\ufffd" for each in name[-300:])

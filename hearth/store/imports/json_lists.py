@@ -1,0 +1,193 @@
+"""Reads the items of a long JSON list piece by piece, as far as they are whole.
+
+Exports are indented, and a line break cannot stand within a JSON string. The indentation therefore
+shows where items end, and `msgspec` decodes many of them at once. After a damaged item, it shows
+where the next one starts. Files without indentation are read item by item, up to the first damage.
+"""
+
+import json
+import re
+from collections.abc import Iterator
+from functools import cache
+from typing import Any, Generic, TypeVar
+
+import msgspec
+
+from hearth.core.ports.imports import FileLost
+from hearth.store.imports.text import Text
+
+MOST_VALUE_CHARS = 8 << 20
+"""Maximum characters of one item, such as a message with all people who reacted to it."""
+
+_MOST_HEAD_MEMBERS = 50
+"""Maximum members of an object before its long list."""
+
+_PAGE = 200
+"""Maximum items per page, if they are read one by one."""
+
+_SPACE = re.compile(r"\s*")
+_LENIENT = json.JSONDecoder(strict=False, parse_constant=lambda _: None)
+
+T = TypeVar("T")
+
+
+class _Broken(Exception):
+    """The text at the current position is not a whole JSON value."""
+
+
+class JsonList(Generic[T]):
+    """A file that is a list of `item`s, or an object with such a list."""
+
+    def __init__(self, pieces: Iterator[bytes], item: type[T]) -> None:
+        self.text = Text(pieces)
+        self.torn = False
+        """Whether the list ends before its closing bracket. Known after the last page."""
+        self.skipped = 0
+        """The number of items that were damaged, too large or of another form."""
+        self._item = item
+        self._pieces = iter(self.text)
+        self._buffer, self._at = "", 0
+        self._indent = ""
+        """The line break and the spaces before each item, if the file is indented."""
+
+    def head(self, name: str) -> dict[str, Any] | None:
+        """Return the members of the object before its list `name`, or None for another form."""
+        members: dict[str, Any] = {}
+        try:
+            for _ in range(_MOST_HEAD_MEMBERS):
+                if not self._skip("," if members else "{") or self._peek() != '"':
+                    return None
+                key = self._value()
+                if not self._skip(":"):
+                    return None
+                if key == name:
+                    return members
+                members[key] = json.loads(_encoded(self._value()))
+        except (_Broken, RecursionError):
+            pass
+        return None
+
+    def pages(self) -> Iterator[list[T]]:
+        """Yield the items of the list that starts here. Some pages can be empty."""
+        if not self._skip("["):
+            self.torn = True
+            return
+        self._learn_indent()
+        while (mark := self._peek()) != "]":
+            if not mark:
+                self.torn = True
+                return
+            yield self._many() or self._singly()
+        # Reading to the end lets a zip compare its checksum.
+        self._buffer, self._at = "", 0
+        self._more()
+        self._more()
+
+    def _many(self) -> list[T]:
+        """Return all whole items in the buffer, or nothing if one of them is unusual."""
+        if not self._indent:
+            return []
+        closing = self._indent + "}"
+        while (end := self._buffer.rfind(closing, self._at)) < 0:
+            if not self._grow():
+                return []
+        end += len(closing)
+        try:
+            items = _decoder(self._item).decode(f"[{self._buffer[self._at : end]}]")
+        except (msgspec.DecodeError, RecursionError):
+            return []
+        self._at = end
+        self._skip(",")
+        return items
+
+    def _singly(self) -> list[T]:
+        """Return the next items. Each is mended if that is possible, and else skipped."""
+        items: list[T] = []
+        for _ in range(_PAGE):
+            if self._peek() in ("]", ""):
+                break
+            try:
+                items += _decoder(self._item).decode(_encoded([self._value()]))
+            except (msgspec.DecodeError, RecursionError):
+                self.skipped += 1
+            except _Broken:
+                self.skipped += self._find_next_item()
+            self._skip(",")
+        return items
+
+    def _value(self) -> Any:
+        while True:
+            try:
+                value, self._at = _LENIENT.raw_decode(self._buffer, self._at)
+            except (ValueError, RecursionError):
+                followed = self._indent and self._buffer.find(self._indent + "{", self._at) >= 0
+                if followed or not self._grow():
+                    raise _Broken from None
+            else:
+                return value
+
+    def _find_next_item(self) -> bool:
+        """Go to the next item, and return whether there is one. If not, the list counts as torn."""
+        opening = self._indent + "{"
+        while self._indent:
+            if (start := self._buffer.find(opening, self._at)) >= 0:
+                self._at = start + len(self._indent)
+                return True
+            self._at = max(self._at, len(self._buffer) - len(opening))
+            if not self._more():
+                break
+        self._buffer, self._at, self._pieces = "", 0, iter(())
+        return False
+
+    def _learn_indent(self) -> None:
+        if len(self._buffer) - self._at < 100:
+            self._more()
+        if found := re.compile(r"\r?(\n[ \t]{1,16})\{\r?\n").match(self._buffer, self._at):
+            self._indent = found[1]
+
+    def _peek(self) -> str:
+        """Return the next character that is not a space, or nothing at the end of the file."""
+        while True:
+            spaces = _SPACE.match(self._buffer, self._at)
+            assert spaces
+            self._at = spaces.end()
+            if self._at < len(self._buffer) or not self._more():
+                return self._buffer[self._at : self._at + 1]
+
+    def _skip(self, mark: str) -> bool:
+        """Pass `mark` and the spaces before it, if it comes next."""
+        found = self._peek() == mark
+        self._at += found
+        if found and mark == ":":
+            self._peek()
+        return found
+
+    def _grow(self) -> bool:
+        """Double the text that waits. Return False at the limit and at the end of the file."""
+        waiting = len(self._buffer) - self._at
+        return waiting < MOST_VALUE_CHARS and self._more(min(waiting, MOST_VALUE_CHARS - waiting))
+
+    def _more(self, chars: int = 0) -> bool:
+        """Read more than `chars` characters if they exist. Return False at the end of the file."""
+        pieces: list[str] = []
+        try:
+            for piece in self._pieces:
+                pieces.append(piece)
+                chars -= len(piece)
+                if chars < 0:
+                    break
+        except FileLost:
+            self.torn = True
+        if pieces:
+            self._buffer, self._at = "".join([self._buffer[self._at :], *pieces]), 0
+        return bool(pieces)
+
+
+@cache
+def _decoder(item: type[T]) -> msgspec.json.Decoder[list[T]]:
+    return msgspec.json.Decoder(list[item], strict=False)
+
+
+def _encoded(value: Any) -> bytes:
+    """Return a value as JSON. Half of a surrogate pair becomes a question mark."""
+    return json.dumps(value, ensure_ascii=False).encode(errors="replace")

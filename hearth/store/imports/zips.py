@@ -1,0 +1,242 @@
+"""Reads an export that is a zip file, in place.
+
+The module `zipfile` refuses a file whose end is missing, and needs more memory for each entry.
+"""
+
+import os
+import stat
+import zlib
+from collections.abc import Iterator
+from pathlib import Path
+from struct import Struct as Layout
+from struct import error as LayoutError  # noqa: N812
+
+from hearth.core.imports.foreign import Loss
+from hearth.core.ports.imports import FileLost, SourceFailed
+from hearth.store.imports.entries import PIECE_BYTES, Entry, inside, printable
+from hearth.store.imports.folders import open_plain
+
+MOST_RATIO = 300
+"""Maximum unpacked bytes per byte of the zip. Real exports reach about 50, zip bombs 1,000."""
+
+_FREE_BYTES = 64 << 20
+"""Unpacked bytes that any zip may have, however small it is."""
+
+_LOCAL = Layout("<4s2x2H4x3I2H")
+"""Header before a file: mark, flags, method, CRC, packed size, size, lengths of name and extra."""
+_CENTRAL = Layout("<4s4x2H4x3I3H4x2I")
+"""Row of the directory: as `_LOCAL`, then the length of a comment, attributes and the offset."""
+_END = Layout("<4s8x2I2x")
+_END_64 = Layout("<4s36x2Q")
+"""Last record of a zip: mark, size and offset of the directory."""
+_LOCATOR_BYTES = 20
+_EXTRA = Layout("<2H")
+
+MARK, _CENTRAL_MARK, _SIZES_MARK = b"PK\3\4", b"PK\1\2", b"PK\7\10"
+_END_MARK, _END_64_MARK = b"PK\5\6", b"PK\6\6"
+_STORED, _DEFLATED = 0, 8
+_ENCRYPTED, _SIZES_FOLLOW = 1, 8
+_EXTRA_64, _EXTRA_UNICODE = 0x0001, 0x7075
+_IN_EXTRA = 0xFFFFFFFF
+
+
+class _Packed(Entry, frozen=True, gc=False):
+    """A file in a zip. `crc` is None if the zip ends within the file."""
+
+    offset: int
+    packed: int
+    deflated: bool
+    crc: int | None
+
+
+class Zip:
+    """A zip file. If its end is missing, the files before the tear can still be read."""
+
+    def __init__(self, path: Path) -> None:
+        self._name = printable(path.name)
+        self._file = open(open_plain(path), "rb", buffering=0)  # noqa: SIM115
+        self._size = os.fstat(self._file.fileno()).st_size
+        self._most_bytes = _FREE_BYTES + MOST_RATIO * self._size
+
+    def entries(self) -> Iterator[Entry | Loss]:
+        """Yield each plain file, and a loss for anything else. Raises `SourceFailed`."""
+        directory = self._directory()
+        size = packed = 0
+        try:
+            for found in self._listed(*directory) if directory else self._scanned():
+                if isinstance(found, _Packed):
+                    size, packed = size + found.size, packed + found.packed
+                    # More packed bytes than the zip has: its files overlap.
+                    if size > self._most_bytes or packed > self._size:
+                        raise SourceFailed("zip_too_dense", self._name)
+                if found is not None:
+                    yield found
+        except LayoutError:
+            yield Loss(reason="zip_torn", subject=self._name)
+
+    def read(self, entry: Entry) -> Iterator[bytes]:
+        """Yield the content as far as it is whole. Then raise `FileLost` if more is missing."""
+        assert isinstance(entry, _Packed)
+        size = crc = 0
+        try:
+            *_, name_bytes, extra_bytes = _LOCAL.unpack(self._at(entry.offset, _LOCAL.size))
+            start = entry.offset + _LOCAL.size + name_bytes + extra_bytes
+            pieces = self._pieces(start, start + entry.packed)
+            for piece in (each for each, _ in _inflated(pieces)) if entry.deflated else pieces:
+                size += len(piece)
+                if size > entry.size:
+                    raise FileLost("file_damaged")
+                crc = zlib.crc32(piece, crc)
+                yield piece
+        except (LayoutError, zlib.error):
+            raise FileLost("file_damaged") from None
+        except (OSError, ValueError):
+            raise FileLost("file_unreadable") from None
+        if (size, crc) != (entry.size, entry.crc):
+            raise FileLost("file_damaged")
+
+    def close(self) -> None:
+        """Close the zip file."""
+        self._file.close()
+
+    def _at(self, offset: int, count: int) -> bytes:
+        return os.pread(self._file.fileno(), count, offset) if 0 <= offset < self._size else b""
+
+    def _pieces(self, start: int, end: int) -> Iterator[bytes]:
+        while start < end and (piece := self._at(start, min(PIECE_BYTES, end - start))):
+            start += len(piece)
+            yield piece
+
+    def _directory(self) -> tuple[int, int] | None:
+        """Return where the directory starts and ends, or None if the zip has lost it."""
+        tail = max(0, self._size - _END.size - 0xFFFF)
+        found = self._at(tail, self._size - tail).rfind(_END_MARK)
+        end = tail + found
+        if found < 0 or end + _END.size > self._size:
+            return None
+        _, size, start = _END.unpack(self._at(end, _END.size))
+        wide = self._at(end - _LOCATOR_BYTES - _END_64.size, _END_64.size)
+        if wide.startswith(_END_64_MARK):
+            end -= _LOCATOR_BYTES + _END_64.size
+            _, size, start = _END_64.unpack(wide)
+        # The last file of a torn zip can be a zip itself. Its offsets do not add up.
+        return (start, end) if start + size == end else None
+
+    def _listed(self, at: int, end: int) -> Iterator[Entry | Loss | None]:
+        """Yield the files that the directory names."""
+        while at < end:
+            mark, flags, method, crc, packed, size, named, extended, noted, attributes, offset = (
+                _CENTRAL.unpack(self._at(at, _CENTRAL.size))
+            )
+            if mark != _CENTRAL_MARK:
+                raise LayoutError
+            rest = self._at(at + _CENTRAL.size, named + extended)
+            at += _CENTRAL.size + named + extended + noted
+            extra = _extra(rest[named:])
+            size, packed, offset = _widened(extra, size, packed, offset)
+            name = _name(rest[:named], extra)
+            if stat.S_IFMT(attributes >> 16) in (0, stat.S_IFREG, stat.S_IFDIR):
+                yield self._entry(name, flags, method, size, offset, packed, crc)
+            else:
+                yield Loss(reason="file_not_plain", subject=printable(name))
+
+    def _scanned(self) -> Iterator[Entry | Loss | None]:
+        """Yield the files of a zip without a directory, by walking from header to header."""
+        at = 0
+        while (head := self._at(at, _LOCAL.size)).startswith(MARK):
+            _, flags, method, crc, packed, size, named, extended = _LOCAL.unpack(head)
+            rest = self._at(at + _LOCAL.size, named + extended)
+            start = at + _LOCAL.size + named + extended
+            extra = _extra(rest[named:])
+            size, packed = _widened(extra, size, packed)
+            name = _name(rest[:named], extra)
+            end = start + packed
+            if flags & _SIZES_FOLLOW and not flags & _ENCRYPTED:
+                if method == _DEFLATED:
+                    size, packed, crc = self._measured(start)
+                end = self._next_header(start + packed)
+            if start + packed > self._size:
+                packed, crc = max(0, self._size - start), None
+                size = min(size, packed * MOST_RATIO)
+            yield self._entry(name, flags, method, size, at, packed, crc)
+            at = end
+        if not head.startswith(_CENTRAL_MARK):
+            raise LayoutError
+
+    def _measured(self, start: int) -> tuple[int, int, int | None]:
+        """Return size, packed size and CRC of a file whose header does not state them."""
+        size, packed = 0, None
+        try:
+            for piece, packed in _inflated(self._pieces(start, self._size)):  # noqa: B007
+                size += len(piece)
+                if size > self._most_bytes:
+                    raise SourceFailed("zip_too_dense", self._name)
+        except zlib.error:
+            packed = None
+        if packed is None:
+            return size, max(0, self._size - start), None
+        sizes = self._at(start + packed, 8).removeprefix(_SIZES_MARK)
+        return size, packed, int.from_bytes(sizes[:4], "little")
+
+    def _next_header(self, at: int) -> int:
+        """Return the offset behind the sizes that follow a file. They have one of four lengths."""
+        marks = MARK, _CENTRAL_MARK
+        ends = (at + length for length in (16, 24, 12, 20))
+        return next((end for end in ends if self._at(end, 4) in marks), self._size)
+
+    def _entry(
+        self, name: str, flags: int, method: int, size: int, at: int, packed: int, crc: int | None
+    ) -> Entry | Loss | None:
+        """Return a file under a name within the export, or None for a folder."""
+        if name.endswith(("/", "\\")):
+            return None
+        if flags & _ENCRYPTED:
+            raise SourceFailed("zip_encrypted", self._name)
+        if method not in (_STORED, _DEFLATED):
+            raise SourceFailed("zip_method_unknown", self._name)
+        # Some programs start every name with a slash.
+        if not (safe := inside(name.lstrip("/\\"))):
+            return Loss(reason="file_not_plain", subject=printable(name))
+        return _Packed(safe, size, at, packed, method == _DEFLATED, crc)
+
+
+def _inflated(pieces: Iterator[bytes]) -> Iterator[tuple[bytes, int | None]]:
+    """Yield unpacked pieces. The last one of a whole file comes with the file's packed size."""
+    stream, taken = zlib.decompressobj(-zlib.MAX_WBITS), 0
+    for packed in pieces:
+        taken += len(packed)
+        while True:
+            piece = stream.decompress(packed, PIECE_BYTES)
+            if stream.eof:
+                yield piece, taken - len(stream.unused_data)
+                return
+            if not piece:
+                break
+            yield piece, None
+            packed = stream.unconsumed_tail
+
+
+def _extra(data: bytes) -> dict[int, bytes]:
+    """Return the extra fields of a header by their numbers."""
+    fields: dict[int, bytes] = {}
+    at = 0
+    while at + _EXTRA.size <= len(data):
+        number, length = _EXTRA.unpack_from(data, at)
+        at += _EXTRA.size + length
+        fields[number] = data[at - length : at]
+    return fields
+
+
+def _widened(extra: dict[int, bytes], *numbers: int) -> list[int]:
+    """Return the numbers of a header, with those of more than 32 bits from its extra field."""
+    data = extra.get(_EXTRA_64, b"")
+    wide = (int.from_bytes(data[at : at + 8], "little") for at in range(0, len(data), 8))
+    return [next(wide, each) if each == _IN_EXTRA else each for each in numbers]
+
+
+def _name(raw: bytes, extra: dict[int, bytes]) -> str:
+    """Return a file's name. Many programs write UTF-8 and do not say so."""
+    try:
+        return (extra.get(_EXTRA_UNICODE, b"")[5:] or raw).decode()
+    except UnicodeDecodeError:
+        return raw.decode("cp437")
