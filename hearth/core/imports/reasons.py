@@ -20,7 +20,7 @@ REASONS: dict[str, str] = {
     "export_unreadable": "The export cannot be read. It must be a folder or a plain file that"
     " Hearth's user may read, and no symbolic link.",
     "export_kind_unknown": "These files are not an export of DiscordChatExporter, Slack or Hearth.",
-    "export_not_json": "This export is in HTML, CSV or plain text. Export again in the JSON format.",
+    "export_not_json": "This export is in HTML, CSV or plain text. Export again as JSON.",
     "export_is_data_package": "This is one person's data package. It cannot restore a community."
     " Import with a bot, or export with DiscordChatExporter.",
     "export_packed_otherwise": "This archive is no zip file, or it holds further archives. Unpack"
