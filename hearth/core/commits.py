@@ -19,6 +19,7 @@ from hearth.core.events.private import (
 )
 from hearth.core.events.social import FriendPresence
 from hearth.core.events.threads import ThreadMembersUpdate
+from hearth.core.imports.state import Import, ImportCursor, ImportedPage, ImportedThing
 from hearth.core.models.accounts import (
     Account,
     OneTimeLink,
@@ -137,6 +138,10 @@ Noun = (
     | KeptMember
     | KeptMessage
     | KeptBlob
+    | Import
+    | ImportCursor
+    | ImportedThing
+    | ImportedPage
     | Arrival
     | FormerName
     | MemberFlag

@@ -125,6 +125,10 @@ class Search(Protocol):
         """Return up to `limit` message IDs of a channel. A channel without any is forgotten."""
         ...
 
+    async def elsewhere(self, ids: Sequence[int], channel_id: int) -> set[int]:
+        """Return those of these message IDs whose documents belong to other channels."""
+        ...
+
     async def clear(self) -> None:
         """Remove everything."""
         ...

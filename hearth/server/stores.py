@@ -18,9 +18,9 @@ from hearth.edge.metrics import Metrics
 from hearth.edge.tasks import Tasks
 from hearth.server.backup_schedule import Schedule
 from hearth.server.files import count_bucket, open_files
+from hearth.server.import_sources import offer_sources
 from hearth.server.upgrades import before_migration, require_expected_data
 from hearth.server.ways import push_contact
-from hearth.server.import_sources import offer_sources
 from hearth.store.backup import DataBackups
 from hearth.store.blobs_disk import DiskBlobs
 from hearth.store.images import ImagePool

@@ -12,6 +12,7 @@ from hearth.core.models.messages import Message
 from hearth.core.ports.blobs import PIECE_BYTES, Blob, NoBlob, TooLarge
 from hearth.core.ports.failures import StorageFull
 from hearth.core.ports.message_log import (
+    ADDITIONS,
     REMOVALS,
     Attached,
     Committed,
@@ -67,7 +68,7 @@ class MemoryLog:
     def put(self, entry: Entry) -> None:
         if self._closed:
             raise RuntimeError("the message log is closed")
-        writes = entry.kind in (Kind.CREATE, Kind.UPDATE, Kind.RESTORE)
+        writes = entry.kind in ADDITIONS or entry.kind is Kind.UPDATE
         if (entry.value is None) is writes:
             raise ValueError("but for a create and an update, an entry has no value")
         if self.full and entry.kind not in REMOVALS:
@@ -229,7 +230,7 @@ class MemoryLog:
         """Apply an entry. Return why it cannot be applied, or None."""
         channel, id, value = entry.channel_id, entry.id, entry.value
         there = (channel, id) in self._values
-        if entry.kind in (Kind.CREATE, Kind.RESTORE):
+        if entry.kind in ADDITIONS:
             if there:
                 return Exists()
             insort(self._ids.setdefault(channel, []), id)

@@ -216,6 +216,15 @@ class FtsSearch:
 
         return await self._database.write(write)
 
+    async def elsewhere(self, ids: Sequence[int], channel_id: int) -> set[int]:
+        """See the port."""
+        statement = (
+            "SELECT id FROM documents"
+            " WHERE id IN (SELECT value FROM json_each(?)) AND channel_id <> ?"
+        )
+        parameters = msgspec.json.encode(ids).decode(), channel_id
+        return {row[0] for row in await self._database.read(lambda c: c.all(statement, parameters))}
+
     async def clear(self) -> None:
         """See the port."""
         await self._database.write(_make)

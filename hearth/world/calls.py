@@ -13,13 +13,16 @@ MOST_S: Final = 0.02
 class Calls:
     """The calls that run. Use it as a context manager around each call."""
 
-    __slots__ = ("running",)
+    __slots__ = ("begun", "running")
 
     def __init__(self) -> None:
         self.running = 0
+        self.begun = 0
+        """The number of calls since the start."""
 
     def __enter__(self) -> None:
         self.running += 1
+        self.begun += 1
 
     def __exit__(self, *_: object) -> None:
         self.running -= 1

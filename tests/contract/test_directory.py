@@ -27,6 +27,7 @@ from tests.contract import worlds
 from tests.contract.cases import CHANGED_CASES
 from tests.contract.desks import CHANGED_DESKS, visit
 from tests.contract.events import CHANGED_EVENTS
+from tests.contract.imports import CHANGED_IMPORTS, stopped_import
 from tests.contract.polls import CHANGED_POLLS
 from tests.contract.threads import CHANGED_THREADS, THREADS
 from tests.contract.undos import CHANGED_UNDOS, deleted
@@ -99,6 +100,7 @@ async def test_saving_a_record_again_replaces_it(world: SqlDirectory) -> None:
         replace(worlds.ban, reason=None),
         replace(worlds.invite, uses=2),
         *CHANGED_UNDOS,
+        *CHANGED_IMPORTS,
         *CHANGED_WELCOMES,
         *CHANGED_CASES,
         *CHANGED_THREADS,
@@ -205,7 +207,7 @@ async def test_deleting_a_guild_deletes_its_records(world: SqlDirectory) -> None
         worlds.decisions,
     ]
     left += [worlds.alert, worlds.dm_icon, *worlds.MAIL]
-    left += [worlds.device, worlds.device_use, visit]
+    left += [worlds.device, worlds.device_use, visit, stopped_import]
     assert same(await everything(world), left)
     assert {name for name, found in (await rows(world)).items() if found} == {
         "application_emojis",
@@ -218,7 +220,7 @@ async def test_deleting_a_guild_deletes_its_records(world: SqlDirectory) -> None
         "assets", "mail_addresses", "letters", "digests", "known_devices",
         "passkeys", "used_challenges", "identities",
         "authorizations", "authorization_codes", "access_tokens", "signing_keys",
-        "devices", "device_uses", "visits",
+        "devices", "device_uses", "visits", "imports",
     }  # fmt: skip
 
 

@@ -65,6 +65,7 @@ from hearth.store.sql.database import Connection
 from tests.contract.cases import CASES, stored_cases
 from tests.contract.desks import DESKS, stored_desks
 from tests.contract.events import EVENTS, stored_events
+from tests.contract.imports import IMPORTS, stored_imports
 from tests.contract.polls import POLLS, stored_polls
 from tests.contract.threads import THREADS, stored_threads
 from tests.contract.undos import UNDOS, stored_undos
@@ -539,6 +540,7 @@ WORLD: list[Struct] = [
     stored_file,
     upload,
     *UNDOS,
+    *IMPORTS,
     *WELCOMES,
     *CASES,
     *THREADS,
@@ -645,7 +647,7 @@ async def everything(directory: Directory) -> list[Struct]:
     found += [await directory.emoji_image(1004), *await directory.bans(GUILD, 10)]
     found += [await directory.asset(asset.path) for asset in ASSETS]
     found += [await directory.upload("xyz"), *await directory.files_of([501])]
-    found += await stored_undos(directory)
+    found += [*await stored_undos(directory), *await stored_imports(directory)]
     found += [*await directory.invites_of(GUILD), *await stored_welcomes(directory)]
     for private in await directory.private_channels(ANN):
         found += [private.channel, *private.recipients]

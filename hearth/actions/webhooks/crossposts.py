@@ -30,7 +30,9 @@ from hearth.world.world import World
 
 NAME = "crossposts"
 
-_IGNORED = frozenset({Kind.CREATE, Kind.MARK, Kind.UNMARK, Kind.CLEAR, Kind.PIN, Kind.UNPIN})
+_IGNORED = frozenset(
+    {Kind.CREATE, Kind.IMPORT, Kind.MARK, Kind.UNMARK, Kind.CLEAR, Kind.PIN, Kind.UNPIN}
+)
 """Changes that no copy follows. Publishing is an UPDATE."""
 
 AT_ONCE = 16

@@ -96,6 +96,7 @@ class Import(Struct, frozen=True, kw_only=True):
     state: str = State.CHECKING.value
     kind: str
     path: str = ""
+    address: str | None = None
     token: bytes | None = None
     """The sealed token of the bot, until the import no longer needs it."""
     source_guild_id: int | None = None
@@ -107,7 +108,7 @@ class Import(Struct, frozen=True, kw_only=True):
     open_channels: bool = False
     checked: Check | None = None
     done: Counts = Counts()
-    read: int = 0
+    messages_read: int = 0
     """The number of messages that were read, including those that were here already."""
     phase: str = ""
     channel: str = ""
@@ -119,7 +120,7 @@ class Import(Struct, frozen=True, kw_only=True):
     worked_ms: int = 0
     started_at_ms: int | None = None
     fetched_at_ms: int | None = None
-    """The time at which everything had last come over."""
+    """The time up to which everything has come over."""
 
 
 class ImportCursor(Struct, frozen=True, gc=False, kw_only=True):
@@ -142,7 +143,6 @@ class ImportedThing(Struct, frozen=True, gc=False, kw_only=True):
 class ImportedPage(Struct, frozen=True, gc=False, kw_only=True):
     """Messages of one channel that have come over. `ids` has 8 bytes for each, ascending."""
 
-    guild_id: int
     channel_id: int
     first_id: int
     last_id: int

@@ -17,6 +17,7 @@ from hearth.core.ports.desk import Desk
 from hearth.core.ports.devices import Devices
 from hearth.core.ports.files import Files
 from hearth.core.ports.guilds import Guilds
+from hearth.core.ports.import_runs import ImportRuns
 from hearth.core.ports.interactions import AnsweredInteractions
 from hearth.core.ports.mail import Mail
 from hearth.core.ports.notifying import Notifying
@@ -45,6 +46,7 @@ class Directory(
     Devices,
     Files,
     Guilds,
+    ImportRuns,
     Mail,
     Notifying,
     OAuth,

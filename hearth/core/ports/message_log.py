@@ -27,7 +27,12 @@ class Kind(IntEnum):
     UNPIN = 7
     RESTORE = 8
     """Like CREATE, for a message that was deleted. It is not new, so nobody is notified."""
+    IMPORT = 9
+    """Like CREATE, for a message from another service. It notifies and mentions nobody."""
 
+
+ADDITIONS = frozenset({Kind.CREATE, Kind.RESTORE, Kind.IMPORT})
+"""Changes that add a message."""
 
 REMOVALS = frozenset({Kind.DELETE, Kind.UNMARK, Kind.CLEAR, Kind.UNPIN})
 """Changes that are accepted even if the disk is full, because they free space."""
@@ -36,7 +41,7 @@ REMOVALS = frozenset({Kind.DELETE, Kind.UNMARK, Kind.CLEAR, Kind.UNPIN})
 class Entry(Struct, gc=False):
     """One change to the message log.
 
-    `value` is the record of a message, for CREATE, RESTORE and UPDATE only. With a CREATE, `nonce`
+    `value` is the record of a message, for `ADDITIONS` and UPDATE only. With a CREATE, `nonce`
     is a key that finds the message's ID for ten minutes. `note` belongs to the caller and comes
     back unchanged.
 

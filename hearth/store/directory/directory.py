@@ -24,6 +24,7 @@ from hearth.store.directory.emojis import EmojiQueries
 from hearth.store.directory.entering import EnteringQueries
 from hearth.store.directory.exports import ExportQueries
 from hearth.store.directory.guilds import GuildQueries
+from hearth.store.directory.imports import ImportQueries
 from hearth.store.directory.interactions import InteractionQueries
 from hearth.store.directory.invites import InviteQueries
 from hearth.store.directory.mail import MailQueries
@@ -68,6 +69,7 @@ class SqlDirectory(
     EnteringQueries,
     ExportQueries,
     GuildQueries,
+    ImportQueries,
     InteractionQueries,
     InviteQueries,
     MailQueries,

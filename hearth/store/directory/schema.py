@@ -27,6 +27,7 @@ from hearth.store.directory.devices import DEVICE_USES, DEVICES
 from hearth.store.directory.emojis import EMOJI_IMAGES, EMOJIS
 from hearth.store.directory.exports import HARVESTS
 from hearth.store.directory.guilds import GUILDS
+from hearth.store.directory.imports import IMPORT_TABLES
 from hearth.store.directory.interactions import EPHEMERAL_MESSAGES, INTERACTIONS
 from hearth.store.directory.invites import INVITES
 from hearth.store.directory.mail import DIGESTS, KNOWN_DEVICES, LETTERS, MAIL_ADDRESSES
@@ -113,6 +114,7 @@ TABLES: tuple[Table[Any], ...] = (
     REPORTS,
     APPEALS,
     *UNDO_TABLES,
+    *IMPORT_TABLES,
     *DESK_TABLES,
     INVITES,
     *WELCOME_TABLES,

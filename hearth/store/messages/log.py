@@ -6,7 +6,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from hearth.core.ports.failures import StorageAway
-from hearth.core.ports.message_log import REMOVALS, Committed, Entry, Kind
+from hearth.core.ports.message_log import ADDITIONS, REMOVALS, Committed, Entry, Kind
 from hearth.store.messages.reads import LogReads
 from hearth.store.messages.tables import Tables, UnknownFormat, message_key
 from hearth.store.messages.upstream import Upstream
@@ -62,7 +62,7 @@ class LmdbLog(LogReads):
         if self._closed:
             raise RuntimeError("the message log is closed")
         kind = entry.kind
-        writes = kind is Kind.CREATE or kind is Kind.UPDATE or kind is Kind.RESTORE
+        writes = kind in ADDITIONS or kind is Kind.UPDATE
         if (entry.value is None) is writes:
             raise ValueError("but for a create and an update, an entry has no value")
         if (low := self._writer.low) is not None and kind not in REMOVALS:

@@ -13,7 +13,7 @@ import lmdb
 from msgspec import Struct
 
 from hearth.core.ports.failures import StorageAway, StorageFull
-from hearth.core.ports.message_log import Entry, Exists, Kind, Missing
+from hearth.core.ports.message_log import ADDITIONS, Entry, Exists, Kind, Missing
 from hearth.core.record import protect
 from hearth.store.free_space import disk_full, free_bytes, meaning
 from hearth.store.messages import journal
@@ -249,12 +249,11 @@ class Writer:
                 if done:
                     tables.damaged.discard(key)
                     row.append((int(kind), entry.channel_id, entry.id))
-                    if kind is Kind.CREATE or kind is Kind.DELETE or kind is Kind.RESTORE:
+                    if kind in ADDITIONS or kind is Kind.DELETE:
                         moved[entry.channel_id] = None
                     outcome.append((entry, None))
                 else:
-                    new = kind is Kind.CREATE or kind is Kind.RESTORE
-                    outcome.append((entry, Exists() if new else Missing()))
+                    outcome.append((entry, Exists() if kind in ADDITIONS else Missing()))
             if row:
                 n = journal.append(txn, tables.journal, row)
                 tables.newest.refresh(txn, moved, n)

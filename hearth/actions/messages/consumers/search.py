@@ -16,7 +16,7 @@ from hearth.actions.messages.consumers.follow import STEP, messages_at, next_row
 from hearth.actions.messages.reading import all_readable, author_ids, readable
 from hearth.core.models.messages import WRITTEN, Message
 from hearth.core.ports.failures import StorageFull
-from hearth.core.ports.message_log import JournalRow, Kind
+from hearth.core.ports.message_log import ADDITIONS, JournalRow, Kind
 from hearth.core.search import Document, Progress, Search, document
 from hearth.world.upkeep import unknown_channels
 from hearth.world.world import World
@@ -32,7 +32,7 @@ PAUSE_S = 1.0
 FAILED_S = 5.0
 TIDY_S = 3600.0
 
-_CHANGES = frozenset({Kind.CREATE, Kind.UPDATE, Kind.DELETE, Kind.PIN, Kind.UNPIN, Kind.RESTORE})
+_CHANGES = ADDITIONS | {Kind.UPDATE, Kind.DELETE, Kind.PIN, Kind.UNPIN}
 
 
 async def run(world: World) -> None:
@@ -129,7 +129,7 @@ async def _take(world: World, search: Search, rows: list[JournalRow], progress: 
     """Index the messages that these rows changed."""
     touched = places_of(rows, _CHANGES)
     # A pin has its own entry, so new messages without one need no lookup.
-    unpinned = places_of(rows, {Kind.CREATE}).keys() - places_of(rows, {Kind.PIN})
+    unpinned = places_of(rows, {Kind.CREATE, Kind.IMPORT}).keys() - places_of(rows, {Kind.PIN})
     may_be_pinned = {id for _, id in touched.keys() - unpinned}
     documents: list[Document] = []
     async for messages in messages_at(world, touched):

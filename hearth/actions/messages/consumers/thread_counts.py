@@ -32,7 +32,7 @@ def _unsure(world: World, channel_id: int) -> bool:
 
 def _with(count: ThreadCount, kind: int, message_id: int) -> ThreadCount:
     step = int(message_id != count.starter_id)
-    if kind == Kind.CREATE:
+    if kind in (Kind.CREATE, Kind.IMPORT):
         messages, sent = count.messages + step, count.sent + step
         return replace(count, messages=messages, sent=sent, last_id=max(count.last_id, message_id))
     if kind == Kind.RESTORE:
