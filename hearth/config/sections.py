@@ -11,6 +11,7 @@ from msgspec import Meta, Struct, field
 
 from hearth.config.applications import Applications
 from hearth.config.backups import Backups
+from hearth.config.console import Console
 from hearth.config.discovery import Discovery
 from hearth.config.interactions import Interactions
 from hearth.config.moderation import Moderation
@@ -470,6 +471,7 @@ class Config(Struct, frozen=True, kw_only=True):
     registration: Registration = field(default_factory=Registration)
     applications: Applications = field(default_factory=Applications)
     discovery: Discovery = field(default_factory=Discovery)
+    console: Console = field(default_factory=Console)
     storage: Storage = field(default_factory=Storage)
     backups: Backups = field(default_factory=Backups)
     media: Media = field(default_factory=Media)
@@ -497,6 +499,7 @@ SECTIONS: dict[str, type[Struct]] = {
     "registration": Registration,
     "applications": Applications,
     "discovery": Discovery,
+    "console": Console,
     "storage": Storage,
     "backups": Backups,
     "media": Media,

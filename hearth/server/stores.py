@@ -148,6 +148,7 @@ def settings_of(config: Config, key: bytes) -> Settings:
         applications_per_person=config.applications.per_person,
         sticker_packs=tuple(map(int, config.media.sticker_packs)),
         discovery=config.discovery.enabled,
+        console=config.console.enabled,
         data=config.server.data,
         reserve_bytes=config.storage.reserve_bytes,
         origin=_origin(config),

@@ -27,6 +27,8 @@ class Settings(Struct, kw_only=True):
     """The guilds whose stickers everybody can send."""
     discovery: bool = True
     """Whether people can find and join the guilds that want to be listed."""
+    console: bool = True
+    """Whether operators can use the console."""
     origin: str = "http://localhost"
     """Address of the server, used in links and file addresses."""
     listening: list[str] = []

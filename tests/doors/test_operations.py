@@ -413,6 +413,10 @@ async def no_pack(house: House) -> dict[str, Any]:
     return {"pack_id": house.guild}
 
 
+async def a_console_call(house: House) -> dict[str, Any]:
+    return {"name": "list_users"}
+
+
 async def a_sticker(house: House) -> dict[str, Any]:
     form = aiohttp.FormData({"name": "wave", "tags": "wave"}, default_to_multipart=True)
     form.add_field("file", still(), filename="a.png", content_type="image/png")
@@ -1059,6 +1063,8 @@ REST: dict[str, Row] = {
     "delete_webhook": Row(in_channel(204), P.MANAGE_WEBHOOKS, prepare=a_webhook),
     "delete_webhook_by_token": Row(by_token(204), prepare=a_webhook),
     "create_webhook": Row(in_channel(200), P.MANAGE_WEBHOOKS, {"name": "made"}, a_webhook),
+    "call_in_console": Row(people(990001), prepare=a_console_call),
+    "create_console_proof": Row(people(990001)),
     "list_guild_stickers": Row(in_guild(200, 200)),
     "get_guild_sticker": Row(in_guild(200, 200), prepare=a_sticker),
     "get_sticker": Row(signed_in(200) | {"stranger": 10060}, prepare=a_sticker),

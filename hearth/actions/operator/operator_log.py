@@ -3,18 +3,23 @@
 from typing import Annotated
 
 from msgspec import Meta, Struct
+from msgspec.structs import replace
 
 from hearth.actions.messages.reading import readable
 from hearth.core.errors import UNKNOWN_CHANNEL, Refused
 from hearth.core.ids import created_ms
+from hearth.core.letters import one_line
 from hearth.core.models.messages import author_of
 from hearth.core.models.operators import OperatorEntry
 from hearth.core.operations import operation
 from hearth.core.wire import Snowflake, timestamp
-from hearth.world.scopes import AsOperator
+from hearth.world.scopes import AsOperator, Scope
 
 NOBODY = (1 << 32) - 1
 """The system user of a call whose caller is unknown."""
+
+SUMMARY_CHARACTERS = 500
+"""Maximum length of the summary of an entry."""
 
 
 class MessagesAsked(Struct):
@@ -63,16 +68,29 @@ class LogRead(Struct):
     entries: list[LogLine]
 
 
-async def write_down(here: AsOperator, action: str, target_id: int = 0) -> int:
-    """Record in the operator log what the caller is about to do. Return the entry's ID."""
+def person_of(here: Scope) -> int:
+    """Return the ID of the operator who calls through the console, or 0 for a command."""
+    return int(here.params.get("person_id", here.who.user_id))
+
+
+async def write_down(here: Scope, action: str, target_id: int = 0, summary: str = "") -> int:
+    """Record in the operator log what the caller is about to do. Return the entry's ID.
+
+    If the console has recorded the call already, its entry gets the target.
+    """
     world = here.world
-    entry = OperatorEntry(
-        id=world.make_id(),
-        at_ms=world.wall_ms(),
-        uid=int(here.params.get("uid", NOBODY)),
-        action=action,
-        target_id=target_id,
-    )
+    if entry := await world.directory.operator_entry(int(here.params.get("entry_id", 0))):
+        entry = replace(entry, action=action, target_id=target_id)
+    else:
+        entry = OperatorEntry(
+            id=world.make_id(),
+            at_ms=world.wall_ms(),
+            uid=int(here.params.get("uid", NOBODY)),
+            action=action,
+            target_id=target_id,
+            person_id=person_of(here),
+            summary=one_line(summary, SUMMARY_CHARACTERS),
+        )
     await world.write([entry])
     return entry.id
 

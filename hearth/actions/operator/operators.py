@@ -7,7 +7,9 @@ from hearth.actions.operator.admin import UserNamed, find_user
 from hearth.actions.operator.alerts import settle_alerts, tell_alerts
 from hearth.actions.operator.operator_log import write_down
 from hearth.actions.operator.statistics import STATES
+from hearth.actions.people.users import my_user
 from hearth.core.errors import ACCOUNT_DISABLED, INVALID_ACCOUNT_TYPE, Refused
+from hearth.core.events.users import UserUpdate
 from hearth.core.models.accounts import DELETED, Account
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.world.gate import call
@@ -77,6 +79,9 @@ async def set_operator(here: OfUser, body: Appointment) -> None:
     alerts = world.alerts
     async with alerts.lock:
         await world.write([replace(account, operator=body.operator)])
+        me = await my_user(world, user_id)
+        shown = replace(me, operator=body.operator and world.settings.console)
+        here.tell([UserUpdate(user_id, shown)])
         others = [each for each in alerts.operator_ids if each != user_id]
         alerts.operator_ids = [*others, user_id] if body.operator else others
         tell_alerts(world, user_id, alerts.active() if body.operator else [])

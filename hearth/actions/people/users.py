@@ -119,6 +119,7 @@ def _private(
         pronouns=account.pronouns,
         accent_color=account.accent_color,
         banner=account.banner,
+        operator=(account.operator and world.settings.console) or UNSET,
     )
 
 
@@ -127,7 +128,7 @@ async def get_my_user(here: SignedIn) -> PrivateUserObject:
     """Return the caller's own account. A Bearer token sees the address with the scope `email`."""
     shown, bearer = await my_user(here.world, here.who.user_id), here.who.bearer
     if bearer is not None:
-        shown.bio = shown.pronouns = UNSET
+        shown.bio = shown.pronouns = shown.operator = UNSET
         # Other services link accounts by a verified address.
         shown.verified = shown.verified and shown.email is not None
         if "email" not in bearer.scopes:

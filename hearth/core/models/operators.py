@@ -6,13 +6,19 @@ from hearth.core.wire import timestamp
 
 
 class OperatorEntry(Struct, frozen=True, gc=False, kw_only=True):
-    """One access by an operator. `uid` is the user of the operating system."""
+    """One access by an operator. `uid` is the user of the operating system, for commands."""
 
     id: int
     at_ms: int
     uid: int
     action: str
     target_id: int
+    person_id: int = 0
+    """The operator who used the console, or 0 for a command."""
+    summary: str = ""
+    """The request in English. People stand in it as `<@ID>`, so deleted accounts leave no name."""
+    refused: bool = False
+    """Whether the request ended with an error."""
 
 
 class Alert(Struct, frozen=True, gc=False, kw_only=True):

@@ -134,6 +134,8 @@ class PrivateUserObject(UserObject, gc=False, kw_only=True):
     bio: str | UnsetType = ""
     pronouns: str | UnsetType = ""
     token: str | UnsetType = UNSET
+    operator: bool | UnsetType = UNSET
+    """Present for people who can open the console of the server."""
 
 
 def user_object(user: User) -> UserObject:
@@ -166,12 +168,14 @@ def private_user_object(
     banner: str | None = None,
     email: str | None = None,
     verified: bool = True,
+    operator: bool | UnsetType = UNSET,
 ) -> PrivateUserObject:
     """Return a user as shown to themselves."""
     return PrivateUserObject(
         mfa_enabled=mfa_enabled,
         email=email,
         verified=verified,
+        operator=operator,
         locale=locale,
         bio=bio,
         pronouns=pronouns,

@@ -70,6 +70,10 @@ class Overview(Protocol):
         """Return up to `limit` entries about what operators looked at, the newest first."""
         ...
 
+    async def operator_entry(self, id: int) -> OperatorEntry | None:
+        """Return an entry of the operator log."""
+        ...
+
     async def alerts(self) -> list[Alert]:
         """Return all alerts by key, also those that were cleared."""
         ...

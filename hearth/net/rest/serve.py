@@ -286,6 +286,9 @@ class Rest:
             params["gateway_url"] = self.gateway_url(request)
         elif operation.name == "execute_github_compatible_webhook":
             params["event"] = _text(request, "X-GitHub-Event")
+        elif operation.path.startswith("/console/"):
+            params["address"] = counted_as(self.client(request))
+            params["proof"] = _text(request, "X-Hearth-Proof")
         elif operation.method != "GET" and operation.path.startswith(_WANT_CLIENT):
             params["address"] = counted_as(self.client(request))
             params["agent"] = _text(request, "User-Agent")

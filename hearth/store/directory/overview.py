@@ -64,6 +64,9 @@ class OverviewQueries(Queries):
     async def operator_log(self, limit: int) -> list[OperatorEntry]:
         return await self._many(OPERATOR_LOG, "ORDER BY id DESC LIMIT ?", limit)
 
+    async def operator_entry(self, id: int) -> OperatorEntry | None:
+        return await self._one(OPERATOR_LOG, "id = ?", id)
+
     async def alerts(self) -> list[Alert]:
         return await self._few(ALERTS, "ORDER BY key")
 

@@ -8,7 +8,7 @@ import { duration } from "./core/duration.ts";
 import { common as text } from "./i18n/common.ts";
 import { refusals } from "./i18n/refusals.ts";
 import { watchUpdates } from "./parts/update.ts";
-import { Authorize, Entry, entryOf, Invite, isOpen, MailPage, Settings, Setup, Shell, Sso, Trust, UseTemplate, VoiceCheck, Welcome, withoutSecret } from "./routes.ts";
+import { Authorize, Console, Entry, entryOf, Invite, isOpen, MailPage, Settings, Setup, Shell, Sso, Trust, UseTemplate, VoiceCheck, Welcome, withoutSecret } from "./routes.ts";
 import { awaited, setAwaited } from "./store/awaited.ts";
 import { applyPrefs, places } from "./store/prefs.ts";
 import { session } from "./store/session.ts";
@@ -36,7 +36,7 @@ if (window.trustedTypes) {
 }
 
 const HOME = "/channels/@me";
-const isView = (at: string) => /^\/(channels|discover|events|template|settings|welcome|oauth2\/authorize)(\/|$)/.test(at);
+const isView = (at: string) => /^\/(channels|console|discover|events|template|settings|welcome|oauth2\/authorize)(\/|$)/.test(at);
 const isRequest = () => path().startsWith("/oauth2/");
 
 /** The page that a person who was logged out asked for. The log-in leads there. */
@@ -95,6 +95,9 @@ function App(): JSX.Element {
           </Match>
           <Match when={session.phase === "in" && path().startsWith("/settings")}>
             <Settings />
+          </Match>
+          <Match when={session.phase === "in" && path().startsWith("/console")}>
+            <Console />
           </Match>
           <Match when={session.phase === "in" && path().startsWith("/template")}>
             <UseTemplate />

@@ -16,6 +16,7 @@ export const Setup = lazy(() => import("./views/Setup.tsx"));
 export const Trust = lazy(() => import("./views/Trust.tsx"));
 export const Welcome = lazy(() => import("./views/Welcome.tsx"));
 export const UseTemplate = lazy(() => import("./views/outside/UseTemplate.tsx"));
+export const Console = lazy(() => import("./views/console/Console.tsx"));
 export const Settings = lazy(() => import("./views/Settings.tsx"));
 
 /** Return whether everyone can open a page, logged in or not. */

@@ -45,6 +45,7 @@ export interface Options {
   query?: Record<string, string | number | boolean | null | undefined | string[]>;
   signal?: AbortSignal;
   reason?: string;
+  headers?: Record<string, string>;
   /** Time for the whole request, if it has large files. */
   timeoutMs?: number;
   /** Called when the server asks to wait for so many seconds, with its reason. */
@@ -59,7 +60,7 @@ export async function request<T = unknown>(method: string, path: string, options
     else if (value !== null && value !== undefined) query.set(key, String(value));
   }
   const url = `${BASE}${path}${query.size ? `?${query}` : ""}`;
-  const headers: Record<string, string> = {};
+  const headers = { ...options.headers };
   if (token) headers.Authorization = token;
   // Without a choice, the browser names its own languages.
   const language = chosenLanguage();

@@ -21,6 +21,8 @@ export const isWebhook = (author: User): boolean => author.discriminator === "00
 export interface OwnUser extends User {
   email: string | null;
   mfa_enabled: boolean;
+  /** True for people who can open the console of the server. */
+  operator?: boolean;
   verified: boolean;
   bio: string;
   pronouns: string;

@@ -5,6 +5,7 @@ export const shell = texts("shell", {
   discover: "Discover",
   friends: "Friends",
   directMessages: "Direct messages",
+  console: "Server console",
   settings: "Settings",
   notifications: "Notifications",
   mute: "Mute",

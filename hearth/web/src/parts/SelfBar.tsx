@@ -30,6 +30,7 @@ export function SelfBar(): JSX.Element {
     { text: settings.custom_status ? people.status.change : people.status.set, icon: "smile" as const, apart: true, run: () => openDialog({ kind: "status" }) },
     ...(settings.custom_status ? [{ text: people.status.remove, icon: "close" as const, run: () => void attempt(() => setCustomStatus(null)) }] : []),
     { text: shell.settings, icon: "gear" as const, apart: true, run: () => navigate("/settings") },
+    ...(me().operator ? [{ text: shell.console, icon: "shield" as const, run: () => navigate("/console") }] : []),
   ];
   return (
     <section class={styles.bar} aria-label={text.you}>

@@ -3,12 +3,14 @@ import { createEffect, For, type JSX, lazy, Match, on, onCleanup, onMount, Show,
 import { logOut } from "../actions/session.ts";
 import type { Permission } from "../core/permissions.ts";
 import { settings as text } from "../i18n/settings.ts";
+import { shell } from "../i18n/shell.ts";
 import { Dialogs } from "../parts/Dialogs.tsx";
 import { OPEN } from "../ui/open.ts";
 import { applicationOf } from "../store/applications.ts";
 import { mayIn } from "../store/channels.ts";
 import { guilds } from "../store/guilds.ts";
 import { places } from "../store/prefs.ts";
+import { session } from "../store/session.ts";
 import { Button, IconButton } from "../ui/Button.tsx";
 import { Icon, type IconName } from "../ui/Icon.tsx";
 import { follow, match, navigate, path } from "../ui/router.ts";
@@ -126,6 +128,11 @@ export default function Settings(): JSX.Element {
           </ul>
         </Show>
         <Show when={!guildId() && !application()}>
+          <Show when={session.me?.operator}>
+            <Button kind="quiet" icon="shield" class={styles.out} onClick={() => navigate("/console")}>
+              {shell.console}
+            </Button>
+          </Show>
           <Button kind="quiet" icon="logout" class={styles.out} onClick={() => void logOut()}>
             {text.logOut}
           </Button>

@@ -1,0 +1,101 @@
+"""The operator's operations that the console offers, and those that it leaves out.
+
+The console refuses every operation that `OFFERED` does not name.
+"""
+
+from collections.abc import Callable
+from typing import Any
+
+from msgspec import Struct
+
+
+class Offer(Struct, frozen=True):
+    """How the console runs an operation. With a `summary`, the call needs a proof and is logged."""
+
+    summary: str | Callable[[Any], str] | None = None
+
+
+READS = Offer()
+"""An operation that changes nothing, and that shows no messages."""
+
+
+def changes(summary: str | Callable[[Any], str]) -> Offer:
+    """Return the offer of an operation that needs a proof, and an entry in the operator log.
+
+    `summary` is a template with fields of the request, or a function of the request. It must name
+    no secret. In a template, `{user}` and `{owner}` become the person, and `{guild}` its name.
+    """
+    return Offer(summary)
+
+
+OFFERED: dict[str, Offer] = {
+    # People and bots
+    "list_users": READS,
+    "list_bots": READS,
+    "show_account": READS,
+    "list_sessions": READS,
+    "list_operators": READS,
+    "end_sessions": changes("Log out {user}"),
+    "create_reset_link": changes("Create a password link for {user}"),
+    "recover_user": changes("Remove ways to log in from {user}"),
+    "suspend_user": changes("Disable {user}"),
+    "restore_user": changes("Enable {user}"),
+    "delete_user": changes("Delete the account {user}"),
+    "add_operator": changes("Make {user} an operator"),
+    "remove_operator": changes("Remove {user} from the operators"),
+    # Communities
+    "find_guild": READS,
+    "list_guilds": READS,
+    "show_guild": READS,
+    "measure_guild": READS,
+    "explain_permission": READS,
+    "list_members_as_operator": READS,
+    "list_roles_as_operator": READS,
+    "list_bans_as_operator": READS,
+    "list_invites_as_operator": READS,
+    "list_emojis_as_operator": READS,
+    "list_stickers_as_operator": READS,
+    "list_appeals_as_operator": READS,
+    "create_guild": changes("Create the community {name} for {owner}"),
+    "transfer_guild": changes("Transfer {guild} to {user}"),
+    "erase_deleted_as_operator": changes("Erase the deleted things of {guild}"),
+    "delete_guild_as_operator": changes("Delete the community {guild}"),
+    "grant_role": changes("Give {user} the role {role} in {guild}"),
+    "revoke_role": changes("Take the role {role} from {user} in {guild}"),
+    "add_ban": changes("Ban {user} from {guild}"),
+    "remove_ban": changes("Unban {user} in {guild}"),
+    "create_invite": changes("Create an invite to the channel {channel}"),
+    "delete_invite": changes("Revoke the invite {code}"),
+    "delete_emoji": changes("Delete the emoji {emoji} of {guild}"),
+    "delete_sticker": changes("Delete the sticker {sticker} of {guild}"),
+    "decide_appeal_as_operator": changes("Decide the appeal {appeal}: {state}"),
+    "delete_message_as_operator": changes("Delete the message {message} in the channel {channel}"),
+    # The operator log
+    "read_operator_log": READS,
+    # The server
+    "show_stats": READS,
+    "list_alerts": READS,
+    "report_health": READS,
+    "report_voice": READS,
+    "check_storage": READS,
+    "report_push": changes("Send a test notification to {user}"),
+    "delete_alert": changes("Clear the alert {key}"),
+    "rebuild_search": changes("Rebuild the search index"),
+    "send_backup": changes("Make a backup"),
+    # Imports
+}
+
+LEFT_OUT: dict[str, str] = {
+    "create_token": "prints a token",
+    "reset_bot_token": "prints a token; the owner of a bot resets it in their own settings",
+    "create_user": "prints a token; `create_person` gives a link instead",
+    "create_bot": "prints a token; `create_bot_for` leaves that to the bot's owner",
+    "create_claim_link": "creates an operator without a name; the console adds operators by name",
+    "export_user": "writes the private messages of a person to a file",
+    "read_messages": "reads private channels too; `read_guild_messages` does not",
+    "show_message": "reads private channels too; `read_guild_messages` does not",
+    "join_guild": "needs the guild in its path; `add_member` runs it",
+    "join_bot": "needs the guild in its path; `add_member` runs it",
+    "create_backup": "writes all data to any directory; the console makes scheduled backups",
+}
+"""Why the other operations of the operator are not in the console."""

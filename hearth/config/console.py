@@ -1,0 +1,13 @@
+"""The section `[console]`: whether operators can run the server from the web client."""
+
+from msgspec import Struct
+
+from hearth.config.values import Switch
+
+
+class Console(Struct, frozen=True, kw_only=True):
+    """The operator's console in the web client."""
+
+    enabled: Switch = True
+    """Whether operators can manage people, communities and the server in the web client. With
+    `false`, operators only get alerts, and all else needs `hearth admin`."""

@@ -1,0 +1,73 @@
+// Values and lists that the pages of the console load from the server.
+import { batch, createEffect, createSignal, on, onCleanup } from "solid-js";
+import { consoleCall } from "../../actions/console.ts";
+import { reasonOf } from "../../core/refusal.ts";
+
+export interface Call<T> {
+  /** The latest result. It stays while the next one loads. */
+  value: () => T | undefined;
+  error: () => string;
+  loading: () => boolean;
+  reload: () => Promise<void>;
+}
+
+/** Load a value now, and again whenever `source` changes. Only the newest answer counts. */
+export function createLoad<S, T>(source: () => S, load: (source: S) => Promise<T>): Call<T> {
+  const [value, setValue] = createSignal<T>();
+  const [error, setError] = createSignal("");
+  const [loading, setLoading] = createSignal(true);
+  let turn = 0;
+  const reload = async () => {
+    const mine = ++turn;
+    setLoading(true);
+    const answer = await load(source()).then((got) => ({ got, error: "" }), (failure) => ({ got: undefined, error: reasonOf(failure) }));
+    if (mine !== turn) return;
+    batch(() => {
+      if (!answer.error) setValue(() => answer.got);
+      setError(answer.error);
+      setLoading(false);
+    });
+  };
+  createEffect(on(source, () => void reload()));
+  onCleanup(() => turn++);
+  return { value, error, loading, reload };
+}
+
+/** Load the result of an operation, and again whenever its arguments change. */
+export function createCall<T>(name: string, args: () => object = () => ({})): Call<T> {
+  return createLoad(args, (now) => consoleCall<T>(name, now));
+}
+
+export interface List<T> extends Call<T[]> {
+  /** Whether the server may have further rows. */
+  hasMore: () => boolean;
+  more: () => Promise<void>;
+}
+
+/** Rows that one call loads. */
+const PAGE = 50;
+
+/** Load the rows in the field `key` of an operation's result, a page at a time. `next` returns the arguments for the page behind a row. */
+export function createList<T>(name: string, key: string, args: () => object, next: (last: T) => object): List<T> {
+  let asked = "";
+  let pages = 1;
+  let kept: T[] = [];
+  const all = createLoad(args, async (now) => {
+    if (asked !== JSON.stringify(now)) [asked, pages, kept] = [JSON.stringify(now), 1, []];
+    // After a change, all pages that were shown load again, so the list keeps its length.
+    const [rows, wanted] = [kept, pages * PAGE];
+    kept = [];
+    for (;;) {
+      const last = rows.at(-1);
+      const page = (await consoleCall<Record<string, T[]>>(name, { ...now, ...(last && next(last)), limit: PAGE }))[key] ?? [];
+      rows.push(...page);
+      if (page.length < PAGE || rows.length >= wanted) return { rows, more: page.length >= PAGE };
+    }
+  });
+  const more = () => {
+    kept = [...(all.value()?.rows ?? [])];
+    pages = Math.floor(kept.length / PAGE) + 1;
+    return all.reload();
+  };
+  return { ...all, value: () => all.value()?.rows, hasMore: () => all.value()?.more ?? false, more };
+}
