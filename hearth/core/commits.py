@@ -32,6 +32,16 @@ from hearth.core.models.application_emojis import ApplicationEmoji
 from hearth.core.models.assets import Asset
 from hearth.core.models.attachments import PendingUpload, StoredFile
 from hearth.core.models.audit import AuditEntry
+from hearth.core.models.authors import (
+    AuthorSweep,
+    Claim,
+    ClaimRequest,
+    ClaimSecret,
+    FormerAccess,
+    ImportedAuthor,
+    Objection,
+    Origin,
+)
 from hearth.core.models.automod import AutomodRule
 from hearth.core.models.bans import Ban, BanSweep
 from hearth.core.models.channels import Channel
@@ -147,6 +157,14 @@ Noun = (
     | MemberFlag
     | ModeratorNote
     | Visit
+    | Origin
+    | ImportedAuthor
+    | FormerAccess
+    | Claim
+    | ClaimRequest
+    | ClaimSecret
+    | AuthorSweep
+    | Objection
     | Invite
     | InviteTargets
     | VanityAddress

@@ -154,7 +154,7 @@ class Between(Scope):
         user_id = int(params["user_id"])
         # The ID could be that of a guild, whose home must not be used as that of a user.
         await world.load_users([user_id])
-        if world.known_user(user_id) is None:
+        if world.known_account(user_id) is None:
             raise Refused(UNKNOWN_USER if who.user_id else UNAUTHORIZED)
         return min(who.user_id, user_id)
 

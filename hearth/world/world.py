@@ -53,6 +53,7 @@ from hearth.world.alerting import Alerting
 from hearth.world.applications import Applications
 from hearth.world.archived_threads import ArchivedThreads
 from hearth.world.calls import Calls
+from hearth.world.claiming import Claiming
 from hearth.world.command_lists import CommandLists
 from hearth.world.counters import Counters
 from hearth.world.counting import Counting
@@ -176,6 +177,7 @@ class World:
         self.threads = ArchivedThreads(directory, tasks, clock, self.publish)
         self.activity = Activity(clock)
         self.calls = Calls()
+        self.claiming = Claiming()
         self.command_lists = CommandLists()
         self.fresh_decisions: Callable[[int], Sequence[Decision]] = lambda user_id: ()
         """Return a person's decisions about notifications that are not saved yet."""
@@ -315,6 +317,11 @@ class World:
     def known_user(self, user_id: int) -> User | None:
         """Return a user that was loaded before, or None."""
         return self.users.get(user_id)
+
+    def known_account(self, user_id: int) -> User | None:
+        """Return a user like `known_user`, but no imported author: nobody is behind those."""
+        user = self.users.get(user_id)
+        return user if user is not None and user.imported_in is None else None
 
     async def load_users(self, ids: Iterable[int]) -> None:
         """Read the users among `ids` that are not in memory yet."""

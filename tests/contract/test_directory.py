@@ -24,6 +24,7 @@ from hearth.store.directory.schema import TABLES
 from hearth.store.sql.database import Connection
 from hearth.store.sql.sqlite import SqliteConnection
 from tests.contract import worlds
+from tests.contract.authors import CHANGED_AUTHORS, objection
 from tests.contract.cases import CHANGED_CASES
 from tests.contract.desks import CHANGED_DESKS, visit
 from tests.contract.events import CHANGED_EVENTS
@@ -121,6 +122,7 @@ async def test_saving_a_record_again_replaces_it(world: SqlDirectory) -> None:
         replace(worlds.harvest, status=2, completed_at_ms=None),
         replace(worlds.ban_sweep, newest=2),
         *CHANGED_DESKS,
+        *CHANGED_AUTHORS,
         *[replace(asset, blob=b"\x06", type="png") for asset in worlds.ASSETS],
         replace(worlds.stored_file, size=7),
         replace(worlds.upload, blob=None),
@@ -207,7 +209,7 @@ async def test_deleting_a_guild_deletes_its_records(world: SqlDirectory) -> None
         worlds.decisions,
     ]
     left += [worlds.alert, worlds.dm_icon, *worlds.MAIL]
-    left += [worlds.device, worlds.device_use, visit, stopped_import]
+    left += [worlds.device, worlds.device_use, visit, stopped_import, objection]
     assert same(await everything(world), left)
     assert {name for name, found in (await rows(world)).items() if found} == {
         "application_emojis",
@@ -220,7 +222,7 @@ async def test_deleting_a_guild_deletes_its_records(world: SqlDirectory) -> None
         "assets", "mail_addresses", "letters", "digests", "known_devices",
         "passkeys", "used_challenges", "identities",
         "authorizations", "authorization_codes", "access_tokens", "signing_keys",
-        "devices", "device_uses", "visits", "imports",
+        "devices", "device_uses", "visits", "imports", "objections",
     }  # fmt: skip
 
 
@@ -247,7 +249,7 @@ async def test_owners_cannot_be_deleted_before_their_guilds(world: SqlDirectory)
         await world.commit([], [worlds.ann])
     await world.commit([], [worlds.ann, worlds.guild, worlds.application])
     left = [worlds.bob, worlds.bot, worlds.look, worlds.alert, worlds.dm_icon]
-    left += [worlds.signing_key, visit]
+    left += [worlds.signing_key, visit, objection]
     assert same(await everything(world), left)
 
 
@@ -631,7 +633,7 @@ async def test_settings_are_found_by_channel(world: SqlDirectory) -> None:
 async def test_totals_and_lists(world: SqlDirectory, directory: SqlDirectory) -> None:
     nouns = [type(each).__name__ for each in WORLD if each not in (*THREADS, deleted)]
     totals = await world.totals()
-    assert totals.users + totals.bots == nouns.count("User")
+    assert totals.users + totals.bots == nouns.count("User") - 1  # One is imported.
     assert totals.bots == len([each for each in WORLD if isinstance(each, User) and each.bot])
     found = (totals.guilds, totals.channels, totals.members, totals.invites, totals.bans)
     kinds = ("Guild", "Channel", "Member", "Invite", "Ban")

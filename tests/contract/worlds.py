@@ -62,6 +62,7 @@ from hearth.core.ports.directory import Directory
 from hearth.store.directory import SqlDirectory
 from hearth.store.directory.schema import TABLES
 from hearth.store.sql.database import Connection
+from tests.contract.authors import AUTHORS, stored_authors
 from tests.contract.cases import CASES, stored_cases
 from tests.contract.desks import DESKS, stored_desks
 from tests.contract.events import EVENTS, stored_events
@@ -532,6 +533,7 @@ WORLD: list[Struct] = [
     harvest,
     ban_sweep,
     *DESKS,
+    *AUTHORS,
     *MAIL,
     *SIGN_IN,
     *OAUTH,
@@ -657,6 +659,7 @@ async def everything(directory: Directory) -> list[Struct]:
     found += [*own.relationships, *own.notes, *own.settings, *own.notification_settings]
     found += [*own.pin_acks, *own.dismissed_mentions]
     found += [*await directory.saved_messages(ANN), *await stored_desks(directory)]
+    found += await stored_authors(directory)
     found += [await directory.command(961), *await directory.command_permissions(GUILD)]
     found += [await directory.interaction(981), await directory.ephemeral_message(982)]
     found += await directory.scheduled_messages(ANN)

@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 from msgspec import structs
 
 from hearth.core.models.attachments import Attachment
+from hearth.core.models.authors import Move
 from hearth.core.models.forwards import Forward
 from hearth.core.models.interaction_metadata import InteractionRecord
 from hearth.core.models.messages import CallRecord, Message, MessageReference, Via
@@ -130,6 +131,8 @@ FORWARDED = structs.replace(
     ),
 )
 
+CLAIMED = structs.replace(PLAIN, moves=(Move(1 << 60, 3, True, False),))
+
 PLAIN_KEY = struct.pack(">QQ", PLAIN.channel_id, PLAIN.id)
 
 # Never remove a row or its file, because stored data of that form exists.
@@ -150,6 +153,7 @@ WRITTEN = {
     "message-v1-interaction.bin": ANSWER,
     "message-v1-poll.bin": POLLED,
     "message-v1-forward.bin": FORWARDED,
+    "message-v1-claimed.bin": CLAIMED,
     # The shortest array of version 1. It has only the fields without a default.
     "message-v1-short.bin": PLAIN,
 }
@@ -167,6 +171,7 @@ TODAY = {
     "message-v1-interaction.bin",
     "message-v1-poll.bin",
     "message-v1-forward.bin",
+    "message-v1-claimed.bin",
 }
 
 

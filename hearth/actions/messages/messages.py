@@ -574,5 +574,6 @@ async def _mentions(
     if not mentions.users:
         return mentions
     await here.world.load_users(mentions.users)
-    known = tuple(i for i in mentions.users if here.world.known_user(i) is not None)
+    users = map(here.world.known_user, mentions.users)
+    known = tuple(u.id for u in users if u is not None and u.imported_in in (None, here.home.key))
     return Mentions(mentions.everyone, known, mentions.roles)

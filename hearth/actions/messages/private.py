@@ -71,7 +71,7 @@ async def create_dm(here: SignedIn, body: PrivateChannelCreateBody) -> PrivateCh
         return await _gather(here, body.access_tokens, body.nicks or {})
     wanted = [user_id for user_id in body.user_ids if user_id != me]
     await world.load_users([me, *wanted])
-    others = [user for user_id in wanted if (user := world.known_user(user_id)) is not None]
+    others = [user for user_id in wanted if (user := world.known_account(user_id)) is not None]
     if len(wanted) > 1:
         if here.who.kind == "bot":
             raise Refused(USERS_ONLY)
@@ -225,7 +225,7 @@ async def add_group_dm_user(
     if user_id in here.snapshot.recipients:
         return None
     await world.load_users([user_id])
-    user = world.known_user(user_id)
+    user = world.known_account(user_id)
     if user is None:
         raise Refused(UNKNOWN_USER)
     if here.channel.type == ChannelType.DM:

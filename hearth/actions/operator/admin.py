@@ -159,7 +159,7 @@ async def find_user(world: World, text: str) -> User:
     if user is None and text.isdecimal() and len(text) < 20:
         found = await world.directory.users([int(text)])
         user = found[0] if found else None
-    if user is None:
+    if user is None or user.imported_in is not None:
         raise Refused(UNKNOWN_USER)
     return user
 

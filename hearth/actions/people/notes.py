@@ -34,7 +34,7 @@ async def update_note(here: AsPerson, user_id: int, body: NotePut) -> None:
     """Replace the caller's note about a user. An empty note is deleted."""
     world, me = here.world, here.who.user_id
     await world.load_users([user_id])
-    if world.known_user(user_id) is None:
+    if world.known_account(user_id) is None:
         raise Refused(UNKNOWN_USER)
     note = Note(user_id=me, other_id=user_id, note=(body.note or "").strip())
     before = {each.other_id: each for each in await world.directory.notes(me)}

@@ -300,7 +300,7 @@ async def get_user_profile(here: AsPerson, user_id: int, query: ProfileQuery) ->
     """Return the profile of a user with whom the caller shares a guild or a DM."""
     world, me = here.world, here.who.user_id
     await world.load_users([user_id])
-    user = world.known_user(user_id)
+    user = world.known_account(user_id)
     if user is None:
         raise Refused(UNKNOWN_USER)
     mine = set(await world.directory.guilds_of(me))
@@ -348,6 +348,9 @@ async def get_user(here: SignedIn, user_id: int) -> UserObject:
     user = here.world.known_user(user_id)
     if user is None:
         raise Refused(UNKNOWN_USER)
+    guild_id = user.imported_in
+    if guild_id and guild_id not in await here.world.directory.guilds_of(here.who.user_id):
+        raise Refused(UNKNOWN_USER)  # Strangers must not learn who was in the old community.
     return user_object(user)
 
 

@@ -17,6 +17,7 @@ from hearth.core.models.attachments import (
     AttachmentObject,
     AttachmentRequest,
 )
+from hearth.core.models.authors import Move
 from hearth.core.models.embeds import (
     MAX_EMBEDS,
     Embed,
@@ -182,6 +183,7 @@ class Message(Struct, frozen=True, gc=False, cache_hash=True, array_like=True, k
     interaction: InteractionRecord | None = None
     poll: Poll | None = None
     forward: Forward | None = None
+    moves: tuple[Move, ...] | None = None
 
     @property
     def by_webhook(self) -> bool:
@@ -283,6 +285,7 @@ def mention_json(user: User, member: Member | None) -> UserObject:
             public_flags=shown.public_flags,
             flags=shown.flags,
             bot=shown.bot,
+            imported=shown.imported,
             member=UNSET if member is None else partial_member_json(member),
         )
     )

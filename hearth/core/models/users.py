@@ -14,6 +14,9 @@ class User(Struct, frozen=True, gc=False, cache_hash=True, kw_only=True):
     """The account of a person or bot. `flags` are the public user flags.
 
     `skeleton` is the shape of the name (`core.names`). Two accounts never share it.
+
+    An imported author belongs to the guild `imported_in`, and has no log-in. Others see the old
+    username `imported_name`, which several users can have.
     """
 
     id: int
@@ -23,6 +26,8 @@ class User(Struct, frozen=True, gc=False, cache_hash=True, kw_only=True):
     bot: bool = False
     flags: int = 0
     skeleton: str | None = None
+    imported_in: int | None = None
+    imported_name: str | None = None
 
 
 class Credential(Struct, frozen=True, gc=False, kw_only=True):
@@ -115,6 +120,7 @@ class UserObject(Struct, gc=False, kw_only=True):
     primary_guild: None = None
     avatar_decoration_data: None = None
     bot: bool | UnsetType = UNSET
+    imported: bool | UnsetType = UNSET
 
 
 class PrivateUserObject(UserObject, gc=False, kw_only=True):
@@ -142,12 +148,13 @@ def user_object(user: User) -> UserObject:
     """Return a user as others see them."""
     return UserObject(
         id=str(user.id),
-        username=user.username,
+        username=user.imported_name or user.username,
         global_name=user.global_name,
         avatar=user.avatar,
         public_flags=user.flags,
         flags=user.flags,
         bot=user.bot or UNSET,
+        imported=user.imported_in is not None or UNSET,
     )
 
 

@@ -11,6 +11,7 @@ from msgspec import Struct
 from hearth.core.models.guilds import Snapshot
 from hearth.core.ports.accounts import Accounts
 from hearth.core.ports.applications import Applications
+from hearth.core.ports.authors import ImportedPeople
 from hearth.core.ports.commands import Commands
 from hearth.core.ports.community import Community
 from hearth.core.ports.desk import Desk
@@ -40,6 +41,7 @@ class Directory(
     Accounts,
     AnsweredInteractions,
     Applications,
+    ImportedPeople,
     Commands,
     Community,
     Desk,

@@ -18,11 +18,11 @@ DESK_TABLES = (ARRIVALS, FORMER_NAMES, MEMBER_FLAGS, MODERATOR_NOTES, VISITS)
 _PAGE = 10_000
 """IDs decoded at a time. They take about a millisecond, in which the event loop cannot run."""
 
-_LIKE = "folded LIKE ? ESCAPE '!'"
+LIKE = "folded LIKE ? ESCAPE '!'"
 
 
-def _containing(text: str) -> str:
-    """Return the pattern for `_LIKE` that finds `text` anywhere."""
+def containing(text: str) -> str:
+    """Return the pattern for `LIKE` that finds `text` anywhere."""
     return f"%{text.replace('!', '!!').replace('%', '!%').replace('_', '!_')}%"
 
 
@@ -43,8 +43,8 @@ class DeskQueries(Queries):
         return await self._many(FORMER_NAMES, rest, guild_id, user_id)
 
     async def formerly_named(self, guild_id: int, folded: str) -> set[int]:
-        source = f"FROM former_names m WHERE m.guild_id = ? AND {_LIKE}"
-        return await self._people(source, guild_id, _containing(folded))
+        source = f"FROM former_names m WHERE m.guild_id = ? AND {LIKE}"
+        return await self._people(source, guild_id, containing(folded))
 
     async def former_names_like(
         self, guild_id: int, user_ids: Iterable[int], folded: str
@@ -53,8 +53,8 @@ class DeskQueries(Queries):
 
         def read(connection: Connection) -> dict[int, str]:
             among, ids = connection.among("user_id", wanted)
-            rest = f"WHERE guild_id = ? AND {among} AND {_LIKE} ORDER BY until_ms"
-            found = FORMER_NAMES.many(connection, rest, (guild_id, ids, _containing(folded)))
+            rest = f"WHERE guild_id = ? AND {among} AND {LIKE} ORDER BY until_ms"
+            found = FORMER_NAMES.many(connection, rest, (guild_id, ids, containing(folded)))
             return {each.user_id: each.name for each in found}
 
         return await self._database.read(read)

@@ -14,6 +14,7 @@ from hearth.store.directory.applications import ApplicationQueries
 from hearth.store.directory.assets import AssetQueries
 from hearth.store.directory.attachments import AttachmentQueries
 from hearth.store.directory.audit import AuditQueries
+from hearth.store.directory.authors import AuthorQueries
 from hearth.store.directory.bans import BanQueries
 from hearth.store.directory.channels import ChannelQueries
 from hearth.store.directory.commands import CommandQueries
@@ -59,6 +60,7 @@ class SqlDirectory(
     AssetQueries,
     AttachmentQueries,
     AuditQueries,
+    AuthorQueries,
     BanQueries,
     ChannelQueries,
     CommandQueries,

@@ -12,8 +12,8 @@ ALERTS = Table(Alert, "alerts", ["key"])
 _TOTALS = ", ".join(
     f"(SELECT {what})"
     for what in (
-        "count(*) FROM users WHERE bot = 0",
-        "count(*) FROM users WHERE bot = 1",
+        "count(*) FROM users WHERE bot = 0 AND imported_in IS NULL",
+        "count(*) FROM users WHERE bot = 1 AND imported_in IS NULL",
         "count(*) FROM guilds",
         f"count(*) FROM channels WHERE type NOT BETWEEN 10 AND 12 AND NOT {IS_DELETED}",
         "count(*) FROM members",
@@ -39,7 +39,7 @@ class OverviewQueries(Queries):
         columns = ["u.id", "u.username", "coalesce(a.disabled, 0)"]
         source = (
             "FROM users u LEFT JOIN accounts a ON a.user_id = u.id"
-            " WHERE u.id > ? AND u.bot = ? ORDER BY u.id LIMIT ?"
+            " WHERE u.id > ? AND u.bot = ? AND u.imported_in IS NULL ORDER BY u.id LIMIT ?"
         )
         rows = await self._database.read(
             lambda c: c.bulk(columns, source, (after, int(bots), limit))

@@ -18,6 +18,7 @@ from hearth.store.directory.applications import APPLICATION_EMOJIS, APPLICATIONS
 from hearth.store.directory.assets import ASSETS
 from hearth.store.directory.attachments import ATTACHMENTS, UPLOADS
 from hearth.store.directory.audit import AUDIT_LOG
+from hearth.store.directory.authors import AUTHOR_TABLES
 from hearth.store.directory.automod import AUTOMOD_RULES
 from hearth.store.directory.bans import BAN_SWEEPS, BANS
 from hearth.store.directory.channels import CHANNELS
@@ -116,6 +117,7 @@ TABLES: tuple[Table[Any], ...] = (
     *UNDO_TABLES,
     *IMPORT_TABLES,
     *DESK_TABLES,
+    *AUTHOR_TABLES,
     INVITES,
     *WELCOME_TABLES,
     AUTHORIZATIONS,

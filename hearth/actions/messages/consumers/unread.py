@@ -87,7 +87,7 @@ async def derive(world: World, rows: list[JournalRow]) -> tuple[list[Noun], list
                 save += _mentions(message, home)
     await world.load_users({user_id for user_id, _ in read})
     for (user_id, channel_id), message_id in read.items():
-        user = world.known_user(user_id)
+        user = world.known_account(user_id)
         if user is not None and not user.bot:
             save.append(
                 ReadState(user_id=user_id, channel_id=channel_id, last_message_id=message_id)
