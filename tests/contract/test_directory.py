@@ -249,7 +249,7 @@ async def test_owners_cannot_be_deleted_before_their_guilds(world: SqlDirectory)
         await world.commit([], [worlds.ann])
     await world.commit([], [worlds.ann, worlds.guild, worlds.application])
     left = [worlds.bob, worlds.bot, worlds.look, worlds.alert, worlds.dm_icon]
-    left += [worlds.signing_key, visit, objection]
+    left += [worlds.signing_key, visit, objection, stopped_import]
     assert same(await everything(world), left)
 
 
