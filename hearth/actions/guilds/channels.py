@@ -29,6 +29,9 @@ from hearth.core.events.presence import TypingStart
 from hearth.core.limits import Rate
 from hearth.core.models.audit import AuditAction
 from hearth.core.models.channels import (
+    MOST_CHANNELS,
+    MOST_CHANNELS_PER_CATEGORY,
+    MOST_OVERWRITES,
     NAMELESS,
     TEXT_CHANNELS,
     Channel,
@@ -54,9 +57,6 @@ from hearth.world.scopes import Audit, InChannel, InGuild, InMessages
 
 AnyChannel = ChannelObject | ThreadObject | PrivateChannelObject
 
-MOST_CHANNELS = 500
-MOST_CHANNELS_PER_CATEGORY = 50
-MOST_OVERWRITES = 1000
 
 AUDITED = (
     "name",

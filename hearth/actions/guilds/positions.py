@@ -7,14 +7,12 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from hearth.actions.guilds.channels import (
-    MOST_CHANNELS,
-    MOST_CHANNELS_PER_CATEGORY,
     category_of,
     may_overwrite,
     overwrite_audits,
     update_audits,
 )
-from hearth.actions.guilds.roles import MOST_ROLES, may_change, shown_changes
+from hearth.actions.guilds.roles import may_change, shown_changes
 from hearth.core.commits import Noun
 from hearth.core.errors import (
     MISSING_PERMISSIONS,
@@ -27,9 +25,9 @@ from hearth.core.errors import (
 from hearth.core.events.base import Event
 from hearth.core.events.guilds import ChannelUpdate, GuildRoleUpdate
 from hearth.core.models.audit import AuditAction
-from hearth.core.models.channels import Channel
+from hearth.core.models.channels import MOST_CHANNELS, MOST_CHANNELS_PER_CATEGORY, Channel
 from hearth.core.models.positions import ChannelPosition, RolePosition
-from hearth.core.models.roles import Role, RoleObject, role_object
+from hearth.core.models.roles import MOST_ROLES, Role, RoleObject, role_object
 from hearth.core.operations import operation
 from hearth.core.permissions import P, outranks
 from hearth.world.scopes import Audit, InGuild

@@ -34,13 +34,18 @@ from hearth.core.models.audit import AuditAction
 from hearth.core.models.channels import OverwriteType
 from hearth.core.models.guilds import Snapshot
 from hearth.core.models.members import Member
-from hearth.core.models.roles import Role, RoleCreate, RoleObject, RolePatch, role_object
+from hearth.core.models.roles import (
+    MOST_ROLES,
+    Role,
+    RoleCreate,
+    RoleObject,
+    RolePatch,
+    role_object,
+)
 from hearth.core.operations import operation
 from hearth.core.patch import Change, changes
 from hearth.core.permissions import ALL, P, outranks
 from hearth.world.scopes import Audit, InGuild
-
-MOST_ROLES = 250
 
 AUDITED = (
     "name",

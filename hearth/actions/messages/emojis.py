@@ -16,6 +16,7 @@ from hearth.core.images import sniff
 from hearth.core.models.assets import Asset
 from hearth.core.models.audit import AuditAction
 from hearth.core.models.emojis import (
+    MOST_EMOJIS,
     MOST_IMAGE_BYTES,
     Emoji,
     EmojiCreate,
@@ -27,9 +28,6 @@ from hearth.core.operations import operation
 from hearth.core.permissions import P
 from hearth.world.scopes import InGuild
 from hearth.world.world import World
-
-MOST_EMOJIS = 50
-"""Maximum static emojis of a guild, and maximum animated ones."""
 
 EMOJIS = Expressions[Emoji](
     all_of=lambda snapshot: snapshot.emojis,

@@ -37,7 +37,7 @@ def voice_message(here: InChannel, body: MessageCreate) -> AttachmentRequest | N
     sent = len(here.uploads) + sum(bool(each.uploaded_filename) for each in wanted)
     if sent != 1:
         raise Refused(VOICE_MESSAGE_WITHOUT_SOUND)
-    if len(wanted) != 1 or not wanted[0].duration_secs or not _is_shape(wanted[0].waveform):
+    if len(wanted) != 1 or not wanted[0].duration_secs or not is_waveform(wanted[0].waveform):
         raise Refused(VOICE_MESSAGE_WITHOUT_DATA)
     return wanted[0]
 
@@ -59,7 +59,8 @@ def refuse_edit(message: Message) -> None:
         raise Refused(VOICE_MESSAGE_STAYS)
 
 
-def _is_shape(text: object) -> bool:
+def is_waveform(text: object) -> bool:
+    """Return whether a text is the waveform of a voice message, in base64."""
     try:
         return isinstance(text, str) and 0 < len(b64decode(text, validate=True)) <= 256
     except (binascii.Error, ValueError):

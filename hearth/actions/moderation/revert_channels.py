@@ -3,16 +3,20 @@
 from msgspec.structs import replace
 
 from hearth.actions.guilds.channels import (
-    MOST_CHANNELS,
-    MOST_CHANNELS_PER_CATEGORY,
-    MOST_OVERWRITES,
     is_needed,
     may_give,
 )
 from hearth.actions.messages.reading import all_readable
 from hearth.actions.moderation.step import Step
 from hearth.core.effects import NAMED_BY_GUILD, changed_bits, spots_of, value_of, with_value
-from hearth.core.models.channels import Channel, Overwrite, OverwriteType
+from hearth.core.models.channels import (
+    MOST_CHANNELS,
+    MOST_CHANNELS_PER_CATEGORY,
+    MOST_OVERWRITES,
+    Channel,
+    Overwrite,
+    OverwriteType,
+)
 from hearth.core.models.undo import ChannelCreated, ChannelDeleted, FieldChanged, OverwriteChanged
 from hearth.core.models.undo_forms import Outlook
 from hearth.core.permissions import P

@@ -4,12 +4,11 @@ from collections import defaultdict
 
 from msgspec.structs import replace
 
-from hearth.actions.guilds.roles import MOST_ROLES
 from hearth.actions.moderation.step import Step
 from hearth.core.effects import holder_spot, spots_of, value_of, with_value
 from hearth.core.ids import created_ms
 from hearth.core.models.assets import Asset
-from hearth.core.models.roles import Role
+from hearth.core.models.roles import MOST_ROLES, Role
 from hearth.core.models.undo import FieldChanged, HoldersChanged, RoleCreated, RoleDeleted
 from hearth.core.models.undo_forms import Outlook
 from hearth.core.permissions import P

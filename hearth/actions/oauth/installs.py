@@ -4,7 +4,7 @@ from msgspec.structs import replace
 
 from hearth.actions.guilds.departing_bots import integration_audit
 from hearth.actions.guilds.joining import MOST_MEMBERS, greet
-from hearth.actions.guilds.roles import MOST_ROLES, may_change, shown_changes
+from hearth.actions.guilds.roles import may_change, shown_changes
 from hearth.actions.oauth.integrations import shown_integration
 from hearth.core.commits import Noun
 from hearth.core.errors import (
@@ -32,7 +32,7 @@ from hearth.core.events.integrations import (
 from hearth.core.models.audit import AuditAction
 from hearth.core.models.integrations import BOT, COMMANDS, Install, Integration
 from hearth.core.models.members import Member
-from hearth.core.models.roles import Role
+from hearth.core.models.roles import MOST_ROLES, Role
 from hearth.core.models.users import Application
 from hearth.core.operations import OPERATIONS, Principal, operation
 from hearth.core.permissions import ALL, P

@@ -36,6 +36,13 @@ class ForeignBan(Struct, kw_only=True, omit_defaults=True):
     reason: str | None = None
 
 
+class ForeignColors(Struct, kw_only=True, omit_defaults=True):
+    """The further colours of a role with a gradient."""
+
+    secondary_color: int | None = None
+    tertiary_color: int | None = None
+
+
 class ForeignRole(Struct, kw_only=True, omit_defaults=True):
     """A role. The role @everyone has the ID of the community."""
 
@@ -44,6 +51,7 @@ class ForeignRole(Struct, kw_only=True, omit_defaults=True):
     permissions: int = 0
     position: int = 0
     color: int = 0
+    colors: ForeignColors | None = None
     hoist: bool = False
     mentionable: bool = False
     managed: bool = False
@@ -66,6 +74,13 @@ class ForeignTag(Struct, kw_only=True, omit_defaults=True):
     id: int
     name: str = ""
     moderated: bool = False
+    emoji_id: int | None = None
+    emoji_name: str | None = None
+
+
+class ForeignChoice(Struct, kw_only=True, omit_defaults=True):
+    """The emoji that a forum offers under each post."""
+
     emoji_id: int | None = None
     emoji_name: str | None = None
 
@@ -98,6 +113,13 @@ class ForeignChannel(Struct, kw_only=True, omit_defaults=True):
     permission_overwrites: list[ForeignOverwrite] | None = None
     """None if the source does not know who could see the channel."""
     available_tags: list[ForeignTag] = []
+    default_auto_archive_duration: int | None = None
+    default_thread_rate_limit_per_user: int | None = None
+    default_reaction_emoji: ForeignChoice | None = None
+    default_sort_order: int | None = None
+    default_forum_layout: int | None = None
+    default_tag_setting: str | None = None
+    link_previews: bool = True
     applied_tags: list[int] = []
     owner_id: int | None = None
     thread_metadata: ForeignThreadState | None = None
@@ -138,6 +160,9 @@ class ForeignGuild(Struct, kw_only=True, omit_defaults=True):
     system_channel_id: int | None = None
     rules_channel_id: int | None = None
     afk_channel_id: int | None = None
+    afk_timeout: int = 300
+    system_channel_flags: int = 0
+    verification_level: int = 0
     default_message_notifications: int = 1
     preferred_locale: str = "en-US"
     roles: list[ForeignRole] = []
@@ -154,6 +179,8 @@ class ForeignAttachment(Struct, kw_only=True, omit_defaults=True):
     size: int = 0
     url: str | None = None
     description: str | None = None
+    title: str | None = None
+    content_type: str | None = None
     duration_secs: float | None = None
     waveform: str | None = None
 
@@ -175,10 +202,19 @@ class ForeignReference(Struct, kw_only=True, omit_defaults=True):
     guild_id: int | None = None
 
 
+class ForeignInteraction(Struct, kw_only=True, omit_defaults=True):
+    """The command that a bot's message answers."""
+
+    id: int
+    user: ForeignUser
+    name: str = ""
+
+
 class ForeignMessage(Struct, kw_only=True, omit_defaults=True):
     """A message. Its ID gives its time, and its `content` is Discord's Markdown.
 
     `embeds`, `components`, `poll` and `message_snapshots` have the forms of Discord's replies.
+    A picture in them is copied if it has a `file_url` beside its `url`, or an `icon_file_url`.
     """
 
     id: int
@@ -196,6 +232,7 @@ class ForeignMessage(Struct, kw_only=True, omit_defaults=True):
     sticker_items: list[ForeignSticker] = []
     reactions: list[ForeignReaction] = []
     message_reference: ForeignReference | None = None
+    interaction: ForeignInteraction | None = None
     embeds: list[dict[str, Any]] = []
     components: list[dict[str, Any]] = []
     message_snapshots: list[dict[str, Any]] = []

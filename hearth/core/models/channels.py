@@ -58,6 +58,13 @@ FORUMS = frozenset({ChannelType.GUILD_FORUM, ChannelType.GUILD_MEDIA})
 """Channel types that hold posts."""
 
 
+MOST_CHANNELS, MOST_CHANNELS_PER_CATEGORY = 500, 50
+"""Maximum channels of a guild, without threads, and of a category."""
+
+MOST_OVERWRITES = 1000
+"""Maximum permission overwrites of a channel."""
+
+
 class OverwriteType(IntEnum):
     """Whether a permission overwrite is for a role or for a member."""
 

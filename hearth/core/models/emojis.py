@@ -7,6 +7,9 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from hearth.core.models.users import User, UserObject, user_json
 from hearth.core.wire import Snowflake
 
+MOST_EMOJIS = 50
+"""Maximum static emojis of a guild, and maximum animated ones."""
+
 MOST_IMAGE_BYTES = 256 * 1024
 
 

@@ -8,6 +8,9 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from hearth.core.display_names import limits
 from hearth.core.wire import Bits, Form, Problem
 
+MOST_ROLES = 250
+"""Maximum roles of a guild."""
+
 
 class Role(Struct, frozen=True, gc=False, kw_only=True):
     """A role of a guild.

@@ -26,6 +26,10 @@ class Files(Protocol):
         """Return the attachment with this ID."""
         ...
 
+    async def files_by_id(self, ids: Iterable[int]) -> list[StoredFile]:
+        """Return the attachments with these IDs, also those of deleted channels."""
+        ...
+
     async def files_of(self, message_ids: Iterable[int]) -> list[StoredFile]:
         """Return the known attachments of messages."""
         ...

@@ -105,3 +105,10 @@ class Guilds(Protocol):
         `moderated_ids`, entries about private threads count only in these channels.
         """
         ...
+
+    async def ids_outside(self, guild_id: int, ids: Iterable[int]) -> set[int]:
+        """Return those of the IDs that something outside a guild has.
+
+        Users, guilds, channels, roles, emojis, stickers and webhooks count.
+        """
+        ...

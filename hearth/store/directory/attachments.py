@@ -20,6 +20,15 @@ class AttachmentQueries(Queries):
             ATTACHMENTS, f"id = ? AND NOT {hidden('attachments.channel_id')}", id
         )
 
+    async def files_by_id(self, ids: Iterable[int]) -> list[StoredFile]:
+        wanted = list(ids)
+
+        def read(connection: Connection) -> list[StoredFile]:
+            condition, parameter = connection.among("id", wanted)
+            return ATTACHMENTS.few(connection, f"WHERE {condition}", (parameter,))
+
+        return await self._database.read(read)
+
     async def files_of(self, message_ids: Iterable[int]) -> list[StoredFile]:
         wanted = list(message_ids)
 

@@ -1,5 +1,6 @@
 """Guilds in SQL."""
 
+from collections.abc import Iterable
 from typing import TypeVar
 
 from hearth.core.models.automod import AutomodRule
@@ -26,6 +27,13 @@ from hearth.store.sql.database import Connection
 GUILDS = Table(Guild, "guilds", ids=["id"])
 
 Part = TypeVar("Part", AutomodRule, Role, Emoji, Sticker, Sound)
+
+_GUILD_OF = {
+    **dict.fromkeys(("channels", "roles", "emojis", "stickers", "webhooks"), "guild_id"),
+    **dict.fromkeys(("users", "application_emojis"), "-1"),
+    "guilds": "id",
+}
+"""Tables whose IDs appear in addresses or as keys of homes, with the guild of a row."""
 
 
 def snapshot(connection: Connection, guild_id: int) -> Snapshot | None:
@@ -83,3 +91,19 @@ class GuildQueries(Queries):
 
     async def guilds_owned_by(self, user_id: int) -> list[int]:
         return await self._ids("id", "FROM guilds WHERE owner_id = ? ORDER BY id", user_id)
+
+    async def ids_outside(self, guild_id: int, ids: Iterable[int]) -> set[int]:
+        wanted = list(ids)
+
+        def read(connection: Connection) -> set[int]:
+            condition, parameter = connection.among("id", wanted)
+            return {
+                id
+                for table, owner in _GUILD_OF.items()
+                for id, of in connection.bulk(
+                    ["id", owner], f"FROM {table} WHERE {condition}", (parameter,)
+                )
+                if of != guild_id
+            }
+
+        return await self._database.read(read)
