@@ -31,6 +31,7 @@ SHOWN = (
     "roles-1440-dark",
     "search-1440-dark",
     "audit-1440-dark",
+    "create-1440-dark",
 )
 
 PEOPLE = {
@@ -229,6 +230,15 @@ async def _choose_emoji(page: Page) -> None:
     await page.get_by_role("button", name="Add 1 emoji").wait_for()
 
 
+async def _describe(page: Page) -> None:
+    """Describe a new community."""
+    await page.get_by_label("Name", exact=True).fill("Clay & Fire")
+    picture = FilePayload(name="icon.png", mimeType="image/png", buffer=drawn("#e0793b"))
+    await page.get_by_label("Choose an icon").set_input_files(files=[picture])
+    await page.get_by_role("radio", name="Club or team").check()
+    await page.get_by_role("button", name="Remove", exact=True).wait_for()
+
+
 async def _join(page: Page) -> None:
     """Join the voice channel."""
     await page.get_by_role("button", name="Join voice").click()
@@ -248,6 +258,7 @@ STEPS = {
     "audit": _unfold,
     "emoji": _choose_emoji,
     "room": _join,
+    "create": _describe,
     "sticker": _send_sticker,
 }
 """Steps before the picture of a view is taken."""
@@ -273,6 +284,7 @@ async def shoot(out: Path, only: Sequence[str] = ()) -> None:
             "audit": f"/settings/guild/{made['guild']}/audit",
             "emoji": f"/settings/guild/{made['guild']}/emoji",
             "stickers": f"/settings/guild/{made['guild']}/stickers",
+            "create": "/welcome#new",
             "login": "/login",
             "invite": f"/invite/{invite}",
         }

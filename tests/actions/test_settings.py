@@ -68,6 +68,7 @@ async def test_changed_settings_are_kept_and_others_have_defaults(house: House):
     change = {
         "theme": "light",
         "custom_status": {"text": "away", "emoji_id": None, "expires_at": LATER},
+        "guild_checklists": [str(GUILD)],
         "guild_folders": [{"guild_ids": [str(GUILD)], "id": 5, "name": "mine", "color": None}],
         "restricted_guilds": [str(GUILD)],
         "nobody_documents_this": {"x": 1},
@@ -77,6 +78,7 @@ async def test_changed_settings_are_kept_and_others_have_defaults(house: House):
     assert (to, name) == (ANN, "USER_SETTINGS_UPDATE")
     assert d.keys() == change.keys() - {"nobody_documents_this"}
     assert shown["theme"] == d["theme"] == "light"
+    assert shown["guild_checklists"] == [str(GUILD)]
     assert shown["guild_folders"][0]["guild_ids"] == [str(GUILD)]
     assert shown["restricted_guilds"] == [str(GUILD)]
     assert shown["custom_status"]["text"] == "away"

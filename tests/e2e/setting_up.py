@@ -63,8 +63,8 @@ async def create_community(owner: Reader, name: str, icon: Path | None = None, u
     """
     page = owner.page
     await expect(page.get_by_role("heading", name="Create your community")).to_be_visible()
-    await expect(page.get_by_text("Voice: Living room")).to_be_visible()
-    await page.get_by_role("textbox", name="Name").fill(name)
+    await expect(page.get_by_role("region", name="Preview")).to_contain_text("Living room")
+    await page.get_by_role("textbox", name="Name", exact=True).fill(name)
     if icon is not None:
         await page.locator("input[type=file]").set_input_files(icon)
         await expect(page.get_by_role("button", name="Remove")).to_be_visible()

@@ -88,8 +88,11 @@ async def test_a_new_server_becomes_a_community_with_a_bot(
     await owner.connected()
     await nav(owner.page)
     await owner.page.get_by_role("button", name="Add a community").click()
-    await owner.page.get_by_role("dialog").get_by_label("Name").fill("Clay & Fire")
+    await owner.page.get_by_role("button", name="Create a community").click()
+    await owner.page.get_by_label("Name", exact=True).fill("Clay & Fire")
+    await owner.page.get_by_role("radio", name="Just the basics").check()
     await owner.page.keyboard.press("Enter")
+    await owner.page.get_by_role("button", name="Open Clay & Fire").click()
     await expect(owner.page.locator("[data-composer]")).to_be_visible()
     await expect(owner.page).to_have_url(re.compile(r"/channels/\d+/\d+"))
     guild = owner.page.url.split("/")[4]

@@ -80,7 +80,7 @@ def shown_settings(kept: UserSettingsPatch) -> dict[str, Any]:
 
 def _shown(kept: UserSettingsPatch) -> dict[str, Any]:
     shown: dict[str, Any] = msgspec.to_builtins(kept)
-    for name in ("restricted_guilds", "guild_positions"):
+    for name in ("restricted_guilds", "guild_positions", "guild_checklists"):
         if name in shown:
             shown[name] = [str(each) for each in shown[name]]
     for folder in shown.get("guild_folders", ()):

@@ -366,6 +366,8 @@ class UserSettingsPatch(Form, kw_only=True, omit_defaults=True):
     friend_discovery_flags: Bits | UnsetType = UNSET
     friend_source_flags: FriendSources | UnsetType | None = UNSET
     gif_auto_play: bool | UnsetType = UNSET
+    guild_checklists: Ids | UnsetType = UNSET
+    """New guilds in which Hearth's client shows its checklist. Discord has no such setting."""
     guild_folders: Annotated[list[GuildFolder], Meta(max_length=200)] | UnsetType = UNSET
     guild_positions: Ids | UnsetType = UNSET
     inline_attachment_media: bool | UnsetType = UNSET
@@ -415,6 +417,7 @@ DEFAULTS: dict[str, Any] = {
     "friend_discovery_flags": 0,
     "friend_source_flags": {"all": True, "mutual_friends": True, "mutual_guilds": True},
     "gif_auto_play": True,
+    "guild_checklists": [],
     "guild_folders": [],
     "guild_positions": [],
     "inline_attachment_media": True,

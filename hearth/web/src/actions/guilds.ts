@@ -1,10 +1,10 @@
-// Actions on guilds: create and join them, and change their channels, invites, roles and members.
+// Actions on guilds: join them, and change their channels, invites, roles and members.
 // The first page does not load this file.
 import { createEffect, createRoot } from "solid-js";
 import { request } from "../api/client.ts";
 import { followers } from "../core/sync.ts";
 import type { ThreadDefaults } from "../core/threads.ts";
-import { type Channel, ChannelType, type Guild, type Id, type Invite, type Overwrite, type Role, type User } from "../core/types.ts";
+import { type Channel, type Id, type Invite, type Overwrite, type Role, type User } from "../core/types.ts";
 import { channels } from "../store/channels.ts";
 import { guilds } from "../store/guilds.ts";
 import { apply } from "../store/index.ts";
@@ -26,24 +26,6 @@ export function arrival(guildId: Id): Promise<void> {
       createEffect(() => guilds[guildId] && queueMicrotask(end));
     });
   });
-}
-
-/** Create a guild with a text and a voice channel, each in a category. `names` are the names of these four. */
-export async function createGuild(name: string, names: Record<"texts" | "text" | "voices" | "voice", string>): Promise<Guild> {
-  const channels = [
-    { id: "1", type: ChannelType.CATEGORY, name: names.texts },
-    { id: "2", type: ChannelType.TEXT, name: names.text, parent_id: "1" },
-    { id: "3", type: ChannelType.CATEGORY, name: names.voices },
-    { id: "4", type: ChannelType.VOICE, name: names.voice, parent_id: "3" },
-  ];
-  return createWithChannels({ name, channels, system_channel_id: "2" });
-}
-
-/** Create a guild whose `channels` have placeholders as IDs, and wait until the client has it. */
-export async function createWithChannels(body: Record<string, unknown>): Promise<Guild> {
-  const made = await request<Guild>("POST", "/guilds", { body });
-  await arrival(made.id);
-  return made;
 }
 
 export async function changeGuild(guildId: Id, change: Record<string, unknown>): Promise<void> {

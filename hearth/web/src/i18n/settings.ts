@@ -21,7 +21,9 @@ export const settings = texts("settings", {
   },
   tabs: { cases: "Reports and bans", account: "Account", security: "Security", sessions: "Devices", authorized: "Authorized apps", appearance: "Appearance", notifications: "Notifications", keys: "Keyboard", voice: "Voice", applications: "Applications" },
   moderation: "Moderation",
+  communityGroups: { general: "General", newcomers: "Newcomers", expressions: "Emoji and sounds", apps: "Apps", sharing: "Sharing" },
   communityTabs: {
+    transfer: "Transfer ownership",
     rules: "Rules",
     onboarding: "Onboarding",
     welcome: "Welcome",

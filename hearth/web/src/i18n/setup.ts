@@ -1,4 +1,4 @@
-// The first minutes of a server: the setup page, the help page for devices, and the first community.
+// The first minutes of a server: the setup page, and the help page for devices.
 import { texts } from "./index.ts";
 
 export const setup = texts("setup", {
@@ -125,45 +125,4 @@ export const trust = texts("trust", {
   compare: "Your device and the server's log must show the same SHA-256 fingerprint:",
   needless: "Nothing to install",
   needlessIntro: "This server has no certificate authority of its own.",
-});
-
-export const welcome = texts("welcome", {
-  title: "Create your community",
-  intro: "You can change all of this later.",
-  icon: "Choose an icon",
-  channels: "Channels to start with",
-  voices: "Voice: {names}",
-  sets: {
-    friends: {
-      title: "Friends and family",
-      text: "general, photos, plans",
-      voice: "Living room",
-    },
-    games: {
-      title: "Gaming",
-      text: "general, find-a-group, clips",
-      voice: "Lobby, Squad",
-    },
-    team: {
-      title: "Club or team",
-      text: "general, news, events, questions",
-      voice: "Meeting",
-    },
-    plain: {
-      title: "Just the basics",
-      text: "general",
-      voice: "General",
-    },
-  },
-  action: "Create community",
-  skip: "Skip for now",
-  invite: "Invite your people",
-  inviteIntro: "Let them scan the code, or send them the link. It's valid for 7 days.",
-  qr: "QR code of the invite",
-  link: "Invite link",
-  copy: "Copy",
-  open: "Open {community}",
-  voice: "Calls need an open UDP port. {link}",
-  voiceAt: "For calls, UDP port {ports} must be open. {link}",
-  voiceLink: "Test your connection",
 });

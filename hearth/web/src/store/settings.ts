@@ -7,12 +7,14 @@ import { guildList } from "./guilds.ts";
 
 export interface SharedSettings {
   guild_folders: Folder[];
+  /** New communities whose checklist the person has neither finished nor removed. */
+  guild_checklists: Id[];
   status: "online" | "idle" | "dnd" | "invisible";
   custom_status: CustomStatus | null;
   locale: string;
 }
 
-const [settings, setSettings] = createStore<SharedSettings>({ guild_folders: [], status: "online", custom_status: null, locale: "en-US" });
+const [settings, setSettings] = createStore<SharedSettings>({ guild_folders: [], guild_checklists: [], status: "online", custom_status: null, locale: "en-US" });
 export { settings };
 
 /** Return the person's communities and folders in their order. */
@@ -20,6 +22,7 @@ export const railOrder = (): Folder[] => arranged(settings.guild_folders, guildL
 
 function learn(d: Partial<SharedSettings>): void {
   if (d.status) setSettings("status", d.status);
+  if (d.guild_checklists) setSettings("guild_checklists", d.guild_checklists);
   if (d.locale) setSettings("locale", d.locale);
   // The store would merge an object with the old one.
   if (d.custom_status !== undefined) setSettings(produce((all) => void (all.custom_status = d.custom_status ?? null)));
@@ -29,6 +32,6 @@ function learn(d: Partial<SharedSettings>): void {
 }
 
 export const reducers: Reducers = {
-  READY: (d: { user_settings?: Partial<SharedSettings> }) => learn({ guild_folders: [], status: "online", custom_status: null, ...d.user_settings }),
+  READY: (d: { user_settings?: Partial<SharedSettings> }) => learn({ guild_folders: [], guild_checklists: [], status: "online", custom_status: null, ...d.user_settings }),
   USER_SETTINGS_UPDATE: learn,
 };

@@ -7,12 +7,14 @@ interface Around {
   label: string;
   hint?: string;
   error?: string;
+  /** Hide the label; screen readers still read it. */
+  plain?: boolean;
 }
 
 function Frame(props: Around & { id: string; children: JSX.Element }): JSX.Element {
   return (
     <div class={styles.field}>
-      <label for={props.id}>{props.label}</label>
+      <label for={props.id} class={props.plain ? "unseen" : undefined}>{props.label}</label>
       {props.children}
       <Show when={props.error || props.hint}>
         <p id={`${props.id}-note`} class={props.error ? styles.error : styles.hint}>
@@ -26,7 +28,7 @@ function Frame(props: Around & { id: string; children: JSX.Element }): JSX.Eleme
 /** A field for one line of text. */
 export function TextField(props: Around & JSX.InputHTMLAttributes<HTMLInputElement>): JSX.Element {
   const id = createUniqueId();
-  const [own, rest] = splitProps(props, ["label", "hint", "error"]);
+  const [own, rest] = splitProps(props, ["label", "hint", "error", "plain"]);
   return (
     <Frame {...own} id={id}>
       <input
@@ -43,7 +45,7 @@ export function TextField(props: Around & JSX.InputHTMLAttributes<HTMLInputEleme
 /** A field for several lines of text. */
 export function TextArea(props: Around & JSX.TextareaHTMLAttributes<HTMLTextAreaElement>): JSX.Element {
   const id = createUniqueId();
-  const [own, rest] = splitProps(props, ["label", "hint", "error"]);
+  const [own, rest] = splitProps(props, ["label", "hint", "error", "plain"]);
   return (
     <Frame {...own} id={id}>
       <textarea {...rest} id={id} class={styles.input} />
@@ -56,7 +58,7 @@ export function SelectField(
   props: Around & JSX.SelectHTMLAttributes<HTMLSelectElement> & { options: [value: string, text: string][] },
 ): JSX.Element {
   const id = createUniqueId();
-  const [own, rest] = splitProps(props, ["label", "hint", "error", "options", "value"]);
+  const [own, rest] = splitProps(props, ["label", "hint", "error", "plain", "options", "value"]);
   return (
     <Frame {...own} id={id}>
       <span class={styles.select}>

@@ -19,6 +19,7 @@ import { Rows } from "../ui/Rows.tsx";
 import { attempt, say } from "../ui/toast.tsx";
 import { draftOf } from "../parts/drafts.ts";
 import { copy } from "../ui/clipboard.ts";
+import { Defaults } from "./Defaults.tsx";
 import { deskPage } from "./desk/pages.ts";
 import styles from "./Settings.module.css";
 import { Transfer } from "./Transfer.tsx";
@@ -45,6 +46,8 @@ export default function GuildSettings(props: { guildId: Id; tab: string }): JSX.
       <Switch>
         <Match when={props.tab === "overview"}>
           <Overview guildId={props.guildId} />
+        </Match>
+        <Match when={props.tab === "transfer"}>
           <Transfer guildId={props.guildId} />
         </Match>
         <Match when={props.tab === "roles"}>
@@ -160,6 +163,7 @@ function Overview(props: { guildId: Id }): JSX.Element {
           {text.save}
         </Button>
       </div>
+      <Show when={guild()}>{(one) => <Defaults guild={one()} />}</Show>
     </form>
   );
 }

@@ -1,13 +1,11 @@
 // The settings window: personal settings, and those of a community or an application.
-import { createEffect, For, type JSX, lazy, Match, on, onCleanup, onMount, Show, Suspense, Switch } from "solid-js";
+import { createEffect, For, Index, type JSX, lazy, Match, on, onCleanup, onMount, Show, Suspense, Switch } from "solid-js";
 import { logOut } from "../actions/session.ts";
-import type { Permission } from "../core/permissions.ts";
 import { settings as text } from "../i18n/settings.ts";
 import { shell } from "../i18n/shell.ts";
 import { Dialogs } from "../parts/Dialogs.tsx";
 import { OPEN } from "../ui/open.ts";
 import { applicationOf } from "../store/applications.ts";
-import { mayIn } from "../store/channels.ts";
 import { guilds } from "../store/guilds.ts";
 import { places } from "../store/prefs.ts";
 import { session } from "../store/session.ts";
@@ -16,8 +14,8 @@ import { Icon, type IconName } from "../ui/Icon.tsx";
 import { follow, match, navigate, path } from "../ui/router.ts";
 import { Account, Security } from "./Account.tsx";
 import { Appearance } from "./Appearance.tsx";
-import { deskPages } from "./desk/pages.ts";
 import { Devices } from "./Devices.tsx";
+import { guildPages } from "./guildPages.ts";
 import styles from "./Settings.module.css";
 
 const VoiceSettings = lazy(() => import("./VoiceSettings.tsx"));
@@ -50,23 +48,6 @@ const APPLICATION_TABS: typeof TABS = [
   ["emoji", text.applicationTabs.emoji, "smile"],
   ["log", text.applicationTabs.log, "warning"],
 ];
-/** `needs` lists permissions; people with any of them see the tab. Without it, all members do. */
-const GUILD_TABS: [tab: string, name: string, icon: IconName, needs?: Permission[]][] = [
-  ["overview", text.communityTabs.overview, "home"],
-  ["roles", text.communityTabs.roles, "shield"],
-  ["emoji", text.communityTabs.emoji, "smile"],
-  ["stickers", text.communityTabs.stickers, "sticker"],
-  ["soundboard", text.communityTabs.soundboard, "note"],
-  ["invites", text.communityTabs.invites, "mail", ["MANAGE_GUILD"]],
-  ["rules", text.communityTabs.rules, "check", ["MANAGE_GUILD"]],
-  ["onboarding", text.communityTabs.onboarding, "hand", ["MANAGE_GUILD"]],
-  ["welcome", text.communityTabs.welcome, "compass", ["MANAGE_GUILD"]],
-  ["bots", text.communityTabs.bots, "bot", ["MANAGE_GUILD"]],
-  ["webhooks", text.communityTabs.webhooks, "link", ["MANAGE_WEBHOOKS"]],
-  ["discovery", text.communityTabs.discovery, "globe", ["MANAGE_GUILD"]],
-  ["template", text.communityTabs.template, "copy", ["MANAGE_GUILD"]],
-  ["widget", text.communityTabs.widget, "code", ["MANAGE_GUILD"]],
-];
 
 export default function Settings(): JSX.Element {
   const guildId = () => match("/settings/guild/:guild/:tab?", path())?.guild;
@@ -77,19 +58,8 @@ export default function Settings(): JSX.Element {
     return match("/settings/guild/:guild/:tab?", path())?.tab ?? match("/settings/:tab?", path())?.tab ?? (guildId() ? "overview" : "account");
   };
   const base = () => (guildId() ? `/settings/guild/${guildId()}` : application() ? `/settings/applications/${application()?.id}` : "/settings");
-  const tabs = () => {
-    const id = guildId();
-    if (application()) return APPLICATION_TABS;
-    return id ? GUILD_TABS.filter(([, , , needs]) => !needs || needs.some((one) => mayIn(id, one))) : TABS;
-  };
-  const desk = () => (guildId() ? deskPages(guildId() as string) : []);
-  const link = (name: string, words: string, icon: IconName) => (
-    <li>
-      <a href={`${base()}/${name}`} aria-current={tab() === name ? "page" : undefined} onClick={follow}>
-        <Icon name={icon} size={18} /> {words}
-      </a>
-    </li>
-  );
+  const tabs = () => (application() ? APPLICATION_TABS : TABS);
+  const groups = () => (guildId() ? guildPages(guildId() as string) : []);
   const title = () => (guildId() ? (guilds[guildId() as string]?.name ?? text.title) : (application()?.name ?? text.title));
   const close = () => navigate(guildId() ? `/channels/${guildId()}` : (places()[""] ?? "/channels/@me"));
   const keys = (event: KeyboardEvent) => {
@@ -111,22 +81,28 @@ export default function Settings(): JSX.Element {
     <div class={styles.page}>
       <nav ref={nav} class={styles.nav} aria-label={text.title}>
         <h2 class="cut">{title()}</h2>
-        <ul>
-          <Show when={application()}>
-            <li>
-              <a href="/settings/applications" onClick={follow}>
-                <Icon name="back" size={18} /> {text.applicationTabs.all}
-              </a>
-            </li>
-          </Show>
-          <For each={tabs()}>{([name, words, icon]) => link(name, words, icon)}</For>
-        </ul>
-        <Show when={desk().length}>
-          <h3>{text.moderation}</h3>
+        <Show when={!guildId()}>
           <ul>
-            <For each={desk()}>{(page) => link(page.tab, page.name, page.icon)}</For>
+            <Show when={application()}>
+              <li>
+                <a href="/settings/applications" onClick={follow}>
+                  <Icon name="back" size={18} /> {text.applicationTabs.all}
+                </a>
+              </li>
+            </Show>
+            <For each={tabs()}>{([name, words, icon]) => <Link href={`${base()}/${name}`} open={tab() === name} name={words} icon={icon} />}</For>
           </ul>
         </Show>
+        <Index each={groups()}>
+          {(group) => (
+            <>
+              <h3>{group()[0]}</h3>
+              <ul aria-label={group()[0]}>
+                <Index each={group()[1]}>{(page) => <Link href={`${base()}/${page().tab}`} open={tab() === page().tab} name={page().name} icon={page().icon} />}</Index>
+              </ul>
+            </>
+          )}
+        </Index>
         <Show when={!guildId() && !application()}>
           <Show when={session.me?.operator}>
             <Button kind="quiet" icon="shield" class={styles.out} onClick={() => navigate("/console")}>
@@ -197,5 +173,15 @@ export default function Settings(): JSX.Element {
       </main>
       <Dialogs />
     </div>
+  );
+}
+
+function Link(props: { href: string; open: boolean; name: string; icon: IconName }): JSX.Element {
+  return (
+    <li>
+      <a href={props.href} aria-current={props.open ? "page" : undefined} onClick={follow}>
+        <Icon name={props.icon} size={18} /> {props.name}
+      </a>
+    </li>
   );
 }

@@ -6,14 +6,14 @@ import entry from "./Entry.module.css";
 import styles from "./Setup.module.css";
 
 /** One page of the setup. */
-export function Page(props: { step?: number; title: string; intro: string; onSubmit?: () => void; children?: JSX.Element }): JSX.Element {
+export function Page(props: { step?: number; class?: string; title: string; intro: string; onSubmit?: () => void; children?: JSX.Element }): JSX.Element {
   createEffect(() => {
     document.title = `${props.title} · Hearth`;
   });
   return (
     <main class={entry.page}>
       <form
-        class={`${entry.card} ${entry.wide} ${styles.card}`}
+        class={`${entry.card} ${entry.wide} ${styles.card} ${props.class ?? ""}`}
         novalidate
         onSubmit={(event) => {
           event.preventDefault();

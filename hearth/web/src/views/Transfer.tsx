@@ -12,6 +12,7 @@ import styles from "./Settings.module.css";
 const text = community.transfer;
 
 export function Transfer(props: { guildId: Id }): JSX.Element {
+  const owner = () => guilds[props.guildId]?.owner_id ?? "";
   const ask = (id: Id) => {
     if (id === myId()) return;
     const name = nameIn(props.guildId, id);
@@ -25,14 +26,12 @@ export function Transfer(props: { guildId: Id }): JSX.Element {
     });
   };
   return (
-    <Show when={guilds[props.guildId]?.owner_id === myId()}>
-      <div class={styles.section}>
-        <section class={styles.part}>
-          <h2>{text.title}</h2>
-          <p class="soft">{text.intro}</p>
-          <MemberField label={text.member} guildId={props.guildId} onChoose={ask} />
-        </section>
-      </div>
-    </Show>
+    <div class={styles.section}>
+      <h1>{text.title}</h1>
+      <Show when={owner() === myId()} fallback={<p class="soft" role="status">{text.owner({ name: nameIn(props.guildId, owner()) })}</p>}>
+        <p class="soft">{text.intro}</p>
+        <MemberField label={text.member} guildId={props.guildId} onChoose={ask} />
+      </Show>
+    </div>
   );
 }

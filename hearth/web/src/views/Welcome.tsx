@@ -1,95 +1,71 @@
-// The last steps of the setup: the first community, and an invite to it.
-import { createSignal, type JSX, Show } from "solid-js";
-import { createFirst, firstInvite, ownAuthority, voicePorts } from "../actions/setup.ts";
-import { inviteLink } from "../core/setup.ts";
-import { dialogs } from "../i18n/dialogs.ts";
-import { welcome as text } from "../i18n/setup.ts";
-import { Avatar } from "../ui/Avatar.tsx";
+// The way to a new community: one page creates it, and the next one invites people.
+// "/welcome" is a step of the server's setup, "/welcome#new" is for everybody, and "/welcome#ID" shows the invite.
+import { createResource, type JSX, Show } from "solid-js";
+import { firstInvite } from "../actions/firstSteps.ts";
+import { voicePorts } from "../actions/setup.ts";
+import { reasonOf } from "../core/refusal.ts";
+import type { Guild } from "../core/types.ts";
+import { common } from "../i18n/common.ts";
+import { welcome as text } from "../i18n/starter.ts";
+import { InviteCode, localHint, ShareInvite } from "../parts/sharing.tsx";
+import { guilds } from "../store/guilds.ts";
 import { Button } from "../ui/Button.tsx";
 import { copy } from "../ui/clipboard.ts";
 import { TextField } from "../ui/Field.tsx";
-import { Picture } from "../ui/Picture.tsx";
-import { navigate } from "../ui/router.ts";
-import { sending } from "../ui/sending.ts";
+import { loaded } from "../ui/loaded.ts";
+import { hash, navigate } from "../ui/router.ts";
 import styles from "./Setup.module.css";
-import { Cards, Page } from "./SetupParts.tsx";
-
-const SETS = ["friends", "games", "team", "plain"] as const;
-
-interface Invited {
-  path: string;
-  code: string;
-  link: string;
-}
-
-const listed = (names: string) => names.split(", ");
+import { Page } from "./SetupParts.tsx";
+import { Create } from "./starter/Create.tsx";
 
 export default function Welcome(): JSX.Element {
-  const [name, setName] = createSignal("");
-  const [icon, setIcon] = createSignal<string | null>(null);
-  const [set, setSet] = createSignal<(typeof SETS)[number]>("friends");
-  const [invited, setInvited] = createSignal<Invited>();
-  // If only the invite fails, the next try must not create a second community.
-  let made: Awaited<ReturnType<typeof createFirst>> | undefined;
-  const { busy, error, send } = sending(async () => {
-    const { texts, voices } = dialogs.add.first;
-    const chosen = text.sets[set()];
-    made ??= await createFirst(name().trim(), icon(), { texts, voices, text: listed(chosen.text), voice: listed(chosen.voice) });
-    const [code, authority] = await Promise.all([firstInvite(made.channel), ownAuthority()]);
-    const link = inviteLink(code, location.origin, authority);
-    setInvited({ path: `/channels/${made.guild}/${made.channel}`, code, link });
-  });
-  const options = SETS.map((value) => {
-    const each = text.sets[value];
-    const written = listed(each.text).map((one) => `#${one}`);
-    return { value, title: each.title, about: `${written.join(" · ")}\n${text.voices({ names: each.voice })}` };
-  });
+  const settingUp = !/^(new|\d+)$/.test(hash());
   return (
-    <Show when={!invited()} fallback={<Invite name={name().trim()} invited={invited() as Invited} />}>
-      <Page step={2} title={text.title} intro={text.intro} onSubmit={() => void send()}>
-        <TextField
-          label={dialogs.name}
-          placeholder={dialogs.add.example}
-          maxlength="100"
-          ref={(element: HTMLInputElement) => queueMicrotask(() => element.focus())}
-          error={error()}
-          value={name()}
-          onInput={(event) => setName(event.currentTarget.value)}
-        />
-        <Picture label={text.icon} present={icon() !== null} onChoose={setIcon}>
-          <Avatar id="1" name={name()} src={icon() ?? undefined} size={64} square />
-        </Picture>
-        <Cards label={text.channels} value={set()} options={options} onChange={setSet} />
-        <Button type="submit" kind="primary" wide busy={busy()} disabled={name().trim().length < 2}>
-          {text.action}
-        </Button>
-        <Button kind="quiet" onClick={() => navigate("/", { replace: true })}>
-          {text.skip}
-        </Button>
-      </Page>
+    <Show when={/^\d+$/.test(hash())} fallback={<Create settingUp={settingUp} onCreated={(id) => navigate(`/welcome#${id}`, { replace: true })} />}>
+      <Show when={guilds[hash()]} fallback={<Missing />}>
+        {(guild) => <Invite guild={guild()} settingUp={settingUp} />}
+      </Show>
     </Show>
   );
 }
 
-function Invite(props: { name: string; invited: Invited }): JSX.Element {
-  const [ports, setPorts] = createSignal("");
-  void voicePorts().then((found) => setPorts(found.join(", ")));
-  const link = () => <a href="/voice-check" target="_blank">{text.voiceLink}</a>;
+/** Shown until the community has arrived, and for an address that names none of the person's communities. */
+function Missing(): JSX.Element {
   return (
-    <Page step={3} title={text.invite} intro={text.inviteIntro}>
-      <img class={styles.qr} src={`/qr/invite/${props.invited.code}.svg`} alt={text.qr} />
-      <div class={styles.link}>
-        <TextField label={text.link} readonly value={props.invited.link} onFocus={(event) => event.currentTarget.select()} />
-        <Button icon="copy" onClick={() => void copy(props.invited.link)}>
-          {text.copy}
-        </Button>
-      </div>
-      <Button kind="primary" wide onClick={() => navigate(props.invited.path, { replace: true })}>
-        {text.open({ community: props.name })}
+    <Page title={text.invite} intro={common.loading}>
+      <Button onClick={() => navigate("/", { replace: true })}>{text.skip}</Button>
+    </Page>
+  );
+}
+
+function Invite(props: { guild: Guild; settingUp: boolean }): JSX.Element {
+  const [invite, { refetch }] = createResource(() => props.guild.system_channel_id, firstInvite);
+  const [ports] = createResource(() => props.settingUp, voicePorts);
+  const check = () => <a href="/voice-check" target="_blank">{text.voiceLink}</a>;
+  return (
+    <Page step={props.settingUp ? 3 : undefined} title={text.invite} intro={text.inviteIntro}>
+      <Show when={!invite.error} fallback={[<p class="bad" role="alert">{reasonOf(invite.error)}</p>, <Button onClick={() => void refetch()}>{text.again}</Button>]}>
+        <InviteCode code={loaded(invite)?.code} />
+        <Show when={loaded(invite)?.link}>
+          {(link) => (
+            <>
+              <TextField label={text.link} readonly value={link()} hint={localHint} onFocus={(event) => event.currentTarget.select()} />
+              <div class={styles.both}>
+                <ShareInvite community={props.guild.name} link={link()} />
+                <Button icon="copy" onClick={() => void copy(link())}>
+                  {text.copy}
+                </Button>
+              </div>
+            </>
+          )}
+        </Show>
+      </Show>
+      <Button kind="primary" wide class={styles.long} onClick={() => navigate(`/channels/${props.guild.id}`, { replace: true })}>
+        {text.open({ community: props.guild.name })}
       </Button>
-      <p class={styles.foot}>
-        {ports() ? text.voiceAt({ ports: ports(), link: link() }) : text.voice({ link: link() })}
-      </p>
+      <Show when={loaded(ports)}>
+        {(found) => <p class={styles.foot}>{found().length ? text.voiceAt({ ports: found().join(", "), link: check() }) : text.voice({ link: check() })}</p>}
+      </Show>
     </Page>
   );
 }

@@ -1,4 +1,4 @@
-// Creates an invite link and copies it.
+// Creates an invite, to scan, share or copy.
 import { createResource, createSignal, type JSX } from "solid-js";
 import { createInvite } from "../../actions/guilds.ts";
 import { ownAuthority } from "../../actions/setup.ts";
@@ -13,15 +13,13 @@ import { Dialog } from "../../ui/Dialog.tsx";
 import { SelectField, TextField } from "../../ui/Field.tsx";
 import { copy } from "../../ui/clipboard.ts";
 import { span } from "../durations.ts";
+import { InviteCode, localHint, ShareInvite } from "../sharing.tsx";
 import { InviteOptions } from "../welcome/InviteOptions.tsx";
 import styles from "./Pair.module.css";
 
 const text = dialogs.invite;
 
 const AGES: [string, string][] = [...[3600, 86_400, 604_800, 2_592_000].map((age): [string, string] => [String(age), span(age)]), ["0", text.never]];
-/** Whether only this computer can open the address of this page. */
-const LOCAL = /^(localhost|127\..*|\[::1\])$/.test(location.hostname);
-
 const USES: [string, string][] = [["0", text.unlimited], ...[1, 5, 25, 100].map((count): [string, string] => [String(count), text.times({ count })])];
 
 export default function InvitePeople(props: { channelId: Id; onClose: () => void }): JSX.Element {
@@ -34,24 +32,30 @@ export default function InvitePeople(props: { channelId: Id; onClose: () => void
     async ({ list, ...options }) => {
       const made = list ? createTargetedInvite(props.channelId, options, list) : createInvite(props.channelId, options);
       const [{ code }, authority] = await Promise.all([made, ownAuthority()]);
-      return inviteLink(code, location.origin, authority);
+      return { code, link: inviteLink(code, location.origin, authority) };
     },
   );
   const channel = () => channels[props.channelId];
-  const link = () => (invite.error || (invite.loading && file()) ? "" : (invite.latest ?? ""));
+  const community = () => guilds[channel()?.guild_id ?? ""]?.name ?? "";
+  const shown = () => (invite.error || (invite.loading && file()) ? undefined : invite.latest);
+  const link = () => shown()?.link ?? "";
   return (
     <Dialog
-      title={text.title({ community: guilds[channel()?.guild_id ?? ""]?.name ?? "" })}
+      title={text.title({ community: community() })}
       intro={text.intro({ channel: `#${channel() ? channelName(channel()!) : ""}` })}
       onClose={props.onClose}
       onSubmit={() => void copy(link())}
       actions={
-        <Button type="submit" kind="primary" icon="copy" disabled={!link()} autofocus>
-          {text.copy}
-        </Button>
+        <>
+          <ShareInvite community={community()} link={link()} />
+          <Button type="submit" kind="primary" icon="copy" disabled={!link()} autofocus>
+            {text.copy}
+          </Button>
+        </>
       }
     >
-      <TextField label={text.link} readonly value={link()} hint={LOCAL ? text.local : undefined} error={invite.error ? (invite.error as Error).message : undefined} onFocus={(event) => event.currentTarget.select()} />
+      <InviteCode code={shown()?.code} />
+      <TextField label={text.link} readonly value={link()} hint={localHint} error={invite.error ? (invite.error as Error).message : undefined} onFocus={(event) => event.currentTarget.select()} />
       <div class={styles.pair}>
         <SelectField label={text.age} value={age()} options={AGES} onChange={(event) => setAge(event.currentTarget.value)} />
         <SelectField label={text.uses} value={uses()} options={USES} onChange={(event) => setUses(event.currentTarget.value)} />

@@ -1,7 +1,11 @@
 // One quiet line under the header: load the newer client, install the app, or turn on notifications.
-import { createSignal, type JSX, Match, Switch } from "solid-js";
+import { createSignal, type JSX, lazy, Match, Show, Suspense, Switch } from "solid-js";
 import { turnOn } from "../../actions/push.ts";
 import { app as text } from "../../i18n/app.ts";
+import { mayIn } from "../../store/channels.ts";
+import { guilds } from "../../store/guilds.ts";
+import { place } from "../../store/place.ts";
+import { settings } from "../../store/settings.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { install } from "../../ui/install.ts";
@@ -11,11 +15,25 @@ import { offersNewer, reload } from "../update.ts";
 import styles from "./Hints.module.css";
 import { byHand, currentHint, endHint } from "./hints.ts";
 
+const FirstSteps = lazy(() => import("./FirstSteps.tsx"));
+
 export default function Hints(): JSX.Element {
+  /** The community on screen, if it is new and the person still manages it. */
+  const young = () => {
+    const id = place().guild ?? "";
+    return settings.guild_checklists.includes(id) && mayIn(id, "MANAGE_GUILD") ? guilds[id] : undefined;
+  };
   return (
     <>
       <Hint />
       <CaseNotices />
+      <Show when={young()} keyed>
+        {(guild) => (
+          <Suspense>
+            <FirstSteps guild={guild} />
+          </Suspense>
+        )}
+      </Show>
     </>
   );
 }

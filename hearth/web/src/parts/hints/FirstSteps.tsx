@@ -1,0 +1,71 @@
+// The checklist of a new community. Its steps tick themselves, and it goes away after the last one.
+import { createEffect, createSignal, For, type JSX, Show } from "solid-js";
+import { endChecklist, hasWritten } from "../../actions/firstSteps.ts";
+import type { Guild, Id } from "../../core/types.ts";
+import { firstSteps as text } from "../../i18n/firstSteps.ts";
+import { channels, channelTree, isVoice } from "../../store/channels.ts";
+import { IconButton } from "../../ui/Button.tsx";
+import { Icon } from "../../ui/Icon.tsx";
+import { narrow } from "../../ui/media.ts";
+import { navigate } from "../../ui/router.ts";
+import { attempt, say } from "../../ui/toast.tsx";
+import { openDialog } from "../dialogs.ts";
+import styles from "./FirstSteps.module.css";
+import { noteWritten, writtenIn } from "./hints.ts";
+
+/** Whether the person has opened or folded the list. On phones it starts folded. */
+const [unfolded, setUnfolded] = createSignal(!narrow());
+/** Communities in which this page has searched for a message of the person. */
+const searched = new Set<Id>();
+/** Communities whose finished list this page has tried to remove. */
+const finished = new Set<Id>();
+
+export default function FirstSteps(props: { guild: Guild }): JSX.Element {
+  const { id } = props.guild;
+  if (!searched.has(id)) hasWritten(id).then((yes) => (searched.add(id), yes && noteWritten(id)), () => {});
+  const entrance = () => channels[props.guild.system_channel_id ?? ""] ?? channelTree(id).flatMap((branch) => branch.channels).find((one) => !isVoice(one));
+  const write = () => {
+    const composer = () => document.querySelector<HTMLElement>("[data-composer]");
+    if (!composer()) navigate(`/channels/${id}/${entrance()?.id ?? ""}`);
+    composer()?.focus();
+  };
+  const invite = () => {
+    const channel = entrance();
+    openDialog(channel ? { kind: "invite", channelId: channel.id } : { kind: "channel", guildId: id });
+  };
+  const steps = [
+    { words: text.icon, done: () => props.guild.icon !== null, run: () => navigate(`/settings/guild/${id}/overview`) },
+    { words: text.message, done: () => writtenIn().includes(id), run: write },
+    { words: text.invite, done: () => props.guild.member_count > 1, run: invite },
+    { words: text.rules, done: () => props.guild.features?.some((one) => one.includes("GATE")), run: () => navigate(`/settings/guild/${id}/rules`) },
+  ];
+  const done = () => steps.filter((one) => one.done()).length;
+  createEffect(() => {
+    if (done() < steps.length || finished.has(id)) return;
+    finished.add(id);
+    const words = text.finished({ community: props.guild.name });
+    endChecklist(id).then(() => say(words), () => {});
+  });
+  return (
+    <section class={styles.steps} aria-label={text.title}>
+      <button type="button" class={styles.fold} aria-expanded={unfolded()} onClick={() => setUnfolded(!unfolded())}>
+        <Icon name="chevron" size={16} />
+        <b>{text.title}</b> <span class="soft small">{text.count({ done: done(), all: steps.length })}</span>
+      </button>
+      <IconButton icon="close" size={18} label={text.dismiss} onClick={() => void attempt(() => endChecklist(id))} />
+      <Show when={unfolded()}>
+        <ul>
+          <For each={steps}>
+            {(one) => (
+              <li>
+                <button type="button" data-done={one.done() || undefined} onClick={one.run}>
+                  <span class={styles.tick}>{one.done() && [<Icon name="check" size={14} />, <span class="unseen">{text.done}</span>]}</span> {one.words}
+                </button>
+              </li>
+            )}
+          </For>
+        </ul>
+      </Show>
+    </section>
+  );
+}
