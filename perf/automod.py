@@ -1,9 +1,11 @@
-"""Measures the CPU time that automod adds to a post."""
+"""Measures the time that automod adds to a post."""
 
 from __future__ import annotations
 
 import json
 import random
+import time
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
 from http.client import HTTPConnection
@@ -86,32 +88,63 @@ def automod(scale: Scale) -> list[Figure]:
         rules = f"/guilds/{worlds['with'].guild}/auto-moderation/rules"
         _call(lines["with"][0], worlds["with"].owner_token, "POST", rules, rule)
 
-        def turn(kind: str, senders: int) -> float:
+        def new_text() -> str:
+            return " ".join(rng.choices(vocabulary, k=CHARACTERS // 3))[:CHARACTERS].capitalize()
+
+        def turn(kind: str) -> float:
             """Post new texts, and return the server's microseconds for each."""
             member = worlds[kind].tokens.read_text().split()[0]
             path = f"/channels/{worlds[kind].channels[0]}/messages"
-            words = (rng.choices(vocabulary, k=CHARACTERS // 3) for _ in range(POSTS))
-            texts = [" ".join(each)[:CHARACTERS].capitalize() for each in words]
+            texts = [new_text() for _ in range(POSTS)]
 
             def send(number: int) -> None:
-                for text in texts[number::senders]:
+                for text in texts[number::SENDERS]:
                     _call(lines[kind][number], member, "POST", path, {"content": text})
 
             began_ns = servers[kind].cpu_ns()
-            list(pool.map(send, range(senders)))
+            list(pool.map(send, range(SENDERS)))
             return (servers[kind].cpu_ns() - began_ns) / 1000 / POSTS
 
-        def measure(key: str, senders: int) -> Figure:
+        def busy() -> Figure:
             cpu_us: dict[str, Values] = {kind: [] for kind in kinds}
             for i in range(scale.rounds + 1):
                 turns: dict[str, Values] = {kind: [] for kind in kinds}
                 for order in harness.rounds(scale.of(12, 2), kinds):
                     for kind in order:
-                        turns[kind].append(turn(kind, senders))
+                        turns[kind].append(turn(kind))
                 say(f"  round {i}: " + ", ".join(f"{k} {mean(v):.0f} µs" for k, v in turns.items()))
                 for kind in kinds if i else ():  # Round 0 only warms up.
                     cpu_us[kind].append(mean(turns[kind]))
-            added = [a - b for a, b in zip(cpu_us["with"], cpu_us["without"], strict=True)]
-            return Figure(key, spread(added, 0), f"≤ {MOST_US}", median(added) <= MOST_US, cpu_us)
+            return _added("automod", cpu_us)
 
-        return [measure("automod", SENDERS), measure("automod.quiet", 1)]
+        return [busy(), _quiet(lines["with"][0], worlds["with"], new_text, scale)]
+
+
+def _quiet(
+    line: HTTPConnection, made: seed.World, new_text: Callable[[], str], scale: Scale
+) -> Figure:
+    """Post one text at a time, in turns to a guild with the rule and to one without.
+
+    Both guilds are on one server, so that they meet the same caches and the same disk.
+    """
+    member = made.tokens.read_text().split()[0]
+    free = _call(line, made.owner_token, "POST", "/guilds", {"name": "free"})["system_channel_id"]
+    code = _call(line, made.owner_token, "POST", f"/channels/{free}/invites", {})["code"]
+    _call(line, member, "POST", f"/invites/{code}", {})
+    channels = {"without": free, "with": made.channels[0]}
+    reply_us: dict[str, Values] = {kind: [] for kind in channels}
+    for _ in range(scale.rounds):
+        times: dict[str, Values] = {kind: [] for kind in channels}
+        for order in harness.rounds(scale.of(1000, 10), list(channels)):
+            for kind in order:
+                body, began = {"content": new_text()}, time.perf_counter()
+                _call(line, member, "POST", f"/channels/{channels[kind]}/messages", body)
+                times[kind].append((time.perf_counter() - began) * 1e6)
+        for kind, each in times.items():
+            reply_us[kind].append(median(each))
+    return _added("automod.quiet", reply_us)
+
+
+def _added(key: str, taken_us: dict[str, Values]) -> Figure:
+    added = [a - b for a, b in zip(taken_us["with"], taken_us["without"], strict=True)]
+    return Figure(key, spread(added, 0), f"≤ {MOST_US}", median(added) <= MOST_US, taken_us)

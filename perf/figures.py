@@ -68,7 +68,7 @@ NAMES = {
     ),
     "threads.bot": Name("log-in", _THREADS.format("a bot"), "time / without threads", "×"),
     "automod": Name("posting", "1,000 keywords, 10 patterns, 700 characters", "added CPU", "µs"),
-    "automod.quiet": Name("posting", "the same, one post at a time", "added CPU", "µs"),
+    "automod.quiet": Name("posting", "the same, one post at a time", "added reply time", "µs"),
     "raid": Name("posting", "1,000 joins in a minute", "time until protection begins", "s"),
     "raid.posting": Name("posting", "1,000 joins in a minute", "delivery p99 / without joins", "×"),
     "click": Name("bots", _CLICKS.format("a new message"), "click to answer p99", "ms"),
