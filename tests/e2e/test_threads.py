@@ -230,3 +230,22 @@ async def test_links_search_and_inbox_lead_into_archived_threads_on_a_phone(
     await ann.delete(f"/channels/{named}/thread-members/{me}")
     await expect(page.locator("[data-lost]")).to_contain_text("Named")
     assert bob.faults == []
+
+
+@pytest.mark.soak
+async def test_a_media_channel_can_hide_downloads(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    api = clients("ann")
+    guild = (await api.get("/users/@me/guilds")).body[0]["id"]
+    media = (await api.post(f"/guilds/{guild}/channels", {"name": "art", "type": 16})).body["id"]
+    ann = await Reader.open(browser, server, "ann")
+    page = ann.page
+    await ann.go("Den")
+    await page.get_by_role("link", name="art").click(button="right")
+    await page.get_by_role("menuitem", name="Edit channel").click()
+    await page.get_by_role("radio", name="Posts").check()
+    await page.get_by_role("switch", name="Hide download buttons").check()
+    await page.get_by_role("button", name="Save", exact=True).click()
+    await expect(page.get_by_role("dialog")).to_have_count(0)
+    assert (await api.get(f"/channels/{media}")).body["flags"] == 1 << 15

@@ -81,6 +81,9 @@ async def test_an_owner_takes_back_what_a_moderator_did(
     await button("Undo 2 actions").click()
     await expect(page.get_by_text("There is nothing to undo in this period.")).to_be_visible()
     assert (await ann.get(f"/channels/{general}")).body["name"] == "general"
+    await page.get_by_role("link", name="Audit log").click()
+    await expect(page.get_by_text("ann restored #plans")).to_be_visible()
+    await expect(page.get_by_text("ann restored the role Crew")).to_be_visible()
     assert reader.faults == inspector.faults == []
 
     # People who only manage channels find the page too.

@@ -234,7 +234,7 @@ class UndoCommit(Struct):
         back = [was for was, now in draft.deleted.changed() if was and was.is_thread and not now]
         for each in back:
             self.delete.append(DeletedChannel(channel_id=each.id, action_id=0))
-            self.audit.append(thread_audit(None, each))
+            self.audit.append(_restored(thread_audit(None, each)))
             if not each.archived and draft.channels.get(each.parent_id or 0):
                 self._load([draft.threads[each.id]])
                 self.tell.append(ThreadCreate(each.id, newly_created=False))
@@ -257,20 +257,20 @@ class UndoCommit(Struct):
             match pair:
                 case (Role() | None as was, Role() | None as now) if one := was or now:
                     kind = A.ROLE_UPDATE if was and now else A.ROLE_DELETE if was else A.ROLE_CREATE
-                    audits.append(Audit(kind, one.id, roles.shown_changes(was, now)))
+                    entry = Audit(kind, one.id, roles.shown_changes(was, now))
+                    audits.append(entry if was else _restored(entry))
                 case _ if whole_role:
                     pass
                 case Channel() as was, Channel() as now:
                     audits += channels.update_audits(was, now)
                     audits += channels.overwrite_audits(self.here, was, now)
                 case (Channel() | None as was, Channel() | None as now):
-                    audits.append(channels.existence_audit(was, now))
+                    entry = channels.existence_audit(was, now)
+                    audits.append(entry if was else _restored(entry))
                 case Member() as was, Member() as now:
                     audits += self._member_audits(was, now)
                 case None, Member() as now:
-                    audits.append(
-                        Audit(A.MEMBER_UPDATE, now.user_id, [Change("restored", None, True)])
-                    )
+                    audits.append(_restored(Audit(A.MEMBER_UPDATE, now.user_id)))
                 case None, Ban() as ban:
                     audits.append(Audit(A.MEMBER_BAN_ADD, ban.user_id))
                 case Ban() as ban, None:
@@ -288,3 +288,8 @@ class UndoCommit(Struct):
             given = [role for role in moved if role.id in now.roles]
             audits.append(roles.role_audit(now, given, [r for r in moved if r not in given]))
         return audits
+
+
+def _restored(entry: Audit) -> Audit:
+    """Return an entry that says that its target has come back, and is not new."""
+    return replace(entry, changes=[Change("restored", None, True), *entry.changes])

@@ -53,7 +53,7 @@ export interface ThreadFields {
 /** The settings of a channel for its threads, as a request has them. A new tag has no ID. */
 export type ThreadDefaults = Omit<ThreadFields, "available_tags"> & { available_tags?: Omit<Tag, "id">[] };
 
-export const ChannelFlag = { PINNED: 1 << 1, REQUIRE_TAG: 1 << 4 } as const;
+export const ChannelFlag = { PINNED: 1 << 1, REQUIRE_TAG: 1 << 4, HIDE_DOWNLOADS: 1 << 15 } as const;
 
 type Typed = Pick<Channel, "type"> | undefined;
 

@@ -47,6 +47,8 @@ export const forums = texts("forums", {
     requireTag: "Require a tag",
     requireHint: "Each new post needs at least one tag.",
     requireNeeds: "First add a tag that everyone can set.",
+    hideDownloads: "Hide download buttons",
+    hideDownloadsHint: "Applies to pictures and videos. Browsers can still save them.",
     reaction: "Default reaction",
     reactionHint: "Shown on each post, so that members can react with one click.",
     order: "Default order",

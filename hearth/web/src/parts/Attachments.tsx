@@ -3,6 +3,7 @@ import { createSignal, For, type JSX, lazy, Match, Show, Suspense, Switch } from
 import { hereUrl, saveUrl } from "../core/cdn.ts";
 import { bytes } from "../core/duration.ts";
 import { fileName, fit, isPicture, isSpoiler } from "../core/files.ts";
+import { ChannelFlag } from "../core/threads.ts";
 import type { Attachment, Id } from "../core/types.ts";
 import { files as words } from "../i18n/files.ts";
 import { channels } from "../store/channels.ts";
@@ -18,11 +19,8 @@ const ALONE = { width: 420, height: 320 };
 
 type Shown = Attachment & { width: number; height: number };
 
-/** The flag with which a media channel hides the downloads of pictures and videos in its posts. */
-const HIDE_MEDIA_DOWNLOAD_OPTIONS = 1 << 15;
-
 export function Attachments(props: { list: Attachment[] | undefined; channelId?: Id }): JSX.Element {
-  const hideDownload = () => Boolean((channels[channels[props.channelId ?? ""]?.parent_id ?? ""]?.flags ?? 0) & HIDE_MEDIA_DOWNLOAD_OPTIONS);
+  const hideDownload = () => Boolean((channels[channels[props.channelId ?? ""]?.parent_id ?? ""]?.flags ?? 0) & ChannelFlag.HIDE_DOWNLOADS);
   const pictures = () => (props.list ?? []).filter(isPicture);
   const others = () => (props.list ?? []).filter((one) => !isPicture(one));
   const open = (file: Attachment) => {

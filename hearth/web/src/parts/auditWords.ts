@@ -54,7 +54,11 @@ export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(entry
   const where = channelOf(options.channel_id);
   if (entry.changes?.[0]?.key === "restored_messages") return deeds.restored({ by });
   if (entry.changes?.[0]?.key === "restored_members") return deeds.returnedMany({ by });
-  if (entry.changes?.[0]?.key === "restored") return deeds.returned({ by, name });
+  if (entry.changes?.[0]?.key === "restored") {
+    if (entry.action_type === 10) return deeds.channelRestored({ by, channel: channelOf(id, `#${target(entry)}`) });
+    if (entry.action_type === 110) return deeds.threadRestored({ by, name: threadOf(entry) });
+    return entry.action_type === 30 ? deeds.roleRestored({ by, name: role }) : deeds.returned({ by, name });
+  }
   const event = plannedIn(guildId).find((one) => one.id === id)?.name ?? target(entry);
   switch (entry.action_type) {
     case 167:

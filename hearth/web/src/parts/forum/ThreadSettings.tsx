@@ -33,7 +33,7 @@ export default function ThreadSettings(props: { channel: Channel; onDone: () => 
   const named = () => tags().filter((tag) => tag.name.trim());
   const hasOpenTag = () => named().some((tag) => !tag.moderated);
   const required = () => hasOpenTag() && Boolean((now().flags ?? 0) & ChannelFlag.REQUIRE_TAG);
-  const flagsWith = (on: boolean) => ((channel.flags ?? 0) & ~ChannelFlag.REQUIRE_TAG) | (on ? ChannelFlag.REQUIRE_TAG : 0);
+  const flagsWith = (flag: number, on: boolean) => ((now().flags ?? 0) & ~flag) | (on ? flag : 0);
   let list!: HTMLUListElement;
 
   const addTag = () => {
@@ -42,7 +42,7 @@ export default function ThreadSettings(props: { channel: Channel; onDone: () => 
   };
   const { busy, error, send } = sending(async () => {
     if (new Set(named().map((tag) => tag.name.trim().toLowerCase())).size < named().length) throw new Error(text.duplicate);
-    const withTags = change().available_tags && { available_tags: named(), flags: flagsWith(required()) };
+    const withTags = change().available_tags && { available_tags: named(), flags: flagsWith(ChannelFlag.REQUIRE_TAG, required()) };
     if (draft.changed()) await changeChannel(channel.id, { ...change(), ...withTags });
     draft.clear();
     props.onDone();
@@ -72,7 +72,10 @@ export default function ThreadSettings(props: { channel: Channel; onDone: () => 
             {text.addTag}
           </Button>
         </section>
-        <Switch label={text.requireTag} hint={hasOpenTag() ? text.requireHint : text.requireNeeds} checked={required()} disabled={!hasOpenTag()} onChange={(on) => set({ flags: flagsWith(on) })} />
+        <Switch label={text.requireTag} hint={hasOpenTag() ? text.requireHint : text.requireNeeds} checked={required()} disabled={!hasOpenTag()} onChange={(on) => set({ flags: flagsWith(ChannelFlag.REQUIRE_TAG, on) })} />
+        <Show when={channel.type === ChannelType.MEDIA}>
+          <Switch label={text.hideDownloads} hint={text.hideDownloadsHint} checked={Boolean((now().flags ?? 0) & ChannelFlag.HIDE_DOWNLOADS)} onChange={(on) => set({ flags: flagsWith(ChannelFlag.HIDE_DOWNLOADS, on) })} />
+        </Show>
         <div class={styles.reaction}>
           <div class="grow">
             <p>{text.reaction}</p>
