@@ -36,8 +36,7 @@ FURTHEST = 150
 NEXT_KEY = """element => {
   const stop = "a, button, input, select, textarea, summary, article, [tabindex], [role^=menuitem]";
   const target = element.closest(stop), active = document.activeElement;
-  if (target === active || (target.id && active.getAttribute("aria-activedescendant") === target.id))
-    return "";
+  if (target === active || active.getAttribute("aria-activedescendant") === target.id) return "";
   const ahead = active.compareDocumentPosition(target) & Node.DOCUMENT_POSITION_FOLLOWING;
   const arrow = ahead ? "ArrowDown" : "ArrowUp";
   if (target.type === "radio" && active.name === target.name) return arrow;
@@ -47,8 +46,7 @@ NEXT_KEY = """element => {
     return target.matches("article") ? "Escape" : "ArrowRight";
   if (list?.contains(active) && active.matches("article")) return arrow;
   if (target.matches("[data-tile]")) return active.matches("input") ? "ArrowDown" : "ArrowRight";
-  if (target.tabIndex < 0 && active.closest("nav") && active.closest("nav") === target.closest("nav"))
-    return arrow;
+  if (target.tabIndex < 0 && target.closest("nav")?.contains(active)) return arrow;
   return ahead || active === document.body ? "Tab" : "Shift+Tab";
 }"""
 """Returns the key that leads towards an element, or nothing once it has the focus."""
