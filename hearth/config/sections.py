@@ -13,6 +13,7 @@ from hearth.config.applications import Applications
 from hearth.config.backups import Backups
 from hearth.config.console import Console
 from hearth.config.discovery import Discovery
+from hearth.config.imports import Imports
 from hearth.config.interactions import Interactions
 from hearth.config.moderation import Moderation
 from hearth.config.reach import Setup, Tls
@@ -481,6 +482,7 @@ class Config(Struct, frozen=True, kw_only=True):
     previews: Previews = field(default_factory=Previews)
     interactions: Interactions = field(default_factory=Interactions)
     moderation: Moderation = field(default_factory=Moderation)
+    imports: Imports = field(default_factory=Imports)
     mail: Mail = field(default_factory=Mail)
     updates: Updates = field(default_factory=Updates)
     cluster: Cluster = field(default_factory=Cluster)
@@ -509,6 +511,7 @@ SECTIONS: dict[str, type[Struct]] = {
     "previews": Previews,
     "interactions": Interactions,
     "moderation": Moderation,
+    "imports": Imports,
     "mail": Mail,
     "updates": Updates,
     "cluster": Cluster,

@@ -28,6 +28,7 @@ from hearth.core.ports.blobs import Blobs
 from hearth.core.ports.clock import Clock
 from hearth.core.ports.direct import Direct
 from hearth.core.ports.directory import Directory
+from hearth.core.ports.discord import Discord, no_discord
 from hearth.core.ports.exports import Exports
 from hearth.core.ports.failures import StorageFull, Unavailable
 from hearth.core.ports.message_log import (
@@ -161,6 +162,8 @@ class World:
 
         self.providers: dict[str, Provider] = {}
         """The providers of single sign-on, by their ID in the settings."""
+        self.discord: Callable[[], Discord] = no_discord
+        """Return the way to Discord's API, for imports and claims."""
 
         self.mail = Mailing()
         """Mail that leaves this server."""

@@ -1,0 +1,24 @@
+"""The section that says where imports come from."""
+
+from typing import Annotated
+
+from msgspec import Meta, Struct
+
+from hearth.config.values import Origin
+
+Pace = Annotated[int, Meta(ge=1, le=10_000, description="a number from 1 to 10000")]
+
+
+class Imports(Struct, frozen=True, kw_only=True):
+    """[Imports](import.md) of communities from other services."""
+
+    discord_url: Origin = "https://discord.com"
+    """The address of Discord's API and login page. Bot tokens are sent there. Change it only to try
+    an import with a stand-in."""
+
+    discord_files_url: Origin = "https://cdn.discordapp.com"
+    """The address of Discord's pictures, emojis and stickers."""
+
+    requests_per_second: Pace = 40
+    """The most requests that Hearth sends with one bot token in a second. Discord allows 50 to most
+    bots. Lower the number if another program uses the same bot."""
