@@ -52,6 +52,46 @@ REASONS: dict[str, str] = {
     "too_many_pins": "Pins were left out. A channel can have 250.",
     # Authors
     # Discord's API
+    "token_refused": "The bot token was refused. Reset the token in the Developer Portal, and enter"
+    " the new one.",
+    "token_malformed": "This is no bot token. Copy it from the page Bot in the Developer Portal.",
+    "token_of_person": "This looks like a person's own token. Hearth works only with the token of a"
+    " bot. Change your password if you have shown the token to anybody.",
+    "content_intent_missing": "The bot cannot read the text of messages. Turn on Message Content"
+    " Intent on its page Bot in the Developer Portal, then try again.",
+    "members_intent_missing": "The bot cannot list the members. Turn on Server Members Intent on"
+    " its page Bot in the Developer Portal, then try again.",
+    "bot_not_in_community": "The bot is not in this community. Add it with its invite link.",
+    "community_not_chosen": "The bot is in several communities. Choose one of them.",
+    "address_refused": "Hearth sends no token to this address. Use a public address with https://,"
+    " or add the host to allowed_hosts in [outside].",
+    "source_unreachable": "The source does not answer. Check the server's connection to the"
+    " internet, and try again later.",
+    "source_moved": "The source redirects to another address. Enter that address instead.",
+    "source_strange": "The source gave an answer that Hearth does not understand. Check its"
+    " address, and try again later.",
+    "rate_limited": "The source asks the bot to wait for a long time. Try again later.",
+    "pages_missing": "The source holds back a part of this channel. Try again later.",
+    "channel_unreadable": "The bot cannot read this channel, so its messages stay behind. Give the"
+    " bot access, and import again.",
+    "channels_maybe_hidden": "The bot is no administrator, so private channels may be missing from"
+    " this list.",
+    "channel_gone": "This channel was deleted at the source during the import.",
+    "threads_unreadable": "The bot cannot list the archived threads of this channel.",
+    "private_threads_unreadable": "Private threads of this channel stay behind, if it has any. The"
+    " bot needs the permission Manage Threads.",
+    "thread_members_unreadable": "The bot cannot list the members of this thread.",
+    "bans_unreadable": "Bans stay behind. The bot needs the permission Ban Members.",
+    "reactors_unreadable": "The source did not tell who reacted to or voted on some messages.",
+    "message_strange": "Messages were left out, because Hearth does not understand their form.",
+    "download_gone": "Files no longer exist at the source.",
+    "download_failed": "Files could not be downloaded, even after several tries.",
+    "download_refused": "Files were left out, because they lie at an internal or invalid address.",
+    "direct_refused": "The bot cannot send you a direct message. Allow direct messages from members"
+    " of the old community, or ask an administrator.",
+    "post_refused": "The bot cannot post in this channel. Give it access, or choose another one.",
+    "login_refused": "The login has expired or was used already. Log in again.",
+    "application_refused": "Discord refused this server's client ID or secret. Tell the operator.",
     # Folders and archives
     "export_missing": "The export does not exist. Upload it, or check its name.",
     "export_unreadable": "The export cannot be read. It must be a folder or a plain file that"

@@ -1,0 +1,414 @@
+"""The source that reads Discord's API, against the stand-in."""
+
+import asyncio
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from dataclasses import dataclass
+from itertools import cycle
+from time import monotonic
+from typing import Any
+
+import pytest
+from aiohttp import web
+from aiohttp.test_utils import RawTestServer
+from yarl import URL
+
+from hearth.core.imports.foreign import ForeignChannel, ForeignGuild, ForeignMessage
+from hearth.core.imports.reasons import REASONS
+from hearth.core.ports.imports import FileLost, Source, SourceFailed
+from hearth.net.outside.discord.api import REPLY_BYTES, Patience
+from hearth.net.outside.discord.limits import INVALID_REQUESTS, Limits
+from hearth.net.outside.discord.service import DiscordService
+from tests.conformance.facts import reply_faults
+from tests.discord_sample import FACTS, bits, sample, time_of
+from tests.discord_stand_in import CONTENT_INTENT, FAULTS, MEMBERS_INTENT, StandIn, stand_in
+
+QUICK = Patience(30.0, (0.001,) * 4, 5.0)
+
+
+@pytest.fixture
+async def discord() -> AsyncIterator[StandIn]:
+    async with stand_in(sample(400)) as served:
+        served.window_s = 0.005
+        yield served
+        assert served.violations == []
+
+
+@pytest.fixture
+async def source(discord: StandIn) -> AsyncIterator[Source]:
+    async with opened(discord) as made:
+        yield made
+
+
+@asynccontextmanager
+async def opened(discord: StandIn) -> AsyncIterator[Source]:
+    source = discord.service(patience=QUICK).source(discord.token, discord.guild_id)
+    try:
+        yield source
+    finally:
+        await source.close()
+
+
+@dataclass
+class Read:
+    guild: ForeignGuild
+    threads: list[ForeignChannel]
+    members: list[Any]
+    bans: list[Any]
+    messages: dict[int, list[ForeignMessage]]
+
+
+async def listed(pages: AsyncIterator[list[Any]]) -> list[Any]:
+    return [each async for page in pages for each in page]
+
+
+async def read_all(source: Source) -> Read:
+    guild, threads = await source.guild(), await listed(source.threads())
+    ids = [each.id for each in (*guild.channels, *threads)]
+    messages = {id: await listed(source.messages(id, 0)) for id in ids}
+    members, bans = await listed(source.members()), await listed(source.bans())
+    return Read(guild, threads, members, bans, {id: m for id, m in messages.items() if m})
+
+
+async def content(source: Source, url: str | None, most_bytes: int = 1 << 20) -> bytes:
+    return b"".join([piece async for piece in source.file(url or "", most_bytes)])
+
+
+async def general(discord: StandIn, source: Source) -> list[ForeignMessage]:
+    return await listed(source.messages(discord.community.id("general"), 0))
+
+
+def losses(source: Source) -> set[tuple[str, str]]:
+    found = {(each.reason, each.subject) for each in source.take_losses()}
+    assert {reason for reason, _ in found} <= REASONS.keys()
+    return found
+
+
+async def failure(work: Any) -> str:
+    with pytest.raises((SourceFailed, FileLost)) as caught:
+        await work
+    assert caught.value.reason in REASONS
+    return f"{'lost ' * (caught.type is FileLost)}{caught.value.reason}"
+
+
+def assert_whole(read: Read, discord: StandIn) -> None:
+    it = discord.community
+    assert {c.name for c in (*read.guild.channels, *read.threads)} == it.channels.keys()
+    assert {t.id: t.member_ids for t in read.threads} == {
+        int(id): [int(user["id"]) for user in users] for id, users in it.joined.items()
+    }
+    assert [each.user.username for each in read.members] == list(it.members)
+    assert [(each.user.username, each.reason) for each in read.bans] == [("ivy", "spam")]
+    assert {id: [(m.id, m.content) for m in each] for id, each in read.messages.items()} == {
+        int(id): [(int(m["id"]), m["content"]) for m in each]
+        for id, each in it.messages.items()
+        if each
+    }
+    messages = [message for each in read.messages.values() for message in each]
+    reactions = [reaction for each in messages for reaction in each.reactions]
+    assert sum(len(each.users) for each in reactions) == sum(map(len, it.reactors.values()))
+    [voters] = [each.voters for each in messages if each.poll]
+    assert {id: [u.username for u in users] for id, users in voters.items()} == {
+        1: ["ann", "bob", "cat"],
+        2: ["dan"],
+    }
+
+
+async def test_all_is_read_from_replies_that_fit_the_description(
+    discord: StandIn, source: Source
+) -> None:
+    discord.replies, it = [], discord.community
+    await source.survey()
+    read = await read_all(source)
+    assert_whole(read, discord)
+    assert (losses(source), discord.invalid) == (set(), 0)
+
+    messages = read.messages[it.id("general")]
+    [card] = [embed for each in messages for embed in each.embeds]
+    urls = [read.guild.icon_url, messages[0].author.avatar_url, card["image"]["file_url"]]
+    urls += [each.url for each in (*read.guild.emojis, *read.guild.stickers)]
+    assert {(await content(source, url))[:4] for url in urls} == {b"\x89PNG", b"GIF8"}
+
+    service = discord.service()
+    await service.describe_bot(discord.token)
+    await service.send_direct(discord.token, it.id("bob"), "1234")
+    discord.expire_links()
+    await content(source, card["image"]["file_url"])
+    discord.replies.append(("guild_search", discord.guild_search()))
+    assert [fault for reply in discord.replies for fault in reply_faults(*reply)] == []
+    served = {name for name in FACTS["operations"] if hasattr(discord, name)}
+    assert {name for name, _ in discord.replies} == served
+
+
+@pytest.mark.parametrize("every", [3, pytest.param(4, marks=pytest.mark.soak)])
+async def test_errors_and_empty_pages_lose_nothing(every: int) -> None:
+    async with stand_in(sample(400, more_people=120)) as discord, opened(discord) as source:
+        discord.window_s = 0.002
+        await source.guild()
+        # Faults go by turns for each address, so no request meets more than one of them.
+        turns = discord.faults = _Turns(every)
+        discord.before = turns.note
+        assert_whole(await read_all(source), discord)
+        assert (losses(source), discord.violations) == (set(), [])
+
+
+class _Turns:
+    """Lets some requests fail in all ways by turns, but the same request only once."""
+
+    def __init__(self, every: int) -> None:
+        self.faults = cycle([f for fault in FAULTS for f in [fault] + [None] * (every - 1)])
+        self.failed: set[str] = set()
+        self.url = ""
+
+    def note(self, operation: str, request: web.Request) -> None:
+        self.url = str(request.url)
+
+    def __next__(self) -> str | None:
+        fault = None if self.url in self.failed else next(self.faults)
+        if fault:
+            self.failed.add(self.url)
+        return fault
+
+
+async def test_an_empty_page_in_the_middle_is_not_the_end(discord: StandIn, source: Source) -> None:
+    await source.guild()
+    discord.faults = iter(["empty", "empty", "empty", None, "short", "empty"])
+    assert len(await general(discord, source)) == len(discord.community.history("general"))
+    discord.faults = cycle(["empty", None])
+    assert await failure(general(discord, source)) == "pages_missing"
+
+
+async def test_archived_threads_of_the_same_moment_span_pages() -> None:
+    community = sample(60)
+    pattern = community.channels["old kettle"]
+    for number in range(1, 230):
+        id = str(int(pattern["id"]) + number)
+        state = pattern["thread_metadata"] | {"archive_timestamp": time_of(id, number // 7 * 1000)}
+        community.channels[id] = pattern | {"id": id, "name": id, "thread_metadata": state}
+        community.joined[id] = []
+    async with stand_in(community) as discord, opened(discord) as source:
+        assert sorted(str(t.id) for t in await listed(source.threads())) == sorted(community.joined)
+
+
+async def test_buckets_are_kept_by_all_users_of_a_token(discord: StandIn) -> None:
+    discord.limit, discord.window_s = 2, 0.03
+    service, channel = discord.service(), discord.community.id("general")
+    await asyncio.gather(*(service.post(discord.token, channel, "Hello") for _ in range(9)))
+    assert (len(discord.posted), discord.invalid) == (9, 0)
+
+
+async def test_the_global_limit_is_kept(discord: StandIn) -> None:
+    discord.per_second = 13
+    service, began = discord.service(per_second=7), monotonic()
+    channels = [int(c["id"]) for c in discord.community.channels.values() if c["type"] == 0]
+    await asyncio.gather(*(service.post(discord.token, id, "Hello") for id in channels[:14]))
+    assert monotonic() - began >= 1
+
+
+@pytest.mark.parametrize("fault", ["limited", "global"])
+async def test_retry_after_is_awaited(discord: StandIn, fault: str) -> None:
+    discord.faults, discord.window_s, began = iter([fault]), 0.1, monotonic()
+    await discord.service().describe_bot(discord.token)
+    assert monotonic() - began >= 0.1
+    discord.faults, discord.window_s = iter([fault]), 3600
+    assert await failure(discord.service().describe_bot(discord.token)) == "rate_limited"
+
+
+async def test_invalid_requests_cannot_flood() -> None:
+    limits = Limits(50)
+    for place in range(INVALID_REQUESTS):
+        limits.learn("GET /channels/{}", place, 403, {})
+    assert await failure(limits.turn("GET /users/@me", 0, 500).__aenter__()) == "rate_limited"
+
+
+async def test_a_revoked_token_is_sent_once(discord: StandIn, source: Source) -> None:
+    await source.guild()
+    discord.revoke()
+    assert await failure(general(discord, source)) == "token_refused"
+    assert await failure(listed(source.members())) == "token_refused"
+    assert discord.invalid == 1
+
+
+@pytest.mark.parametrize(
+    ("token", "reason"),
+    [
+        ("mfa.abc", "token_of_person"),
+        ('"abc.def.ghi"', "token_of_person"),
+        ("Bearer abc", "token_of_person"),
+        ("abc\r\nHost: other", "token_malformed"),
+        ("ä", "token_malformed"),
+        (" ", "token_malformed"),
+    ],
+)
+async def test_other_text_than_a_bot_token_is_not_sent(token: str, reason: str) -> None:
+    async with stand_in(sample(0)) as discord:
+        assert await failure(discord.service().describe_bot(token)) == reason
+        assert not discord.requests
+
+
+async def test_an_account_that_is_no_bot_is_refused(discord: StandIn, source: Source) -> None:
+    discord.bot["bot"] = False
+    assert await failure(source.survey()) == "token_of_person"
+
+
+async def test_missing_intents_stop_before_empty_texts(discord: StandIn, source: Source) -> None:
+    discord.intents = CONTENT_INTENT
+    assert await failure(source.survey()) == "members_intent_missing"
+    discord.intents = MEMBERS_INTENT
+    assert await failure(general(discord, source)) == "content_intent_missing"
+    report = await discord.service().describe_bot(f" Bot {discord.token}\n")
+    assert report.missing_intents == ["MESSAGE_CONTENT"]
+
+    discord.intents |= CONTENT_INTENT
+    pages = source.messages(discord.community.id("general"), 0)
+    await anext(pages)
+    discord.intents = MEMBERS_INTENT
+    assert await failure(anext(pages)) == "content_intent_missing"
+
+
+async def test_the_invite_link_reads_all_but_closed_channels(
+    discord: StandIn, source: Source
+) -> None:
+    report = await discord.service().describe_bot(discord.token)
+    granted = int(URL(report.invite_url).query["permissions"])
+    assert granted == bits("view history connect manage_threads ban send")
+    discord.grant(granted)
+    closed = {"door", "lounge", "studio", "ideas", "Club room", "moderators", "log", "admins"}
+    expected = {("channel_unreadable", name) for name in closed}
+    surveyed = {(each.reason, each.subject) for each in (await source.survey()).losses}
+    assert surveyed == expected | {("channels_maybe_hidden", "")}
+    read = await read_all(source)
+    assert (losses(source), discord.invalid) == (expected, 0)
+    assert {"surprise", "old surprise"} < {each.name for each in read.threads}
+    assert len(read.bans) == 1
+
+    discord.grant(0)
+    [community] = (await discord.service().describe_bot(discord.token)).communities
+    assert (community.name, community.lacks) == ("Tea Garden", ["BAN_MEMBERS", "MANAGE_THREADS"])
+    await read_all(source)
+    assert {("bans_unreadable", ""), ("private_threads_unreadable", "general")} < losses(source)
+    assert discord.invalid == 0
+
+
+async def test_refusals_are_losses_until_the_bot_is_removed(
+    discord: StandIn, source: Source
+) -> None:
+    it = discord.community
+    await source.guild()
+    discord.refused.add(it.id("lounge"))
+    gone = int(it.channels.pop("log")["id"])
+    del it.reactors[it.history("general")[0]["id"], "👍", 0]
+    it.history("general")[2]["author"] = "nobody"
+    assert await listed(source.messages(it.id("lounge"), 0)) == []
+    assert await listed(source.messages(gone, 0)) == []
+    assert len(await general(discord, source)) == len(it.history("general")) - 1
+    assert losses(source) == {
+        ("channel_unreadable", "lounge"),
+        ("channel_gone", "log"),
+        ("reactors_unreadable", "general"),
+        ("message_strange", "general"),
+    }
+    del it.members["importer"]
+    assert await failure(general(discord, source)) == "bot_not_in_community"
+
+
+async def test_following_asks_only_channels_with_news(discord: StandIn, source: Source) -> None:
+    read = await read_all(source)
+    new = discord.say("old picnic", "Again?")
+    discord.requests.clear()
+    await source.guild()
+    await listed(source.threads())
+    found = [await listed(source.messages(id, m[-1].id)) for id, m in read.messages.items()]
+    assert [message.id for each in found for message in each] == [new]
+    assert discord.requests["list_messages"] == discord.requests["list_thread_members"] == 1
+
+
+async def test_files_survive_tears_and_expiry(discord: StandIn, source: Source) -> None:
+    notes = next(m for m in await general(discord, source) if m.attachments).attachments[0].url
+    discord.expire_links()
+    discord.faults = iter([None, "torn", "page", "torn"])
+    assert await content(source, notes) == b"tea " * 50_000
+    assert await failure(content(source, notes, 199_999)) == "lost file_too_large"
+    discord.faults = cycle([None] + ["error"] * 5)
+    assert await failure(content(source, notes)) == "lost download_failed"
+    discord.faults, discord.files_work = iter(()), False
+    assert await failure(content(source, notes)) == "source_unreachable"
+    discord.files_work = True
+    discord.community.files.clear()
+    assert await failure(content(source, notes)) == "lost download_gone"
+
+
+async def test_files_and_addresses_follow_the_rules_for_hosts(
+    discord: StandIn, source: Source
+) -> None:
+    async with stand_in(sample(0)) as other:
+        icon = (await source.guild()).icon_url or ""
+        moved = URL(discord.files_url) % {"redirect": icon}
+        assert await content(source, str(moved)) == await content(source, icon)
+        for url in (other.files_url, str(moved % {"redirect": other.files_url}), "no address"):
+            assert await failure(content(source, url)) == "lost download_refused"
+        for address in (other.url, other.url.replace("http", "https"), "http://", "a:b"):
+            asking = discord.service().describe_bot(other.token, address)
+            assert await failure(asking) == "address_refused"
+        assert not other.requests
+        allowed = discord.service(hosts=[URL(other.url).authority])
+        assert (await allowed.describe_bot(other.token, f"{other.url}/app")).name == "importer"
+
+
+@pytest.mark.parametrize(
+    ("status", "body", "reason"),
+    [
+        (302, b"", "source_moved"),
+        (200, b"[1]", "source_strange"),
+        (200, b"[" * 100_000, "source_unreachable"),
+        (200, b" " * (REPLY_BYTES + 1), "source_strange"),
+        (403, b"<h1>Blocked</h1>", "source_strange"),
+    ],
+    ids=["redirect", "list", "deep", "long", "firewall"],
+)
+async def test_strange_replies_stop_the_source(status: int, body: bytes, reason: str) -> None:
+    paths: set[str] = set()
+
+    async def answer(request: web.BaseRequest) -> web.Response:
+        paths.add(request.path)
+        return web.Response(status=status, body=body, headers={"Location": "/elsewhere"})
+
+    async with RawTestServer(answer) as server:
+        url = str(server.make_url("").origin())
+        assert await failure(DiscordService(url, url, per_second=50).describe_bot("a.b.c")) == reason
+    assert paths == {"/api/v10/users/@me"}
+
+
+async def test_the_survey_estimates_from_few_requests() -> None:
+    community = sample(8000)
+    async with stand_in(community) as discord, opened(discord) as source:
+        discord.searchable = False
+        guessed = await source.survey()
+        assert not guessed.exact
+        assert 0.7 < sum(guessed.messages.values()) / 8000 < 1.5
+        assert (guessed.threads, guessed.members) == (len(community.joined), 8)
+        assert guessed.waiting_s > 0 < guessed.file_bytes
+        discord.searchable = True
+        assert abs(sum((await source.survey()).messages.values()) - 8000) < 20
+
+
+async def test_the_bot_writes_once_and_mentions_nobody(discord: StandIn) -> None:
+    service, it, token = discord.service(), discord.community, discord.token
+    discord.faults = iter(["torn", None, None, "error"])
+    id = await service.post(token, it.id("general"), "@everyone We move!")
+    await service.send_direct(token, it.id("bob"), "1234")
+    assert discord.direct == [(it.id("bob"), "1234")]
+    [(_, body)] = discord.posted
+    assert (body["allowed_mentions"], id) == ({"parse": []}, int(it.history("general")[-1]["id"]))
+    assert await failure(service.send_direct(token, it.id("hal"), "1234")) == "direct_refused"
+    discord.grant(0)
+    assert await failure(service.post(token, it.id("rules"), "We move!")) == "post_refused"
+
+
+async def test_a_login_names_its_person_once(discord: StandIn) -> None:
+    service, back = discord.service(), "https://chat.example.org/back"
+    id, secret, code = discord.client_id, discord.client_secret, discord.code_for("bob", back)
+    assert URL(service.login_url(id, back, "s")).query["scope"] == "identify"
+    assert await failure(service.identify(id, "wrong", back, code)) == "application_refused"
+    assert (await service.identify(id, secret, back, code)).id == discord.community.id("bob")
+    assert await failure(service.identify(id, secret, back, code)) == "login_refused"
