@@ -86,7 +86,7 @@ PEOPLE = {
 }
 """Members and their roles. `ann` is the owner. `hal` has left, and `ivy` is banned."""
 
-WORDS = "tea garden river lamp quiet bread north paper music window stone grün 猫 **bold**".split()
+WORDS = "tea", "garden", "river", "lamp", "quiet", "bread", "music", "grün", "猫", "**bold**"
 REACTIONS = "👍", "🎉", "❤️", "#️⃣"
 
 

@@ -1,17 +1,16 @@
 """A stand-in for Discord's API and file host, built from the published description.
 
 Its routes and the limits of their queries come from `conformance/facts.json`. It has rate limits,
-and fails on request. To try an import by hand, run `python -m tests.discord_stand_in --help`.
+and fails on request. `discord_program.py` runs it for a person.
 """
 
-import argparse
 import asyncio
 import json
 import secrets
 from bisect import bisect_left, bisect_right
 from collections import Counter, deque
 from collections.abc import AsyncIterator, Callable, Iterator
-from contextlib import asynccontextmanager, contextmanager, suppress
+from contextlib import asynccontextmanager, contextmanager
 from functools import cache, partial
 from html import escape
 from itertools import cycle
@@ -268,7 +267,10 @@ class StandIn:
 
     async def _exchange(self, request: web.Request) -> web.Response:
         form = await request.post()
-        if (form.get("client_id"), form.get("client_secret")) != (self.client_id, self.client_secret):
+        if (form.get("client_id"), form.get("client_secret")) != (
+            self.client_id,
+            self.client_secret,
+        ):
             return web.json_response({"error": "invalid_client"}, status=401)
         user, back = self._codes.pop(str(form.get("code")), (None, None))
         if user is None or back != form.get("redirect_uri"):
@@ -339,7 +341,12 @@ class StandIn:
     ) -> list[Object]:
         self._channel(channel_id)
         return [
-            {"id": channel_id, "user_id": u["id"], "join_timestamp": time_of(channel_id), "flags": 0}
+            {
+                "id": channel_id,
+                "user_id": u["id"],
+                "join_timestamp": time_of(channel_id),
+                "flags": 0,
+            }
             | ({"member": self.get_guild_member(u["id"])} if with_member else {})
             for u in self.community.joined[channel_id]
             if _id(u) > after
@@ -385,7 +392,7 @@ class StandIn:
 
     def guild_search(self, **_: Any) -> Object:
         if not self.searchable:
-            return made("SearchIndexNotReadyResponse", code=110000, retry_after=2)
+            return {"message": "Not ready", "code": 110000, "documents_indexed": 0, "retry_after": 2}
         readable = [c for c in self._channels.values() if self._permissions(c) & bits("history")]
         total = sum(len(self.community.messages[each["id"]]) for each in readable)
         return made("GuildSearchResponse", total_results=total)
@@ -575,31 +582,3 @@ def stand_in_thread(community: Community | None = None) -> Iterator[StandIn]:
         loop.call_soon_threadsafe(loop.stop)
         thread.join()
         loop.close()
-
-
-async def _run(options: argparse.Namespace) -> None:
-    async with stand_in(sample(options.messages, options.seed), options.port) as discord:
-        discord.limit, discord.window_s, discord.per_second = 5, 0.5, 50
-        if options.faults:
-            discord.misbehave(options.faults)
-        print("Start Hearth with these settings:")
-        print(*(f"  export {name}={value}" for name, value in discord.settings().items()), sep="\n")
-        print(f"Bot token: {discord.token}\nCommunity: {discord.guild_id}")
-        print(f"Client ID: {discord.client_id}\nClient secret: {discord.client_secret}", flush=True)
-        for second in cycle(range(30)):
-            await asyncio.sleep(1)
-            if second == 29:
-                discord.say("general", "Still here.")
-            for news in (discord.direct, discord.posted, discord.violations):
-                while news:
-                    print(news.pop(0), flush=True)
-
-
-if __name__ == "__main__":
-    parser = argparse.ArgumentParser(description="Stand in for Discord, with a sample community.")
-    parser.add_argument("--port", type=int, default=0, help="files use the next port")
-    parser.add_argument("--messages", type=int, default=3000)
-    parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--faults", type=int, default=0, metavar="N", help="fail each Nth request")
-    with suppress(KeyboardInterrupt):
-        asyncio.run(_run(parser.parse_args()))

@@ -140,13 +140,12 @@ async def test_all_is_read_from_replies_that_fit_the_description(
     assert {name for name, _ in discord.replies} == served
 
 
-@pytest.mark.parametrize("every", [3, pytest.param(4, marks=pytest.mark.soak)])
-async def test_errors_and_empty_pages_lose_nothing(every: int) -> None:
+async def test_errors_and_empty_pages_lose_nothing() -> None:
     async with stand_in(sample(400, more_people=120)) as discord, opened(discord) as source:
         discord.window_s = 0.002
         await source.guild()
         # Faults go by turns for each address, so no request meets more than one of them.
-        turns = discord.faults = _Turns(every)
+        turns = discord.faults = _Turns(2)
         discord.before = turns.note
         assert_whole(await read_all(source), discord)
         assert (losses(source), discord.violations) == (set(), [])
@@ -375,7 +374,9 @@ async def test_strange_replies_stop_the_source(status: int, body: bytes, reason:
 
     async with RawTestServer(answer) as server:
         url = str(server.make_url("").origin())
-        assert await failure(DiscordService(url, url, per_second=50).describe_bot("a.b.c")) == reason
+        assert (
+            await failure(DiscordService(url, url, per_second=50).describe_bot("a.b.c")) == reason
+        )
     assert paths == {"/api/v10/users/@me"}
 
 

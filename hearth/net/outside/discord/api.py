@@ -4,7 +4,7 @@ import asyncio
 import re
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from time import monotonic
-from typing import Any, Self, cast
+from typing import Any, Self, TypeVar, cast
 from urllib.parse import quote
 
 import msgspec
@@ -31,6 +31,8 @@ AT_ONCE = 8
 
 Object = dict[str, Any]
 """An object of a reply. Nothing about its fields is certain."""
+
+T = TypeVar("T")
 
 _TOKEN = re.compile(r"[A-Za-z0-9._-]+")
 
@@ -239,7 +241,7 @@ def as_objects(value: Any) -> list[Object]:
     return [as_object(each) for each in cast("list[Any]", value or [])]
 
 
-async def for_each[T](items: Iterable[T], work: Callable[[T], Awaitable[None]]) -> None:
+async def for_each(items: Iterable[T], work: Callable[[T], Awaitable[None]]) -> None:
     """Run `work` for several items at once. The first failure ends all, and is raised."""
     waiting = iter(items)
 

@@ -6,6 +6,7 @@ from math import ceil
 from msgspec import Struct
 
 from hearth.core.imports.foreign import ForeignGuild, Survey
+from hearth.core.ports.imports import SourceFailed
 from hearth.net.outside.discord.api import Api, Denied, Object, as_object, as_objects
 from hearth.net.outside.discord.reading import amount, id_of
 
@@ -91,7 +92,7 @@ class Estimator:
     async def survey(self, guild: ForeignGuild, members: int) -> Survey:
         """Return the estimate for all that was added."""
         if self._guessed:
-            with suppress(Denied):
+            with suppress(Denied, SourceFailed):
                 await self._fit_to_search()
         text_bytes = files = file_bytes = requests = 0.0
         for channel_id, count in self._counts.items():
@@ -113,7 +114,9 @@ class Estimator:
             files=round(files),
             file_bytes=round(file_bytes),
             exact=False,
-            waiting_s=requests * request_s + (files + members) * file_s + file_bytes / FILE_BYTES_PER_S,
+            waiting_s=requests * request_s
+            + (files + members) * file_s
+            + file_bytes / FILE_BYTES_PER_S,
         )
 
     async def _fit_to_search(self) -> None:

@@ -20,7 +20,7 @@ from hearth.core.imports.foreign import (
     ForeignUser,
 )
 from hearth.core.ports.imports import SourceFailed
-from hearth.net.outside.discord.api import Object, as_object, as_objects
+from hearth.net.outside.discord.api import Object, T, as_object, as_objects
 
 DISCORD_FILES, DISCORD_MEDIA = "https://cdn.discordapp.com", "https://media.discordapp.net"
 """The second host has the same attachments, and alone has stickers in the GIF format."""
@@ -28,7 +28,7 @@ DISCORD_FILES, DISCORD_MEDIA = "https://cdn.discordapp.com", "https://media.disc
 _STICKER_ENDINGS = {3: "json", 4: "gif"}
 
 
-def read[T](kind: type[T], value: Any) -> T:
+def read(kind: type[T], value: Any) -> T:
     """Return `value` as a `kind`."""
     try:
         return msgspec.convert(value, kind, strict=False)

@@ -52,7 +52,9 @@ class DiscordService:
         chosen = [URL(each) for each in {url, files_url} - {_DISCORD, DISCORD_FILES}]
         own = [f"{each.host_subcomponent}:{each.port}" for each in chosen]
         self._outside = Outside(hosts, proxy=proxy)
-        self._site = Site(url=url, files_url=files_url, outside=Outside([*own, *hosts], proxy=proxy))
+        self._site = Site(
+            url=url, files_url=files_url, outside=Outside([*own, *hosts], proxy=proxy)
+        )
         self._per_second = per_second
         self._patience = patience
         self._limits: dict[bytes, Limits] = {}
@@ -127,11 +129,15 @@ class DiscordService:
         }
         try:
             async with self._site.session() as http:
-                reply, found = await exchange(http, "POST", api / "oauth2/token", HURRIED, data=form)
+                reply, found = await exchange(
+                    http, "POST", api / "oauth2/token", HURRIED, data=form
+                )
                 _require_login(reply.status, found)
                 access = clean_token(str(as_object(found).get("access_token")))
                 bearer = {"Authorization": f"Bearer {access}"}
-                reply, found = await exchange(http, "GET", api / "users/@me", HURRIED, headers=bearer)
+                reply, found = await exchange(
+                    http, "GET", api / "users/@me", HURRIED, headers=bearer
+                )
                 _require_login(reply.status, found)
         except Unanswered:
             raise SourceFailed("source_unreachable", api.host or "") from None

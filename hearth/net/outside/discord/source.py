@@ -107,7 +107,9 @@ class DiscordSource:
         roles = self._reader.member(member).roles
         self._permissions = {c.id: permissions_in(guild, c, bot.id, roles) for c in guild.channels}
         self._permissions[0] = permissions_in(guild, None, bot.id, roles)
-        self._unreadable = {c.id for c in guild.channels if not can_read(c, self._permissions[c.id])}
+        self._unreadable = {
+            c.id for c in guild.channels if not can_read(c, self._permissions[c.id])
+        }
         for each in channels:
             self._note(each)
         for each in guild.channels:
@@ -316,7 +318,9 @@ class DiscordSource:
 
     async def _add_reactors(self, channel_id: int, message: ForeignMessage, found: Object) -> None:
         route = "/channels/{}/messages/{}/reactions/{}"
-        for reaction, raw in zip(message.reactions, as_objects(found.get("reactions")), strict=True):
+        for reaction, raw in zip(
+            message.reactions, as_objects(found.get("reactions")), strict=True
+        ):
             bursts = amount(as_object(raw.get("count_details") or {}), "burst")
             parts = channel_id, message.id, emoji_in_path(reaction.emoji)
             users: dict[int, ForeignUser] = {}
