@@ -392,7 +392,12 @@ class StandIn:
 
     def guild_search(self, **_: Any) -> Object:
         if not self.searchable:
-            return {"message": "Not ready", "code": 110000, "documents_indexed": 0, "retry_after": 2}
+            return {
+                "message": "Not ready",
+                "code": 110000,
+                "documents_indexed": 0,
+                "retry_after": 2,
+            }
         readable = [c for c in self._channels.values() if self._permissions(c) & bits("history")]
         total = sum(len(self.community.messages[each["id"]]) for each in readable)
         return made("GuildSearchResponse", total_results=total)

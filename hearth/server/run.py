@@ -37,7 +37,6 @@ from hearth.net.workers.relay import VOICE_SOCKET
 from hearth.server import restart
 from hearth.server.backup_schedule import start_backups
 from hearth.server.crew import OWNER, Worker
-from hearth.server.discord import open_discord
 from hearth.server.endpoints import open_endpoints
 from hearth.server.files import start_move
 from hearth.server.https import Https, trust_of
@@ -139,7 +138,6 @@ async def serve(
             await check_shelf(config)
         keep_counters(config, world, metrics)
         open_mail(config, world)
-        open_discord(config, world)
         world.providers.update(providers_of(config, world.clock))
         gateway = Gateway(world, scale=config.limits.scale)
         count, refusal = Everywhere(world).count, log_refusal(world)

@@ -52,6 +52,9 @@ def test_the_command_line_overrides_environment_and_file(tmp_path: Path):
 
 
 TEXTS = {
+    "discord_url": "http://127.0.0.1:9000",
+    "discord_files_url": "http://127.0.0.1:9001",
+    "requests_per_second": "20",
     "expect_data": "True",
     "url": "https://example.org/SHA256SUMS",
     "public_key": "RW" + "x" * 54,

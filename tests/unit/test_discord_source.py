@@ -197,7 +197,7 @@ async def test_buckets_are_kept_by_all_users_of_a_token(discord: StandIn) -> Non
 
 
 async def test_the_global_limit_is_kept(discord: StandIn) -> None:
-    discord.per_second = 13
+    discord.per_second = 7
     service, began = discord.service(per_second=7), monotonic()
     channels = [int(c["id"]) for c in discord.community.channels.values() if c["type"] == 0]
     await asyncio.gather(*(service.post(discord.token, id, "Hello") for id in channels[:14]))

@@ -83,6 +83,7 @@ OFFERED: dict[str, Offer] = {
     "rebuild_search": changes("Rebuild the search index"),
     "send_backup": changes("Make a backup"),
     # Imports
+    "describe_import_bot": READS,
 }
 
 LEFT_OUT: dict[str, str] = {

@@ -26,6 +26,8 @@ class SourceWish(Struct, frozen=True, kw_only=True):
     """The community, if the source has several."""
     token: str = ""
     """The token of the bot, for the kind "discord"."""
+    address: str | None = None
+    """Another running Hearth that takes the place of Discord."""
 
     def __repr__(self) -> str:
         return f"SourceWish(kind={self.kind!r})"

@@ -21,6 +21,8 @@ class ImportAsked(Struct, kw_only=True):
     guild_id: Snowflake | None = None
     """The community, if the source has several."""
     token: BotToken | None = None
+    address: Annotated[str, Meta(min_length=1, max_length=300)] | None = None
+    """For "discord": another running Hearth, whose bot has the token."""
 
 
 class ImportStep(Struct, kw_only=True):

@@ -5,6 +5,7 @@ from typing import Protocol
 from msgspec import Struct
 
 from hearth.core.imports.foreign import ForeignUser
+from hearth.core.imports.state import SourceWish
 from hearth.core.ports.imports import Source, SourceFailed
 
 
@@ -69,6 +70,20 @@ class Discord(Protocol):
         The reason is "login_refused" for a bad code, and "application_refused" for a bad secret.
         """
         ...
+
+
+async def source_by_bot(discord: Discord, wish: SourceWish) -> Source:
+    """Return the community that `wish` names, or else the only one that its bot is in."""
+    guild_id = wish.guild_id
+    if guild_id is None:
+        bot = await discord.describe_bot(wish.token, wish.address)
+        if len(bot.communities) != 1:
+            reason = "community_not_chosen" if bot.communities else "bot_not_in_community"
+            raise SourceFailed(
+                reason, ", ".join(f"{c.name} ({c.id})" for c in bot.communities[:10])
+            )
+        guild_id = int(bot.communities[0].id)
+    return discord.source(wish.token, guild_id, wish.address)
 
 
 def no_discord() -> Discord:

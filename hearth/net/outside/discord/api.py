@@ -174,11 +174,12 @@ class Api:
             if status == 429:
                 self._hold(route, place, headers, value)
             self._revoked = self._revoked or status == 401
+        explained = type(value) is dict
         if status == 401:
             raise SourceFailed("token_refused")
         if status >= 500 or status == 408 or (status < 300 and value is NO_JSON):
             raise Unanswered
-        if status >= 400 and status != 429 and not isinstance(value, dict):
+        if status >= 400 and status != 429 and not explained:
             # A proxy or firewall has refused. This says nothing about the bot's permissions.
             raise SourceFailed("source_strange", f"HTTP {status}")
         return status, value

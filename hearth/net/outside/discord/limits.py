@@ -33,18 +33,20 @@ class Limits:
     """Decides when the next request may leave."""
 
     def __init__(self, per_second: int) -> None:
-        self._sent: deque[float] = deque(maxlen=per_second)
+        self._per_second = per_second
+        self._under_way = 0
+        self._answered: deque[float] = deque()
+        """The ends of the last second's requests. Nobody knows when they reached the server."""
         self._invalid: deque[float] = deque(maxlen=INVALID_REQUESTS)
         self._closed_until = 0.0
         self._names: dict[str, str] = {}
         """The bucket of each route. Routes can share one."""
         self._buckets: dict[tuple[str, int], Bucket] = {}
         self._intervals_s: dict[str, float] = {}
-        self._least_interval_s = 1 / per_second
 
     def interval_s(self, route: str) -> float:
         """Return the time that each of many requests on a route must wait, as far as is known."""
-        return max(self._intervals_s.get(route, 0.0), self._least_interval_s)
+        return max(self._intervals_s.get(route, 0.0), 1 / self._per_second)
 
     @asynccontextmanager
     async def turn(self, route: str, place: int, most_wait_s: float) -> AsyncGenerator[None]:
@@ -57,7 +59,12 @@ class Limits:
                     if bucket is not self._bucket(route, place):
                         continue  # A reply has named the route's bucket in the meantime.
                     await self._wait(bucket, most_wait_s)
-                    yield
+                    self._under_way += 1
+                    try:
+                        yield
+                    finally:
+                        self._under_way -= 1
+                        self._answered.append(monotonic())
                     return
             finally:
                 bucket.users -= 1
@@ -103,24 +110,19 @@ class Limits:
 
     async def _wait(self, bucket: Bucket, most_wait_s: float) -> None:
         while True:
-            until = max(
-                bucket.closed_until,
-                self._closed_until,
-                _free_at(self._sent, 1.0),
-                _free_at(self._invalid, INVALID_WINDOW_S),
-            )
             now = monotonic()
+            until = max(bucket.closed_until, self._closed_until)
+            if len(self._invalid) == INVALID_REQUESTS:
+                until = max(until, self._invalid[0] + INVALID_WINDOW_S)
+            while self._answered and self._answered[0] <= now - 1:
+                self._answered.popleft()
+            if self._under_way + len(self._answered) >= self._per_second:
+                until = max(until, (self._answered[0] if self._answered else now) + 1)
             if until <= now:
-                self._sent.append(now)
                 return
             if until - now > most_wait_s:
                 raise SourceFailed("rate_limited")
             await asyncio.sleep(until - now)
-
-
-def _free_at(times: deque[float], window_s: float) -> float:
-    """Return the time at which a window with these events has room for another one."""
-    return times[0] + window_s if len(times) == times.maxlen else 0.0
 
 
 def number(value: object) -> float | None:
