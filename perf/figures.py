@@ -15,6 +15,7 @@ class Name(NamedTuple):
 _FAN_OUT = "one message to {} sessions"
 _THREADS = "{} opens a community with 1,000 active and 50,000 archived threads"
 _CLICKS = "200 clicks/s, each answered with {}"
+_IMPORT = "import of 1 million messages, beside 50 messages/s to 100 people"
 _BIG = "10 million messages, 50,000 members"
 _CALL = "30 people, 8 of them talk, voice in a process of its own"
 
@@ -71,6 +72,9 @@ NAMES = {
     "automod.quiet": Name("posting", "the same, one post at a time", "added reply time", "µs"),
     "raid": Name("posting", "1,000 joins in a minute", "time until protection begins", "s"),
     "raid.posting": Name("posting", "1,000 joins in a minute", "delivery p99 / without joins", "×"),
+    "import": Name("posting", _IMPORT, "duration, with check and search index", "s"),
+    "import.memory": Name("posting", _IMPORT, "greatest memory", "MB"),
+    "import.posting": Name("posting", _IMPORT, "confirmation p99 / without import", "×"),
     "click": Name("bots", _CLICKS.format("a new message"), "click to answer p99", "ms"),
     "click.update": Name("bots", _CLICKS.format("an edit"), "click to answer p99", "ms"),
     "click.ephemeral": Name(

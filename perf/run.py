@@ -25,6 +25,7 @@ import crowd
 import desk
 import gaps
 import harness
+import imports
 import interactions
 import loading
 import media
@@ -71,6 +72,7 @@ MODULES = (
     standbys,
     starts,
     certificates,
+    imports,
     interactions,
     raids,
     successors,

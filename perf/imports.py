@@ -1,0 +1,150 @@
+"""Measures an import of a million messages while people post. `IMPORT_MESSAGES` sets the size."""
+
+from __future__ import annotations
+
+import json
+import os
+import random
+import shutil
+import threading
+import time
+from pathlib import Path
+from typing import Any
+
+import harness
+import peers
+import seed
+from harness import Failed, Server, median, say, spread
+from rows import Figure, Scale, Values, loaded, ratios, row
+
+from hearth.core.ids import created_ms, first_id
+from hearth.core.wire import timestamp
+from hearth.net.ask import ask
+
+MOST_S, MOST_MB, MOST_RATIO = 600, 300, 1.3
+CHANNELS, AUTHORS, SESSIONS, POSTS_PER_S = 20, 2_000, 100, 50
+BEGIN_MS, YEARS_MS = 1_500_000_000_000, 8 * 365 * 86_400_000
+
+
+def _person(number: int) -> dict[str, Any]:
+    name = f"author{number}"
+    id = str(first_id(BEGIN_MS - 1_000_000 + number))
+    return {"id": id, "name": name, "discriminator": "0000", "nickname": name, "isBot": False}
+
+
+def _message(rng: random.Random, words: list[str], id: int, before: int) -> dict[str, Any]:
+    """Return a message. One in ten is a reply, has a mention, or has two reactions."""
+    content = " ".join(rng.choices(words, k=rng.randint(2, 25)))
+    mentions = [_person(rng.randrange(AUTHORS))] if rng.random() < 0.1 else []
+    reacting = [_person(each) for each in rng.sample(range(AUTHORS), 2)]
+    reaction = {"emoji": {"id": "", "name": "👍"}, "count": 2, "users": reacting}
+    reply = {"reference": {"messageId": str(before)}} if before and rng.random() < 0.1 else {}
+    return {
+        "id": str(id),
+        "type": "Reply" if reply else "Default",
+        "timestamp": timestamp(created_ms(id)),
+        "timestampEdited": None,
+        "isPinned": False,
+        "content": "".join(f"<@{each['id']}> " for each in mentions) + content,
+        "author": _person(rng.randrange(AUTHORS)) | {"color": None, "roles": []},
+        "attachments": [],
+        "embeds": [],
+        "stickers": [],
+        "reactions": [reaction] if rng.random() < 0.1 else [],
+        "mentions": mentions,
+        **reply,
+    }
+
+
+def _export(messages: int) -> Path:
+    """Return a folder in the form of DiscordChatExporter. It stays for the next run."""
+    folder = harness.BUILD / f"export-{messages}"
+    if folder.exists():
+        return folder
+    draft = folder.with_suffix(".draft")
+    shutil.rmtree(draft, ignore_errors=True)
+    draft.mkdir(parents=True)
+    rng = random.Random(19)
+    words = ["".join(rng.choices("etaoinshrdlucmfw", k=rng.randint(2, 9))) for _ in range(20_000)]
+    guild, each = {"id": str(first_id(BEGIN_MS)), "name": "Old"}, messages // CHANNELS
+    for number in range(1, CHANNELS + 1):
+        id = str(first_id(BEGIN_MS + number))
+        channel = {"id": id, "type": "GuildTextChat", "name": f"old-{number}"}
+        with (draft / f"Old - old-{number} [{id}].json").open("w") as file:
+            file.write(json.dumps({"guild": guild, "channel": channel})[:-1] + ', "messages": [')
+            before = 0
+            for i in range(1, each + 1):
+                made = first_id(BEGIN_MS + 1000 + i * (YEARS_MS // each)) + number
+                file.write(",\n" * bool(before) + json.dumps(_message(rng, words, made, before)))
+                before = made
+            file.write(f'], "messageCount": {each}}}')
+    return draft.rename(folder)
+
+
+def _call(data: Path, operation: str, **body: object) -> dict[str, Any]:
+    reply = ask(data / "admin.sock", {"operation": operation, "body": body})
+    if "error" in reply or reply["value"].get("problem"):
+        raise Failed(f"{operation}: {reply}")
+    return reply["value"]
+
+
+def _watch_memory(server: Server, sizes_mb: Values, over: threading.Event) -> None:
+    """Note the server's memory without mapped files, which the system takes back at will."""
+    while not over.wait(0.5):
+        sizes_mb.append(harness.rss_bytes(server.pid, "RssAnon") / 1e6)
+
+
+@row("import", "import.memory", "import.posting")
+def imports(scale: Scale) -> list[Figure]:
+    """Post all the time. The import runs in every second turn, until search finds all of it."""
+    messages = int(os.environ.get("IMPORT_MESSAGES") or scale.of(1_000_000, 4_000))
+    folder, turn_s = _export(messages), scale.of(20, 1)
+    made = seed.make(harness.BUILD / "world" / "data", SESSIONS)
+    data, over = made.data, threading.Event()
+    p99: dict[str, Values] = {"quiet": [], "import": []}
+    sizes_mb: Values = []
+    with loaded(lambda data: peers.crowd(data, ["127.0.0.1"], 1), data) as (server, load):
+
+        def post() -> float:
+            run = {"requests": made.posts, "conns": 4, "expect": SESSIONS}
+            return load.run(rate=POSTS_PER_S, seconds=turn_s, **run)["ack"]["p99"]
+
+        load.open(SESSIONS, made.tokens)
+        threading.Thread(target=_watch_memory, args=(server, sizes_mb, over), daemon=True).start()
+        try:
+            began = time.monotonic()
+            run = _call(data, "check_import", kind="dce", path=str(folder))
+            while run["state"] == "checking":
+                load.ask("idle", seconds=1)
+                run = _call(data, "show_import", id=run["id"])
+            taken_s = time.monotonic() - began
+            say(f"  check: {taken_s:.0f} s")
+            step: dict[str, object] = {"step": "start", "owner": str(made.users[0])}
+            while run["state"] != "done":
+                p99["quiet"].append(post())
+                began = time.monotonic()
+                _call(data, "steer_import", id=run["id"], **step)
+                p99["import"].append(post())
+                step = {"step": "resume"}
+                ask(data / "admin.sock", _pause(run["id"]))  # Refused once the import is done.
+                taken_s += time.monotonic() - began
+                run = _call(data, "show_import", id=run["id"])
+                said = ", ".join(f"{kind} {each[-1]:.1f} ms" for kind, each in p99.items())
+                say(f"  {run['done']['messages']} messages: {said}")
+                load.ask("idle", seconds=scale.of(3, 1))  # The search index catches up.
+        finally:
+            over.set()
+    if run["done"]["messages"] != messages:
+        raise Failed(f"{run['done']['messages']} messages came over, not {messages}")
+    against, most_mb = ratios(p99["import"], p99["quiet"]), max(sizes_mb)
+    return [
+        Figure("import", f"{taken_s:.0f}", f"≤ {MOST_S}", taken_s <= MOST_S),
+        Figure("import.memory", f"{most_mb:.0f}", f"< {MOST_MB}", most_mb < MOST_MB),
+        Figure(
+            "import.posting", spread(against), f"≤ {MOST_RATIO}", median(against) <= MOST_RATIO, p99
+        ),
+    ]
+
+
+def _pause(import_id: str) -> dict[str, Any]:
+    return {"operation": "steer_import", "body": {"id": import_id, "step": "pause"}}
