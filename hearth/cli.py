@@ -16,6 +16,7 @@ from hearth.commands.doctor import doctor
 from hearth.commands.emoji import emoji
 from hearth.commands.files import files
 from hearth.commands.guild import guild
+from hearth.commands.imports import imports
 from hearth.commands.invite import invite
 from hearth.commands.message import message
 from hearth.commands.messages import messages
@@ -39,6 +40,7 @@ main.add_command(serve)
 main.add_command(admin)
 admin.add_command(alert)
 admin.add_command(operators)
+admin.add_command(imports)
 main.add_command(doctor)
 main.add_command(backups)
 main.add_command(cluster)

@@ -30,6 +30,8 @@ _READS = frozenset(
         "rebuild_search",
         "create_backup",
         "list_alerts",
+        "list_imports",
+        "show_import",
         "list_operators",
         "send_backup",
         "list_users",

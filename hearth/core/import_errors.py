@@ -18,5 +18,5 @@ IMPORT_RUNNING = Error(
     "Wait for the other import, or pause it.",
 )
 TOO_MANY_CHECKS = Error(
-    0, 400, "Too many checks are waiting", "Start or discard the earlier checks first."
+    0, 400, "Too many checks are running", "Wait for the earlier checks, or discard them."
 )

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from hearth.actions.bots.ephemeral import trim_interactions
 from hearth.actions.community.event_clock import run_events
 from hearth.actions.guilds.bans import resume_sweeps
+from hearth.actions.imports.runs import keep_importing
 from hearth.actions.messages.channel_settings import forget_all_settings
 from hearth.actions.messages.collection import collect_blobs, collect_files
 from hearth.actions.messages.consumers import attachments, search, unread
@@ -62,6 +63,7 @@ def start_consumers(world: World) -> list[asyncio.Task[None]]:
         start(keep_archiving(world), name="threads"),
         start(end_polls(world), name="polls"),
         start(run_expiry(world), name="expiry"),
+        start(keep_importing(world), name="imports"),
     ]
 
 

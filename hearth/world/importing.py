@@ -21,5 +21,7 @@ class Importing:
         """The task of each busy import, by the import's ID."""
         self.turn = asyncio.Lock()
         """Held while an operator's step changes an import."""
+        self.indexed = False
+        """Whether a task keeps the search index, so that imports can wait for it."""
         self.follow_s = 300.0
         """Pause between two fetches of an import that follows its source."""

@@ -84,6 +84,11 @@ OFFERED: dict[str, Offer] = {
     "send_backup": changes("Make a backup"),
     # Imports
     "describe_import_bot": READS,
+    "list_imports": READS,
+    "show_import": READS,
+    "preview_import_undo": READS,
+    "check_import": changes("Check a source for an import"),
+    "steer_import": changes(lambda body: f"{body.step.capitalize()} the import {body.id}"),
 }
 
 LEFT_OUT: dict[str, str] = {

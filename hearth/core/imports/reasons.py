@@ -2,8 +2,8 @@
 
 REASONS: dict[str, str] = {
     # The job
-    "community_exists": "A community with this ID exists here, and no import created it.",
     "community_deleted": "The community was deleted here. Check the source again to start anew.",
+    "owner_deleted": "The owner's account is disabled or gone. Start anew with another owner.",
     "other_community": "The source now holds another community than at the check.",
     "disk_full": "The disk is full. Free some space, then resume the import.",
     "token_missing": "The bot token is no longer stored. Resume the import with a new token.",
@@ -11,7 +11,7 @@ REASONS: dict[str, str] = {
     "fault": "The import met an unexpected error. The server's log has the details.",
     "message_id_taken": "Messages were left out, because their IDs belong to other messages here.",
     "message_from_future": "Messages were left out, because their time lies in the future.",
-    "channel_deleted_here": "Messages were left out, because their channel was deleted here.",
+    "profile_picture_lost": "Profile pictures could not be read.",
     # Structure, messages and files
     "guild_id_taken": "The ID of the community is invalid, or something else here has it.",
     "id_invalid": "Objects were left out, because their IDs are invalid or lie in the future.",

@@ -25,9 +25,16 @@ class ImportAsked(Struct, kw_only=True):
     """For "discord": another running Hearth, whose bot has the token."""
 
 
+class ImportNamed(Struct):
+    """An import by its ID."""
+
+    id: Snowflake
+
+
 class ImportStep(Struct, kw_only=True):
     """The next step of an import."""
 
+    id: Snowflake
     step: Step
     owner: Annotated[str, Meta(min_length=1, max_length=100)] | None = None
     """For "start": the username or ID of the new community's owner."""

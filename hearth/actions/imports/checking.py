@@ -1,0 +1,67 @@
+"""The check of an import: what would come over, what would not, and at which cost."""
+
+from hearth.actions.imports import ledger
+from hearth.actions.imports.convert_structure import foreseen, guild_id_taken
+from hearth.actions.imports.course import Course, closing
+from hearth.actions.imports.structure_rounds import news_of
+from hearth.core.ids import MAX_ID
+from hearth.core.imports import progress
+from hearth.core.imports.foreign import Survey
+from hearth.core.imports.state import Check, ClosedChannel, Counts, State
+from hearth.core.models.channels import ChannelType
+from hearth.core.ports.imports import SourceFailed
+
+
+async def check(course: Course) -> None:
+    """Look at an import's source, and store the result. Raises `SourceFailed`."""
+    world = course.world
+    async with closing(await course.open_source()) as source:
+        survey = await source.survey()
+    guild, name = survey.guild, progress.printable(survey.guild.name)
+    if not 0 < guild.id <= MAX_ID:
+        raise SourceFailed("guild_id_taken", name)
+    had = await ledger.imported_ids(world, guild.id)
+    if not had[ledger.GUILD] and await guild_id_taken(world, guild.id):
+        raise SourceFailed("guild_id_taken", name)
+    new = news_of(guild, had[ledger.PART])
+    # The check offers to open channels, so being hidden is no loss yet.
+    losses = [*survey.losses, *await foreseen(world, new, opened=True)]
+    closed = tuple(
+        ClosedChannel(each.id, progress.printable(each.name))
+        for each in new.channels
+        if each.permission_overwrites is None
+        and each.type != ChannelType.GUILD_CATEGORY
+        and 0 < each.id <= MAX_ID
+    )
+    files_on_disk = world.exports is None
+    checked = Check(
+        counts=_counts(survey),
+        exact=survey.exact,
+        duration_s=progress.duration_s(survey),
+        needed_bytes=progress.message_bytes(survey) + survey.file_bytes * files_on_disk,
+        again=bool(had[ledger.GUILD]),
+        closed=closed,
+        losses=progress.with_losses((), losses),
+    )
+    await course.save(
+        state=State.CHECKED.value,
+        guild_id=guild.id,
+        source_guild_id=guild.id,
+        name=name,
+        checked=checked,
+    )
+
+
+def _counts(survey: Survey) -> Counts:
+    guild = survey.guild
+    return Counts(
+        channels=len(guild.channels),
+        threads=survey.threads,
+        roles=sum(each.id != guild.id for each in guild.roles),
+        emojis=len(guild.emojis),
+        stickers=len(guild.stickers),
+        members=survey.members,
+        messages=sum(survey.messages.values()),
+        files=survey.files,
+        file_bytes=survey.file_bytes,
+    )

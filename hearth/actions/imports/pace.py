@@ -1,0 +1,104 @@
+"""Keeps an import slow enough for the people who chat meanwhile, and for disk and search index."""
+
+import asyncio
+import os
+import time
+from collections import deque
+
+from hearth.core.disk_space import low_bytes
+from hearth.core.ports.failures import StorageFull
+from hearth.world.world import World
+
+QUIET_STEP, BUSY_STEP = 200, 25
+"""Messages of one step: on a quiet server, and while people use it."""
+
+BUSY_CALLS_PER_S = 3.0
+"""Calls from which on a server is in use. A page that watches the import makes fewer."""
+
+BUSY_MESSAGES_PER_S = 2_500
+"""Maximum speed while people use the server."""
+
+LOOK_S = 1.0
+"""Time between two looks at the calls and the disk."""
+
+BACKLOG = 8_000
+"""Messages that the search index may be behind. New messages of people wait behind them."""
+
+INDEX_S, LONGEST_INDEX_S = 0.05, 30.0
+"""Time between two looks at the search index, and after which an import goes on without it."""
+
+
+def room_bytes(world: World) -> int | None:
+    """Return the disk space that imports may fill, or None if the server has no disk.
+
+    The limit is that of the warning about a full disk, so people can still write afterwards.
+    """
+    settings = world.settings
+    if settings.data is None:
+        return None
+    disk = os.statvfs(settings.data)
+    kept = low_bytes(disk.f_blocks * disk.f_frsize, settings.reserve_bytes)
+    return max(disk.f_bavail * disk.f_frsize - kept, 0)
+
+
+class Pace:
+    """The pauses between the steps of one import."""
+
+    def __init__(self, world: World) -> None:
+        self._world = world
+        self._busy = False
+        self._looked_at, self._calls = time.monotonic(), world.calls.begun
+        self._due = 0.0
+        """The time from which on the next step keeps the speed limit."""
+        self._unindexed: deque[tuple[int, int]] = deque()
+        """Journal rows that the index may lack, each with the messages since the one before."""
+        self._backlog = 0
+
+    @property
+    def step(self) -> int:
+        """The number of messages for the next step."""
+        return BUSY_STEP if self._busy else QUIET_STEP
+
+    def require_room(self) -> None:
+        """Raise `StorageFull` if the disk is nearly full."""
+        if room_bytes(self._world) == 0:
+            raise StorageFull("The disk is nearly full.")
+
+    async def rest(self, messages: int) -> None:
+        """Wait before a step with this number of messages. Raises `StorageFull`."""
+        now, calls = time.monotonic(), self._world.calls
+        if now - self._looked_at >= LOOK_S:
+            self._busy = calls.begun - self._calls >= BUSY_CALLS_PER_S * (now - self._looked_at)
+            self._looked_at, self._calls = now, calls.begun
+            self.require_room()
+        if self._busy:
+            begin = max(self._due, now)
+            self._due = begin + messages / BUSY_MESSAGES_PER_S
+            await asyncio.sleep(begin - now)
+        await calls.let_pass()
+
+    async def written(self, messages: int) -> None:
+        """Note that messages are in the log, and wait if the search index is too far behind."""
+        self._unindexed.append((self._world.log.last_row(), messages))
+        self._backlog += messages
+        row = 0
+        while self._backlog > BACKLOG:
+            row, count = self._unindexed.popleft()
+            self._backlog -= count
+        await self._indexed(row)
+
+    async def settled(self) -> None:
+        """Wait until search finds everything that was written."""
+        row = self._unindexed[-1][0] if self._backlog else 0
+        self._unindexed.clear()
+        self._backlog = 0
+        await self._indexed(row)
+
+    async def _indexed(self, row: int) -> None:
+        search = self._world.search
+        if not row or search is None or not self._world.importing.indexed:
+            return
+        for _ in range(int(LONGEST_INDEX_S / INDEX_S)):
+            if (await search.progress()).cursor >= row:
+                return
+            await asyncio.sleep(INDEX_S)

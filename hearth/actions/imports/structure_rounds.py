@@ -1,0 +1,184 @@
+"""Brings everything of a community but its messages: roles, channels, people and threads."""
+
+from collections import Counter
+from collections.abc import Container, Sequence
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from hearth.actions.imports import convert_structure, ledger
+from hearth.actions.imports.authors import Authors
+from hearth.actions.imports.converting import Converter
+from hearth.actions.imports.course import Course, can_own, token_of
+from hearth.core.imports.foreign import ForeignChannel, ForeignGuild, Loss
+from hearth.core.imports.progress import with_losses
+from hearth.core.imports.state import Counts
+from hearth.core.models.channels import Channel
+from hearth.core.models.emojis import Emoji
+from hearth.core.models.roles import Role
+from hearth.core.models.stickers import Sticker
+from hearth.core.ports.imports import Source, SourceFailed
+from hearth.world.home import Home
+
+THREADS_AT_ONCE = 100
+"""Maximum threads of one commit."""
+
+
+class Place(Struct, frozen=True, gc=False):
+    """A channel or thread whose messages come over."""
+
+    id: int
+    name: str
+    parent_id: int | None = None
+    """The channel of a thread."""
+
+
+def news_of(guild: ForeignGuild, had: Container[int | None]) -> ForeignGuild:
+    """Return a community without the parts that have come over before."""
+    return replace(
+        guild,
+        roles=[each for each in guild.roles if each.id not in had],
+        channels=[each for each in guild.channels if each.id not in had],
+        emojis=[each for each in guild.emojis if each.id not in had],
+        stickers=[each for each in guild.stickers if each.id not in had],
+    )
+
+
+class Structure:
+    """The community of an import. Create it with `found`."""
+
+    def __init__(self, course: Course, source: Source, foreign: ForeignGuild) -> None:
+        self.course, self.world, self.source = course, course.world, source
+        self.foreign = foreign
+        self.converter = Converter(self.world, source, foreign.id)
+        self.authors: Authors
+        self._had: dict[str, set[int]] = {}
+        self._repeated: tuple[Loss, ...] = ()
+
+    @classmethod
+    async def found(cls, course: Course, source: Source) -> "Structure":
+        """Read the source's community, and create it here if this is its first import."""
+        world, run, foreign = course.world, course.run, await source.guild()
+        if foreign.id != run.guild_id:
+            raise SourceFailed("other_community", foreign.name)
+        made = cls(course, source, foreign)
+        made._had = await ledger.imported_ids(world, foreign.id)
+        if not made._had[ledger.GUILD]:
+            await made._create()
+        service, token = "discord" if run.kind == "dce" else run.kind, token_of(world, run)
+        if run.address is not None:  # The bot of another Hearth must never call Discord.
+            service, token = "hearth", None
+        made.authors = await Authors.open(
+            world, foreign.id, service, foreign.id, source.file, token
+        )
+        return made
+
+    async def _create(self) -> None:
+        world, run, guild_id = self.world, self.course.run, self.foreign.id
+        if run.done != Counts() or (run.checked and run.checked.again):
+            raise SourceFailed("community_deleted")
+        if run.owner_id is None or not await can_own(world, run.owner_id):
+            raise SourceFailed("owner_deleted")
+        nouns = await convert_structure.new_guild(self.converter, self.foreign, run.owner_id)
+        await world.save(
+            [*nouns, *ledger.things(guild_id, ledger.GUILD, [guild_id])], home=guild_id
+        )
+
+    async def home(self) -> Home:
+        """Return the community's home. Raises `SourceFailed` if it was deleted."""
+        home = await self.world.home(self.foreign.id)
+        if home.snapshot is None:
+            raise SourceFailed("community_deleted")
+        return home
+
+    def converted_losses(self) -> list[Loss]:
+        """Return what the conversion has left out since the last call."""
+        lost, self.authors.lost_pictures = self.authors.lost_pictures, 0
+        pictures = [Loss(reason="profile_picture_lost", count=lost)] if lost else []
+        return [*self.converter.take_losses(), *pictures]
+
+    def repeat(self, losses: Sequence[Loss]) -> None:
+        """Note losses that belong to no message. The next round meets them again."""
+        if losses:
+            self._repeated = with_losses(self._repeated, losses)
+
+    def repeated_losses(self) -> tuple[Loss, ...]:
+        """Return all such losses of this round. Call it only while no channel is copied."""
+        self.repeat([*self.source.take_losses(), *self.converted_losses()])
+        return self._repeated
+
+    async def bring_parts(self) -> list[Place]:
+        """Bring new roles, channels, emojis and stickers. Return the imported channels."""
+        had = self._had[ledger.PART]
+        new = [each for each in self.foreign.channels if each.id not in had]
+        opened = self.course.run.open_channels
+        foreign = news_of(self.foreign, had)
+        step = await convert_structure.structure(self.converter, foreign, opened=opened)
+        await self._commit(step, ledger.PART)
+        await self._remember_access(self.foreign.channels, new, had)
+        channels = {each.id: each for each in self.foreign.channels if each.id in had}
+        return [Place(each.id, each.name) for each in channels.values()]
+
+    async def bring_people(self) -> int:
+        """Remember the members and the bans. Return the number of members."""
+        members = 0
+        async for page in self.source.members():
+            await self.authors.remember_members(page)
+            members += len(page)
+        async for bans in self.source.bans():
+            await self.authors.remember_bans(bans)
+        return members
+
+    async def bring_threads(self) -> list[Place]:
+        """Bring new threads and forum posts. Return the imported ones."""
+        had, places = self._had[ledger.THREAD], dict[int, Place]()
+        async for page in self.source.threads():
+            new = [each for each in page if each.id not in had]
+            for start in range(0, len(new), THREADS_AT_ONCE):
+                some = new[start : start + THREADS_AT_ONCE]
+                step = await convert_structure.threads(self.converter, some, self.authors.of)
+                await self._commit(step, ledger.THREAD)
+                await self.world.calls.let_pass()
+            await self._remember_access(page, new, had)
+            places |= {e.id: Place(e.id, e.name, e.parent_id) for e in page if e.id in had}
+        return list(places.values())
+
+    async def _remember_access(
+        self, offered: Sequence[ForeignChannel], new: Sequence[ForeignChannel], had: set[int]
+    ) -> None:
+        """Remember who had access. Until a first import is through, a crash may have lost that."""
+        run = self.course.run
+        is_first = run.fetched_at_ms is None and not (run.checked and run.checked.again)
+        await self.authors.remember_access(
+            [e for e in (offered if is_first else new) if e.id in had]
+        )
+
+    async def _commit(self, step: convert_structure.Step, kind: str) -> None:
+        """Commit new things together with their entries in the ledger."""
+        home = await self.home()
+        busy = home.busy
+        busy.calls += 1
+        try:
+            async with busy.turn:
+                if home.snapshot is None:
+                    raise SourceFailed("community_deleted")
+                change = step(home.snapshot)
+                if not (change.save or change.beside):
+                    return
+                types = Counter(type(each) for each in change.save)
+                done = Counts(threads=len(change.ids))
+                if kind == ledger.PART:
+                    done = Counts(
+                        channels=types[Channel],
+                        roles=types[Role],
+                        emojis=types[Emoji],
+                        stickers=types[Sticker],
+                    )
+                run = self.course.advanced(done=done, repeated=self.repeated_losses())
+                beside = [*change.beside, *ledger.things(home.key, kind, change.ids), run]
+                await self.world.commit(home, change.save, [], change.tell, beside)
+                self.course.run = run
+                self._had[kind].update(change.ids)
+        finally:
+            busy.calls -= 1
+            home.rest()

@@ -1,0 +1,340 @@
+"""The life of an import: check, start, pause, resume, follow, run again and undo."""
+
+import asyncio
+from collections.abc import AsyncIterator
+from typing import Any
+
+import pytest
+from msgspec.structs import replace
+
+from hearth.actions.imports import runs
+from hearth.actions.messages.consumers import attachments, search, unread
+from hearth.actions.operator.admin import UserNamed
+from hearth.core.errors import INVALID_FORM, Refused
+from hearth.core.ids import first_id
+from hearth.core.import_errors import IMPORT_RUNNING, IMPORT_STEP_IMPOSSIBLE, UNKNOWN_IMPORT
+from hearth.core.imports.foreign import (
+    ForeignAttachment,
+    ForeignEmoji,
+    ForeignReaction,
+    ForeignRole,
+    ForeignUser,
+)
+from hearth.core.operations import OPERATIONS, OPERATOR
+from hearth.core.record import decode
+from hearth.store.memory import MemoryLog
+from hearth.world.gate import call
+from hearth.world.upkeep import check
+from tests.actions.accounts import join
+from tests.actions.console import Console, command
+from tests.actions.house import ANN, BOB, GUILD, TEXT, House
+from tests.actions.old_community import (
+    EVE,
+    NEWS,
+    OLD,
+    ROLE,
+    TALK,
+    THREAD,
+    OldCommunity,
+    channel,
+    old_id,
+)
+
+
+class Move:
+    """An operator who moves the old community to a house, for dan."""
+
+    def __init__(self, house: House, old: OldCommunity, owner: int) -> None:
+        self.house, self.world, self.old, self.owner = house, house.owner, old, owner
+        self.id = ""
+
+    async def check(self, **source: str) -> Any:
+        """Check the source, and return the result."""
+        wish = source or {"kind": "discord", "token": self.old.token}
+        self.id = (await command(self.house, "check_import", **wish))["id"]
+        return await self.rested()
+
+    async def step(self, step: str, **more: Any) -> Any:
+        """Take a step, and return the import at once."""
+        return await command(self.house, "steer_import", id=self.id, step=step, **more)
+
+    async def rested(self) -> Any:
+        """Return the import once its task has ended."""
+        if task := self.world.importing.tasks.get(int(self.id)):
+            await task
+        return await self.shown()
+
+    async def shown(self) -> Any:
+        """Return the import as it is now."""
+        return await command(self.house, "show_import", id=self.id)
+
+    async def whole(self, **source: str) -> Any:
+        """Check and import the source."""
+        await self.check(**source)
+        await self.step("start", owner="dan")
+        return await self.rested()
+
+    async def held_after(self, pages: int) -> None:
+        """Start an import, and return once it waits for a page."""
+        self.old.pages_left = pages
+        await self.check()
+        await self.step("start", owner="dan")
+        await self.old.held.wait()
+
+    async def ids(self, channel_id: int) -> list[int]:
+        """Return the stored messages of a channel, the oldest first."""
+        return sorted(decode(each).id for each in await self.world.log.page(channel_id, 1000))
+
+    async def consume(self) -> None:
+        """Let the journal's consumers catch up."""
+        for consumer in (unread, attachments, search):
+            while await consumer.step(self.world):
+                pass
+
+
+@pytest.fixture
+async def move(house: House) -> AsyncIterator[Move]:
+    old = OldCommunity()
+    old.say(TALK, range(35))
+    house.owner.importing.open = old.open
+    who = await house.entry.tokens.authenticate(await join(house, "dan"))
+    assert who is not None
+    yield Move(house, old, who.user_id)
+    await runs.halt_all(house.owner)
+    assert old.open_count == 0
+
+
+def one_world(test: Any) -> Any:
+    """Run a test once. Its calls have no home, so a second process adds nothing."""
+    return pytest.mark.parametrize("house", [1], indirect=True)(test)
+
+
+def losses(run: Any) -> dict[str, int]:
+    return {each["reason"]: each["count"] for each in run["losses"]}
+
+
+async def test_a_check_writes_nothing_and_the_import_disturbs_nobody(move: Move) -> None:
+    house, world, old = move.house, move.world, move.old
+    eve = ForeignUser(id=EVE, username="eve")
+    old.files["a"] = b"minutes"
+    old.say(THREAD, range(40, 43))
+    old.say(
+        NEWS,
+        [50],
+        mention_everyone=True,
+        pinned=True,
+        attachments=[ForeignAttachment(id=old_id(51), filename="a.txt", url="a")],
+        reactions=[ForeignReaction(emoji=ForeignEmoji(name="👍"), count=1, users=[eve])],
+    )
+    checked = await move.check()
+    assert (checked["state"], checked["name"]) == ("checked", "Old den")
+    assert checked["check"]["counts"]["messages"] == 39
+    assert await world.directory.guild_ids() == [GUILD]
+    assert world.log.count() == 0
+
+    await move.step("start", owner="dan")
+    done = await move.rested()
+    assert (done["state"], done["percent"], done["losses"]) == ("done", 100, [])
+    assert done["done"] == checked["check"]["counts"] | {"files": 1, "file_bytes": 7, "members": 1}
+    assert [each.token for each in await world.directory.import_runs()] == [None]
+    await move.consume()
+    assert "MESSAGE_CREATE" not in house.told()
+    assert await unread.derive(world, await world.log.journal(0, 100)) == ([], [])
+    (news,) = await house.call("list_messages", move.owner, channel_id=NEWS)
+    assert (news["pinned"], news["reactions"][0]["count"]) == (True, 1)
+    assert [each.size for each in await world.directory.files_of([old_id(50)])] == [7]
+    assert (await house.call("get_channel", move.owner, channel_id=THREAD))["message_count"] == 3
+    assert world.search is not None
+    assert await world.search.count() == 39
+    assert await check(world) == []
+
+
+async def test_running_again_adds_only_what_is_new(move: Move) -> None:
+    house, old, me = move.house, move.old, move.owner
+    old.say(NEWS, [40])
+    gap = old.said[TALK].pop(20)
+    await move.whole(kind="slack", path="old.zip")
+    await house.call("delete_message", me, channel_id=TALK, message_id=old_id(34))
+    await house.call("update_channel", me, {"name": "chat"}, channel_id=TALK)
+    await house.call("delete_channel", me, channel_id=NEWS)
+    await house.call("delete_guild_role", me, guild_id=OLD, role_id=ROLE)
+    await house.call("delete_channel", me, channel_id=THREAD)
+
+    old.said[TALK].append(gap)
+    old.community.channels.append(channel(OLD + 8, "later"))
+    old.community.roles.append(ForeignRole(id=OLD + 9, name="young"))
+    for place, number in ((TALK, 41), (NEWS, 42), (OLD + 8, 43), (THREAD, 44)):
+        old.say(place, [number])
+    again = await move.whole(kind="slack", path="newer.zip")
+    assert again["check"]["again"]
+    assert {name: n for name, n in again["done"].items() if n} == {
+        "channels": 1, "roles": 1, "members": 1, "messages": 3,
+    }  # fmt: skip
+    assert await move.ids(TALK) == [old_id(each) for each in (*range(34), 41)]
+    channels = await house.call("list_guild_channels", me, guild_id=OLD)
+    assert {each["name"] for each in channels} == {"chat", "later"}
+    roles = await house.call("list_guild_roles", me, guild_id=OLD)
+    assert {each["name"] for each in roles} == {"@everyone", "young"}
+
+
+@one_world
+async def test_a_paused_import_goes_on_where_it_was(move: Move) -> None:
+    await move.held_after(2)
+    paused = await move.step("pause")
+    assert (paused["state"], paused["percent"], paused["done"]["messages"]) == ("paused", 57, 20)
+    await move.house.call("delete_message", move.owner, channel_id=TALK, message_id=old_id(19))
+    move.old.pages_left = 2  # Reading from the start would need more.
+    await move.step("resume")
+    assert (await move.rested())["done"]["messages"] == 35
+    assert await move.ids(TALK) == [old_id(each) for each in range(35) if each != 19]
+
+
+@one_world
+async def test_the_next_owner_goes_on_with_an_interrupted_import(move: Move) -> None:
+    await move.held_after(2)
+    before = await move.world.directory.import_runs()
+    await runs.halt_all(move.world)
+    # After a crash, the log has messages that SQL does not know of.
+    directory = move.world.directory
+    pages = await directory.imported_pages(TALK, 0, 1 << 62)
+    await directory.commit(before, [*pages, *await directory.import_cursors(int(move.id))])
+    move.old.pages_left = 3
+    move.old.held.clear()
+    keeper = asyncio.create_task(runs.keep_importing(move.world))
+    await move.old.held.wait()
+    move.world.importing.indexed = False
+    move.old.released.set()
+    assert (await move.rested())["done"]["messages"] == 35
+    assert await move.ids(TALK) == [old_id(each) for each in range(35)]
+    keeper.cancel()
+
+
+@one_world
+async def test_a_revoked_token_stops_the_import_until_a_new_one_comes(move: Move) -> None:
+    await move.held_after(1)
+    move.old.token = "second"
+    move.old.released.set()
+    stopped = await move.rested()
+    assert (stopped["state"], stopped["problem"]["reason"]) == ("stopped", "token_refused")
+    assert stopped["done"]["messages"] == 10
+    (stored,) = await move.world.directory.import_runs()
+    assert b"first" not in (stored.token or b"first")
+    await move.step("resume", token="second")
+    done = await move.rested()
+    assert (done["state"], done["problem"], done["done"]["messages"]) == ("done", None, 35)
+
+
+@one_world
+async def test_a_full_disk_stops_the_import(move: Move) -> None:
+    log = move.world.log
+    assert isinstance(log, MemoryLog)
+    await move.held_after(1)
+    log.full = True
+    move.old.released.set()
+    assert (await move.rested())["problem"]["reason"] == "disk_full"
+    log.full = False
+    await move.step("resume")
+    assert (await move.rested())["done"]["messages"] == 35
+
+
+@one_world
+async def test_following_fetches_new_messages_until_the_finish(move: Move) -> None:
+    old = move.old
+    move.world.importing.follow_s = 0
+    await move.check()
+    await move.step("start", owner="dan", follow=True)
+    while (await move.shown())["state"] != "following":
+        pass
+    old.say(NEWS, [40])
+    while not await move.ids(NEWS):  # noqa: ASYNC110
+        await asyncio.sleep(0)
+    following = move.id
+    await move.check()
+    with pytest.raises(Refused) as caught:
+        await move.step("start")
+    assert caught.value.error is IMPORT_RUNNING
+    await move.step("discard")
+    move.id = following
+    await move.step("pause")
+    old.say(TALK, [41])
+    await move.step("resume")
+    while (await move.shown())["state"] != "following":
+        pass
+    await move.step("finish")
+    done = await move.rested()
+    assert (done["state"], done["done"]["messages"]) == ("done", 37)
+    assert [each.token for each in await move.world.directory.import_runs()] == [None]
+
+
+async def test_an_undo_counts_first_and_leaves_nothing(move: Move) -> None:
+    house, world = move.house, move.world
+    await move.whole()
+    await move.consume()
+    await call(house.entry, OPERATIONS["join_guild"], OPERATOR, {"guild_id": OLD}, UserNamed("bob"))
+    await house.call("create_message", BOB, {"content": "hello"}, channel_id=TALK)
+    house.clock.seconds += 1
+    move.old.say(TALK, [0], id=first_id(world.wall_ms() - 1))
+    await move.whole()
+    since = await command(house, "preview_import_undo", id=move.id)
+    assert since == {"members": 1, "messages": 1, "exact": True}
+    await move.step("undo")
+    await asyncio.gather(*world.importing.tasks.values())
+    assert [each.state for each in await world.directory.import_runs()] == ["undone"] * 2
+    assert await world.directory.guild_ids() == [GUILD]
+    assert await world.directory.users([EVE]) == []
+    assert world.search is not None
+    assert world.log.count() == await world.search.count() == 0
+    assert (await move.whole())["done"]["messages"] == 36
+
+
+@one_world
+async def test_ids_of_other_messages_and_of_the_future_stay_out(move: Move) -> None:
+    own = await move.house.call("create_message", ANN, {"content": "ours"}, channel_id=TEXT)
+    await move.consume()
+    move.old.say(TALK, [0], id=int(own["id"]))
+    move.old.say(TALK, [0], id=first_id(move.world.wall_ms() + 86_400_000))
+    assert losses(await move.whole()) == {"message_id_taken": 1, "message_from_future": 1}
+    assert len(await move.ids(TALK)) == 35
+    move.old.say(TALK, [0], id=move.world.make_id())
+    assert (await move.whole())["done"]["messages"] == 1
+
+
+@one_world
+async def test_an_import_never_enters_another_community(move: Move) -> None:
+    move.old.community = replace(move.old.community, id=GUILD)
+    failed = await move.check()
+    assert (failed["state"], failed["problem"]["reason"]) == ("failed", "guild_id_taken")
+    assert [each.token for each in await move.world.directory.import_runs()] == [None]
+    for step in ("start", "resume", "undo"):
+        with pytest.raises(Refused) as caught:
+            await move.step(step, owner="dan")
+        assert caught.value.error is IMPORT_STEP_IMPOSSIBLE
+
+
+@one_world
+async def test_deleting_the_community_stops_its_import(move: Move) -> None:
+    await move.held_after(1)
+    await move.house.call("delete_guild", move.owner, guild_id=OLD)
+    move.old.released.set()
+    assert (await move.rested())["problem"]["reason"] == "community_deleted"
+    await move.step("resume")
+    assert (await move.rested())["problem"]["reason"] == "community_deleted"
+    assert await move.world.directory.guild_ids() == [GUILD]
+
+
+@one_world
+async def test_the_console_reads_only_the_import_folder_and_checks_expire(move: Move) -> None:
+    console = await Console.open(move.house, "fay")
+    await console.refused(INVALID_FORM, "check_import", kind="dce", path="/srv/export")
+    move.id = (await console.call("check_import", kind="discord", token="first"))["id"]
+    await move.rested()
+    await console.refused(INVALID_FORM, "steer_import", id=move.id, step="start")
+    assert "first" not in str(
+        [await console.call(n) for n in ("list_imports", "read_operator_log")]
+    )
+    move.house.clock.seconds += 86_401
+    keeper = asyncio.create_task(runs.keep_importing(move.world))
+    while await move.world.directory.import_runs():
+        pass
+    keeper.cancel()
+    await console.refused(UNKNOWN_IMPORT, "show_import", id=move.id)
