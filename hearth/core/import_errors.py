@@ -5,6 +5,22 @@ from hearth.core.refused import Error
 UNKNOWN_IMPORT = Error(
     0, 404, "Unknown Import", "List the imports again. A check expires after a day."
 )
+UNKNOWN_IMPORT_FILE = Error(0, 404, "Unknown Export", "List the import folder again.")
+UNKNOWN_IMPORT_UPLOAD = Error(
+    0,
+    404,
+    "Unknown Upload",
+    "Begin the upload again. It was deleted, or another node of the cluster has become the owner.",
+)
+NO_ROOM_FOR_UPLOAD = Error(
+    990101,
+    400,
+    "The server's disk has too little space for this export",
+    "Free the `missing_bytes`, for example by deleting earlier exports. Then upload again.",
+)
+IMPORT_FILE_IN_USE = Error(
+    990102, 400, "An import still reads this export", "Let the import end, or finish it first."
+)
 IMPORT_STEP_IMPOSSIBLE = Error(
     0,
     400,

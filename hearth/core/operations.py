@@ -62,6 +62,12 @@ class Reply(Struct, gc=False):
     created: bool = False
 
 
+class RawBody(Struct):
+    """The base of request bodies that are bytes, sent as `application/octet-stream`."""
+
+    data: bytes = b""
+
+
 class File(Struct, gc=False, kw_only=True):
     """A reply that is a file: `path` on this machine, and the `name` for the download."""
 

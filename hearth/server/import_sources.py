@@ -7,22 +7,37 @@ from hearth.core.imports.state import SourceWish
 from hearth.core.ports.discord import source_by_bot
 from hearth.core.ports.imports import Source, SourceFailed
 from hearth.server.discord import open_discord
+from hearth.store.imports.import_folder import DiskImportFolder
 from hearth.world.world import World
 
 
 def offer_sources(config: Config, world: World) -> None:
     """Let the world's imports open their sources."""
     open_discord(config, world)
-    world.importing.open = partial(open_source, config, world)
+    world.importing.files = files = DiskImportFolder(
+        config.server.data,
+        wall=world.clock.wall,
+        reserve_bytes=config.storage.reserve_bytes,
+        shared=config.cluster.address is None,
+    )
+    world.importing.open = partial(open_source, config, world, files)
 
 
-async def open_source(config: Config, world: World, wish: SourceWish) -> Source:
+async def open_source(
+    config: Config, world: World, files: DiskImportFolder, wish: SourceWish
+) -> Source:
     """Return the source that `wish` describes. Raises `SourceFailed`."""
     if wish.kind == "discord":
         return await source_by_bot(world.discord(), wish)
 
     # Files of DiscordChatExporter and Slack
+    archive, kind = await files.open(wish.path)
+    if kind == "dce":
+        from hearth.store.imports.dce.source import DceSource
+
+        return DceSource(archive, wish.guild_id)
 
     # Exports of Hearth
 
+    archive.close()
     raise SourceFailed("source_unknown")

@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 
 from hearth.core.imports.state import SourceWish
+from hearth.core.ports.import_folder import ImportFolder
 from hearth.core.ports.imports import Source, SourceFailed
 
 
@@ -17,6 +18,8 @@ class Importing:
     def __init__(self) -> None:
         self.open: Callable[[SourceWish], Awaitable[Source]] = _no_source
         """Return a source, which the caller closes. Raises `SourceFailed`."""
+        self.files: ImportFolder | None = None
+        """The exports on this machine's disk."""
         self.tasks: dict[int, asyncio.Task[None]] = {}
         """The task of each busy import, by the import's ID."""
         self.turn = asyncio.Lock()

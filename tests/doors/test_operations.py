@@ -413,6 +413,10 @@ async def no_pack(house: House) -> dict[str, Any]:
     return {"pack_id": house.guild}
 
 
+async def an_import_upload(house: House) -> dict[str, Any]:
+    return {"upload": "0" * 32}
+
+
 async def a_console_call(house: House) -> dict[str, Any]:
     return {"name": "list_users"}
 
@@ -1064,6 +1068,7 @@ REST: dict[str, Row] = {
     "delete_webhook_by_token": Row(by_token(204), prepare=a_webhook),
     "create_webhook": Row(in_channel(200), P.MANAGE_WEBHOOKS, {"name": "made"}, a_webhook),
     "call_in_console": Row(people(990001), prepare=a_console_call),
+    "put_import_piece": Row(people(990001), prepare=an_import_upload),
     "create_console_proof": Row(people(990001)),
     "list_guild_stickers": Row(in_guild(200, 200)),
     "get_guild_sticker": Row(in_guild(200, 200), prepare=a_sticker),

@@ -24,6 +24,7 @@ BEYOND = {
     "update_scheduled_message": "and change them",
     "delete_scheduled_message": "or delete them before that time",
     "call_in_console": "operators run the server from the web client",
+    "put_import_piece": "and upload exports of any size",
     "create_console_proof": "and prove who they are before a change",
     "list_moderator_actions": "moderators see what was deleted, and what an account did",
     "undo_moderator_actions": "and take it back",

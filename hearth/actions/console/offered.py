@@ -89,6 +89,9 @@ OFFERED: dict[str, Offer] = {
     "preview_import_undo": READS,
     "check_import": changes("Check a source for an import"),
     "steer_import": changes(lambda body: f"{body.step.capitalize()} the import {body.id}"),
+    "list_import_files": READS,
+    "begin_import_upload": changes("Upload the export {name}"),
+    "delete_import_file": changes("Delete the export {name}"),
 }
 
 LEFT_OUT: dict[str, str] = {

@@ -113,6 +113,36 @@ REASONS: dict[str, str] = {
     "zip_encrypted": "The zip file has a password. Unpack it and upload the folder.",
     "zip_method_unknown": "The zip file uses a compression other than Deflate. Unpack it and"
     " upload the folder.",
+    "export_outside_folder": "This path leads out of the import folder. Name an export in it.",
+    "export_on_other_node": "This node does not have the export. Another node may have been the"
+    " owner when it was uploaded. Upload it again under the same name, then go on.",
+    "export_changed": "A file of the export has changed or vanished during the import. Put it"
+    " back, then resume the import.",
+    "export_has_no_channels": "The export has no channel that can be read.",
+    "export_is_direct_messages": "The export has only direct messages. Export the channels of a"
+    " community instead.",
+    "export_lacks_community": "The export has no community with this ID.",
+    "export_has_other_community": "The export also has this community. Import it from a folder of"
+    " its own, or name its ID.",
+    "direct_messages_left_out": "Direct conversations were left out. They belong to no community.",
+    "json_torn": "These files are cut short. Their complete messages come over. Export them again,"
+    " and import once more to add the rest.",
+    "json_items_damaged": "Entries in these files are damaged or too large, and were skipped.",
+    "json_encoding_guessed": "These files are not in UTF-8, and were read as Windows-1252. Some"
+    " letters may be wrong.",
+    "json_unknown": "These files do not have the form of the export, and were skipped.",
+    "dce_permissions_missing": "The export has no permissions, bans or silent members. Roles come"
+    " without permissions, and @everyone gets the defaults.",
+    "dce_threads_missing": "The export has no threads or forum posts. To get them, export with"
+    " --include-threads all.",
+    "dce_channel_missing": "The export has threads of these channels, but not their own messages.",
+    "dce_files_not_saved": "Attachments are missing, because the export has only links to them."
+    " Export again with --media before you start.",
+    "dce_emojis_not_saved": "Custom emojis are missing, because the export lacks their pictures."
+    " Export again with --media before you start.",
+    "dce_mentions_plain": "Mentions and emojis stay plain text, because their names are ambiguous."
+    " Export again with --markdown false before you start.",
+    "dce_messages_empty": "Messages were left out that are empty in the export, such as polls.",
     "file_not_plain": "Links, special files and paths that lead out of the export were skipped.",
     "file_unreadable": "Files of the export could not be read. Check their permissions.",
     "file_damaged": "Files in the zip file are damaged or cut short.",

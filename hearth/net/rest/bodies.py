@@ -14,7 +14,7 @@ from multidict import MultiDict
 from hearth.actions.messages.attachments import receive
 from hearth.core.errors import Refused, invalid_form
 from hearth.core.models.attachments import MOST_FILES, Upload
-from hearth.core.operations import Operation
+from hearth.core.operations import Operation, RawBody
 from hearth.core.ports.blobs import PIECE_BYTES
 from hearth.core.wire import decode, decode_query
 from hearth.net.rest.replies import JSON
@@ -55,6 +55,8 @@ async def read_body(
     raw = await _whole(request, most)
     if not raw:
         return decode(form, b"{}"), ()
+    if kind == "application/octet-stream" and issubclass(form, RawBody):
+        return form(raw), ()
     # Scripts for webhooks often send JSON with another type, such as the default of curl.
     if kind == JSON or (operation.scope.token_in_path and raw.lstrip().startswith(b"{")):
         return decode(form, raw), ()

@@ -7,7 +7,7 @@ where the next one starts. Files without indentation are read item by item, up t
 
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from functools import cache
 from typing import Any, Generic, TypeVar
 
@@ -44,7 +44,7 @@ class JsonList(Generic[T]):
         """Whether the list ends before its closing bracket. Known after the last page."""
         self.skipped = 0
         """The number of items that were damaged, too large or of another form."""
-        self._item = item
+        self._decode: Callable[[str | bytes], list[T]] = _decoder(item).decode
         self._pieces = iter(self.text)
         self._buffer, self._at = "", 0
         self._indent = ""
@@ -93,7 +93,7 @@ class JsonList(Generic[T]):
                 return []
         end += len(closing)
         try:
-            items = _decoder(self._item).decode(f"[{self._buffer[self._at : end]}]")
+            items = self._decode(f"[{self._buffer[self._at : end]}]")
         except (msgspec.DecodeError, RecursionError):
             return []
         self._at = end
@@ -107,7 +107,7 @@ class JsonList(Generic[T]):
             if self._peek() in ("]", ""):
                 break
             try:
-                items += _decoder(self._item).decode(_encoded([self._value()]))
+                items += self._decode(_encoded([self._value()]))
             except (msgspec.DecodeError, RecursionError):
                 self.skipped += 1
             except _Broken:
@@ -184,7 +184,7 @@ class JsonList(Generic[T]):
 
 
 @cache
-def _decoder(item: type[T]) -> msgspec.json.Decoder[list[T]]:
+def _decoder(item: Any) -> msgspec.json.Decoder[list[Any]]:
     return msgspec.json.Decoder(list[item], strict=False)
 
 

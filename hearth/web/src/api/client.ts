@@ -68,7 +68,7 @@ export async function request<T = unknown>(method: string, path: string, options
   if (path.startsWith("/auth/")) headers["X-Fingerprint"] = deviceId();
   if (options.reason) headers["X-Audit-Log-Reason"] = encodeURIComponent(options.reason);
   let body: BodyInit | undefined;
-  if (options.body instanceof FormData) body = options.body;
+  if (options.body instanceof FormData || options.body instanceof Blob) body = options.body;
   else if (options.body !== undefined) {
     headers["Content-Type"] = "application/json";
     body = JSON.stringify(options.body);
