@@ -1,7 +1,10 @@
 """`hearth admin guild`: guilds, which members know as communities."""
 
+from pathlib import Path
+
 import click
 
+from hearth.commands.exports import fetch_export
 from hearth.commands.operator import Operator, be_sure, by_operator, irrevocable, paged, size, some
 
 KINDS = {
@@ -110,6 +113,16 @@ def measure_guilds(operator: Operator, name: str | None) -> None:
             for g in value["guilds"]
         ),
     )
+
+
+@guild.command("export")
+@click.argument("name", metavar="GUILD")
+@click.argument("file", type=click.Path(path_type=Path))
+@by_operator
+def export_guild(operator: Operator, name: str, file: Path) -> None:
+    """Write a guild with its messages and files to a new zip file. The operator log records it."""
+    fetch_export(operator, "export_guild", {"guild": name}, file)
+    operator.show({"file": str(file)}, f"{file} contains {name}.")
 
 
 @guild.command("delete")

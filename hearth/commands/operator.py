@@ -27,6 +27,7 @@ _READS = frozenset(
         "read_messages",
         "read_operator_log",
         "export_user",
+        "export_guild",
         "rebuild_search",
         "create_backup",
         "list_alerts",

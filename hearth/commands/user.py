@@ -1,7 +1,5 @@
 """`hearth admin user`: accounts of people. Some commands accept bots too."""
 
-import os
-import shutil
 import sys
 from collections.abc import Iterator
 from pathlib import Path
@@ -9,6 +7,7 @@ from typing import Any
 
 import click
 
+from hearth.commands.exports import fetch_export
 from hearth.commands.operator import (
     Operator,
     be_sure,
@@ -153,19 +152,7 @@ def delete_user(operator: Operator, name: str, purge: bool, yes: bool) -> None:
 @by_operator
 def export_user(operator: Operator, name: str, file: Path) -> None:
     """Write all data of an account to a new zip file. The operator log records it."""
-    try:
-        descriptor = os.open(file, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
-    except OSError as error:
-        raise click.ClickException(f"{file} cannot be created: {error.strerror}.") from None
-    try:
-        with os.fdopen(descriptor, "wb") as copy:
-            made = Path(operator.call("export_user", {"user": name})["path"])
-            with made.open("rb") as source:
-                shutil.copyfileobj(source, copy)
-            made.unlink()
-    except BaseException:
-        file.unlink()
-        raise
+    fetch_export(operator, "export_user", {"user": name}, file)
     operator.show({"file": str(file)}, f"{file} contains the data of {name}.")
 
 

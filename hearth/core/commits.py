@@ -49,7 +49,7 @@ from hearth.core.models.commands import Command, CommandPermissions
 from hearth.core.models.desk import Arrival, FormerName, MemberFlag, ModeratorNote, Visit
 from hearth.core.models.devices import DeviceUse, StoredDevice
 from hearth.core.models.emojis import Emoji, EmojiImage
-from hearth.core.models.exports import Harvest
+from hearth.core.models.exports import GuildExport, Harvest
 from hearth.core.models.guilds import Guild, Snapshot
 from hearth.core.models.integrations import Integration
 from hearth.core.models.interactions import EphemeralMessage, Interaction
@@ -192,6 +192,7 @@ Noun = (
     | Interaction
     | EphemeralMessage
     | Harvest
+    | GuildExport
     | Asset
     | StoredFile
     | PendingUpload

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from hearth.actions.bots.ephemeral import trim_interactions
 from hearth.actions.community.event_clock import run_events
 from hearth.actions.guilds.bans import resume_sweeps
+from hearth.actions.imports.guild_exports import finish_guild_exports
 from hearth.actions.imports.runs import keep_importing
 from hearth.actions.messages.channel_settings import forget_all_settings
 from hearth.actions.messages.collection import collect_blobs, collect_files
@@ -151,6 +152,7 @@ async def _keep_exports(world: World) -> None:
     while True:
         try:
             await work(world)
+            await finish_guild_exports(world)
         except (Refused, OSError) as error:
             logger.warning("exports not tidied reason=%s", error)
         await asyncio.sleep(HOUR_S)

@@ -18,6 +18,7 @@ from hearth.core.models.attachments import (
     attachment_object,
     signed,
 )
+from hearth.core.models.exports import Progress
 from hearth.core.models.guilds import Guild
 from hearth.core.models.messages import Message
 from hearth.core.models.notifying import Decision
@@ -138,6 +139,8 @@ class World:
         """Finished data exports, if they are in a bucket."""
         self.exporting = asyncio.Lock()
         """Held while a data export is written or deleted."""
+        self.export_progress: dict[int, Progress] = {}
+        """The progress of the guild's export that is being written, by its ID."""
         self.keying = asyncio.Lock()
         """Held while the key for ID tokens is created."""
         self.spending = asyncio.Lock()

@@ -120,6 +120,7 @@ async def test_saving_a_record_again_replaces_it(world: SqlDirectory) -> None:
         replace(worlds.saved_message, told=False),
         replace(worlds.scheduled_message, tried_at_ms=None),
         replace(worlds.harvest, status=2, completed_at_ms=None),
+        replace(worlds.guild_export, status=2, size_bytes=None),
         replace(worlds.ban_sweep, newest=2),
         *CHANGED_DESKS,
         *CHANGED_AUTHORS,

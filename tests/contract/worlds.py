@@ -29,7 +29,7 @@ from hearth.core.models.commands import (
 )
 from hearth.core.models.devices import DeviceUse, StoredDevice
 from hearth.core.models.emojis import Emoji, EmojiImage
-from hearth.core.models.exports import Harvest
+from hearth.core.models.exports import GuildExport, Harvest
 from hearth.core.models.forums import Tag
 from hearth.core.models.guilds import Guild
 from hearth.core.models.integrations import Integration
@@ -420,6 +420,15 @@ invite = Invite(
     streamer_id=ANN,
     targeted=True,
 )
+guild_export = GuildExport(
+    guild_id=GUILD,
+    id=998,
+    created_at_ms=1_760_000_000_008,
+    status=3,
+    messages=2,
+    files=1,
+    size_bytes=1 << 33,
+)
 harvest = Harvest(
     user_id=ANN,
     id=999,
@@ -531,6 +540,7 @@ WORLD: list[Struct] = [
     device_use,
     device,
     harvest,
+    guild_export,
     ban_sweep,
     *DESKS,
     *AUTHORS,
@@ -664,6 +674,7 @@ async def everything(directory: Directory) -> list[Struct]:
     found += [await directory.interaction(981), await directory.ephemeral_message(982)]
     found += await directory.scheduled_messages(ANN)
     found += await stored_events(directory)
+    found += await directory.guild_exports()
     found += [*await directory.harvests(), *await directory.ban_sweeps()]
     if last := await directory.decisions(ANN):
         found.append(Decisions(user_id=ANN, data=msgspec.msgpack.encode(last)))

@@ -162,6 +162,7 @@ def signed_in(status: int) -> dict[str, int]:
     return dict.fromkeys(ROLES, status) | {"anonymous": 401}
 
 
+OWNER = in_guild(50013) | {"bot": 20001}
 BOTS = dict.fromkeys(ROLES, 20002) | {"anonymous": 401, "bot": 200}
 PEOPLE = dict.fromkeys(ROLES, 204) | {"anonymous": 401, "bot": 20001}
 
@@ -336,6 +337,10 @@ async def somebody(house: House) -> dict[str, Any]:
 
 async def a_harvest(house: House) -> dict[str, Any]:
     return {"harvest_id": 1}
+
+
+async def a_ticket(house: House) -> dict[str, Any]:
+    return {"ticket": "forged"}
 
 
 async def a_kind(house: House) -> dict[str, Any]:
@@ -856,6 +861,9 @@ REST: dict[str, Row] = {
     "update_guild": Row(in_guild(200), P.MANAGE_GUILD, {"description": "x"}),
     "create_my_guild": Row(signed_in(201), body={"name": "Made"}),
     "delete_guild": Row(in_guild(50013) | {"owner": 204}, prepare=a_guild_of_all),
+    "create_guild_export": Row(OWNER | {"owner": 50035}, body={"password": "not this"}),
+    "get_guild_export": Row(OWNER | {"owner": 204}),
+    "download_guild_export": Row(dict.fromkeys(ROLES, 404), prepare=a_ticket),
     "delete_guild_by_post": Row(in_guild(50013) | {"owner": 204}, prepare=a_guild_of_all),
     "leave_guild": Row(in_guild(204, 204) | {"owner": 50055}, prepare=a_guild_of_all),
     "get_my_guild_member": Row(in_guild(200, 200)),
@@ -1100,6 +1108,7 @@ SOCKET: dict[str, dict[str, Any]] = {
     "create_guild": {"name": "Run", "owner": "victim"},
     "create_bot": {"username": "madebot", "owner": "victim"},
     "find_guild": {"guild": "House"},
+    "export_guild": {"guild": "Run"},
     "join_guild": {"user": "stranger"},
     "join_bot": {"user": "madebot", "permissions": 8},
     "check_storage": {},
@@ -1177,6 +1186,7 @@ INTERNAL = {
     "is_connected",
     "sweep_banned",
     "mark_cases_seen",
+    "audit_guild_export",
     "erase_actions",
     "erase_deletions",
     "finish_restoring",

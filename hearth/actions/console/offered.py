@@ -100,6 +100,7 @@ LEFT_OUT: dict[str, str] = {
     "create_user": "prints a token; `create_person` gives a link instead",
     "create_bot": "prints a token; `create_bot_for` leaves that to the bot's owner",
     "create_claim_link": "creates an operator without a name; the console adds operators by name",
+    "export_guild": "writes to the disk of the server; owners export in the community's settings",
     "export_user": "writes the private messages of a person to a file",
     "read_messages": "reads private channels too; `read_guild_messages` does not",
     "show_message": "reads private channels too; `read_guild_messages` does not",

@@ -32,7 +32,7 @@ from hearth.core.imports.structure import LOTTIE
 from hearth.core.media import content_of
 from hearth.core.models.assets import Asset
 from hearth.core.models.attachments import MOST_FILES, Attachment, Upload
-from hearth.core.models.channels import Channel, ChannelType
+from hearth.core.models.channels import TEXT_CHANNELS, Channel, ChannelType
 from hearth.core.models.embeds import ATTACHMENT
 from hearth.core.models.forwards import Forward
 from hearth.core.models.guilds import Snapshot
@@ -116,6 +116,8 @@ def _usable(
     for each in page:
         if valid_id(each.id) is None:
             losses.add("id_invalid", channel.name)
+        elif channel.type not in TEXT_CHANNELS:
+            losses.add("message_invalid", channel.name)
         elif each.id in told:
             losses.add("id_repeated", channel.name)
         elif not is_known(each):
@@ -167,7 +169,7 @@ class _Copier:
 
     async def parts(self, told: ForeignMessage, forward: Forward | None) -> Parts:
         """Return the parts of a message, after their files are stored."""
-        files = await self._files(told, own_ids=forward is None)
+        files = await self._files(told)
         parts = Parts(await self._via(told) if by_webhook(told) else None, forward, files)
         if len(told.content) > LONGEST:
             self._losses.add("message_cut", self._channel.name)
@@ -187,7 +189,7 @@ class _Copier:
 
     # Files
 
-    async def _files(self, told: ForeignMessage, *, own_ids: bool) -> dict[str, Attachment]:
+    async def _files(self, told: ForeignMessage) -> dict[str, Attachment]:
         """Return the attachments and the pictures of a message, by their addresses."""
         pictures = pictures_in([*told.embeds, *told.components])
         shown = {url for url, _ in pictures}
@@ -199,7 +201,7 @@ class _Copier:
             if listed > MOST_FILES or place >= MOST_FILES + MOST_SHOWN:
                 self._losses.add("too_many_files", each.filename)
             elif upload := await self._upload(each):
-                made = await self._attachment(told, each.id if own_ids else 0, upload)
+                made = await self._attachment(told, each.id, upload)
                 made = self._described(made, each)
                 files |= dict.fromkeys([f"file {place}", *names], made)
         for url, source_url in [each for each in pictures if each[1]][:MOST_SHOWN]:

@@ -26,6 +26,7 @@ from hearth.core.models.exports import (
     FAILED,
     KEEP_MS,
     QUEUED,
+    GuildExport,
     Harvest,
     HarvestObject,
     harvest_object,
@@ -139,23 +140,27 @@ async def tidy_exports(world: World) -> None:
 async def _tidy(world: World, grace_ms: int) -> None:
     """Delete expired exports, and files older than `grace_ms` that belong to no export."""
     now = world.wall_ms()
-    known = await world.directory.harvests()
+    known = [*await world.directory.harvests(), *await world.directory.guild_exports()]
     old = [each for each in known if each.created_at_ms <= now - KEEP_MS]
     if old:
         await world.write([], old)
     kept = {each.id for each in known if each not in old and each.status == COMPLETED}
     with suppress(StorageAway):  # The bucket itself logs that it is away.
         await sweep(world, lambda id: id not in kept and created_ms(id) <= now - grace_ms)
-        for harvest in known:
-            if harvest.id in kept and not await store(world, harvest.id):
-                await _give_up(world, harvest)
+        for each in known:
+            if each.id in kept and not await store(world, each.id):
+                await _give_up(world, each)
 
 
-async def _give_up(world: World, harvest: Harvest) -> None:
+async def _give_up(world: World, export: Harvest | GuildExport) -> None:
     """Let a person repeat an export whose file is lost, as after a restore or a move."""
-    if await world.directory.harvest(harvest.user_id) == harvest:
-        with suppress(Conflict):  # The person was deleted meanwhile.
-            await world.write([replace(harvest, status=FAILED)])
+    if isinstance(export, Harvest):
+        last = await world.directory.harvest(export.user_id)
+    else:
+        last = await world.directory.guild_export(export.guild_id)
+    if last == export:
+        with suppress(Conflict):  # The person or the guild was deleted meanwhile.
+            await world.write([replace(export, status=FAILED)])
 
 
 async def _make(world: World, harvest: Harvest) -> None:

@@ -148,6 +148,12 @@ REASONS: dict[str, str] = {
     "file_damaged": "Files in the zip file are damaged or cut short.",
     "file_not_in_export": "Files that messages refer to are missing from the export.",
     # Exports of Hearth
+    "export_too_new": "A later version of Hearth wrote this export. Update this server first.",
+    "export_without_community": "The export lacks a readable manifest or community. Export again.",
+    "export_part_missing": "The export lacks the messages of these channels.",
+    "export_line_unreadable": "Lines of the export were left out, because they are damaged.",
+    "export_out_of_order": "Messages were left out, because they are repeated or out of order.",
+    "export_settings": "Automod rules, events and pages for newcomers must be set up again.",
 }
 
 

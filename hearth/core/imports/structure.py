@@ -78,6 +78,7 @@ def founded(foreign: ForeignGuild, owner_id: int, losses: Losses) -> tuple[Guild
         owner_id=owner_id,
         name=losses.name(foreign.name, 100, "Community", least=2),
         description=losses.text(foreign.description, 300, foreign.name),
+        features=("IMPORTED",),
         afk_timeout=_choice(foreign.afk_timeout, AfkTimeout, 300),
         system_channel_flags=foreign.system_channel_flags & 0xFFFF,
         verification_level=_choice(foreign.verification_level, Level, 0),

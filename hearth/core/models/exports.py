@@ -1,6 +1,8 @@
-"""Exports of a person's own data (discord-userdoccers, "Harvest")."""
+"""Exports of a person's own data (discord-userdoccers, "Harvest"), and of whole guilds."""
 
-from msgspec import Struct
+from typing import Annotated, Literal
+
+from msgspec import Meta, Struct
 
 from hearth.core.wire import timestamp
 
@@ -60,4 +62,73 @@ def harvest_object(harvest: Harvest) -> HarvestObject:
         completed_at=None if done is None else timestamp(done),
         expires_at=timestamp(harvest.created_at_ms + KEEP_MS),
         download_url=f"/api/v10/users/@me/harvest/{harvest.id}/download" if there else None,
+    )
+
+
+# Exports of guilds
+
+
+class GuildExport(Struct, frozen=True, gc=False, kw_only=True):
+    """The last export that the owner of a guild requested. `id` is the name of its file."""
+
+    guild_id: int
+    id: int
+    created_at_ms: int
+    status: int = QUEUED
+    messages: int = 0
+    files: int = 0
+    size_bytes: int | None = None
+
+
+class Progress(Struct, gc=False):
+    """The messages and files that a running export has written, and their totals once known."""
+
+    messages: int = 0
+    all_messages: int = 0
+    files: int = 0
+    all_files: int = 0
+
+    @property
+    def share(self) -> float:
+        """Return a number from 0 to 1. Messages are the first half, and files the second."""
+        if self.all_files:
+            return 0.5 + 0.5 * self.files / self.all_files
+        return 0.5 * min(self.messages / max(self.all_messages, 1), 1)
+
+
+class GuildExportCreate(Struct, kw_only=True):
+    """Body of create_guild_export: the caller's password, or a proof in its place."""
+
+    password: Annotated[str, Meta(max_length=1024)] | None = None
+
+
+class GuildExportObject(Struct, gc=False, kw_only=True):
+    """An export of a guild. `download_url` is a signed path that expires soon."""
+
+    id: str
+    status: Literal["running", "failed", "completed"]
+    created_at: str
+    expires_at: str
+    messages: int
+    files: int
+    progress: float
+    size_bytes: int | None
+    download_url: str | None
+
+
+def guild_export_object(
+    export: GuildExport, progress: Progress, url: str | None
+) -> GuildExportObject:
+    """Return an export as the owner of its guild sees it."""
+    done = export.status == COMPLETED
+    return GuildExportObject(
+        id=str(export.id),
+        status="completed" if done else "failed" if export.status == FAILED else "running",
+        created_at=timestamp(export.created_at_ms),
+        expires_at=timestamp(export.created_at_ms + KEEP_MS),
+        messages=export.messages if done else progress.messages,
+        files=export.files if done else progress.files,
+        progress=1.0 if done else round(progress.share, 3),
+        size_bytes=export.size_bytes,
+        download_url=url,
     )

@@ -6,6 +6,7 @@ from typing import Protocol
 from hearth.core.models.audit import AuditEntry
 from hearth.core.models.bans import Ban, BanSweep
 from hearth.core.models.emojis import Emoji, EmojiImage
+from hearth.core.models.exports import GuildExport
 from hearth.core.models.guilds import Snapshot
 from hearth.core.models.invites import Invite
 from hearth.core.models.members import Member
@@ -104,6 +105,14 @@ class Guilds(Protocol):
         `target_id` select the entries of one actor, one action and one target. With
         `moderated_ids`, entries about private threads count only in these channels.
         """
+        ...
+
+    async def guild_export(self, guild_id: int) -> GuildExport | None:
+        """Return the last export that the owner of a guild requested."""
+        ...
+
+    async def guild_exports(self) -> list[GuildExport]:
+        """Return the last export of every guild, the oldest first."""
         ...
 
     async def ids_outside(self, guild_id: int, ids: Iterable[int]) -> set[int]:

@@ -13,7 +13,7 @@ from hearth.net.workers.wire import Gone
 
 SERVICE = "admin"
 
-ON_DISK = frozenset({"create_backup", "export_user"})
+ON_DISK = frozenset({"create_backup", "export_guild", "export_user"})
 """Operations that write files to the disk of the owner."""
 
 PATIENCE_S, RETRY_S = 15.0, 0.1

@@ -89,7 +89,9 @@ class Files:
         if found is not None:
             find = self._world.directory.asset
             # A webhook has many pictures, each with its hash in the path.
-            asset = await find(found[1]) or await find(f"{found[1]}/{found[2]}")
+            asset = await find(found[1])
+            if asset is None or (asset.hash or "") != found[2]:
+                asset = await find(f"{found[1]}/{found[2]}")
             # Emojis and stickers have no hash, in the database and in the path.
             if asset is not None and (asset.hash or "") == found[2]:
                 return await self._picture(request, asset, _TYPES[found[3]])

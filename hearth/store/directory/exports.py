@@ -1,10 +1,11 @@
-"""Exports of people's data in SQL."""
+"""Exports of people's data and of guilds in SQL."""
 
-from hearth.core.models.exports import Harvest
+from hearth.core.models.exports import GuildExport, Harvest
 from hearth.store.directory.queries import Queries
 from hearth.store.directory.tables import Table
 
 HARVESTS = Table(Harvest, "harvests", ["user_id"], ids=["id"])
+GUILD_EXPORTS = Table(GuildExport, "guild_exports", ["guild_id"], ids=["id"])
 
 
 class ExportQueries(Queries):
@@ -15,3 +16,9 @@ class ExportQueries(Queries):
 
     async def harvests(self) -> list[Harvest]:
         return await self._many(HARVESTS, "ORDER BY id")
+
+    async def guild_export(self, guild_id: int) -> GuildExport | None:
+        return await self._one(GUILD_EXPORTS, "guild_id = ?", guild_id)
+
+    async def guild_exports(self) -> list[GuildExport]:
+        return await self._many(GUILD_EXPORTS, "ORDER BY id")

@@ -26,7 +26,7 @@ from hearth.store.directory.commands import COMMAND_PERMISSIONS, COMMANDS
 from hearth.store.directory.desk import DESK_TABLES
 from hearth.store.directory.devices import DEVICE_USES, DEVICES
 from hearth.store.directory.emojis import EMOJI_IMAGES, EMOJIS
-from hearth.store.directory.exports import HARVESTS
+from hearth.store.directory.exports import GUILD_EXPORTS, HARVESTS
 from hearth.store.directory.guilds import GUILDS
 from hearth.store.directory.imports import IMPORT_TABLES
 from hearth.store.directory.interactions import EPHEMERAL_MESSAGES, INTERACTIONS
@@ -139,6 +139,7 @@ TABLES: tuple[Table[Any], ...] = (
     INTERACTIONS,
     EPHEMERAL_MESSAGES,
     HARVESTS,
+    GUILD_EXPORTS,
     ASSETS,
     ATTACHMENTS,
     UPLOADS,

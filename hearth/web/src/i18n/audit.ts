@@ -79,6 +79,7 @@ export const audit = texts("audit", {
     rules: "{by} changed the rules for newcomers",
     welcome: "{by} changed the welcome screen",
     community: "{by} changed the community",
+    exported: "{by} exported the community",
     channelCreated: "{by} created {channel}",
     channelChanged: "{by} changed {channel}",
     channelDeleted: "{by} deleted {channel}",

@@ -119,6 +119,7 @@ export const messages = texts("messages", {
     icon: "{name} changed the group's picture.",
     pinned: "{name} pinned a message.",
     joined: "{name} joined.",
+    boosted: "{name} boosted the community.",
     follows: "{name} made this channel follow {text}.",
     pollEnded: "The poll “{text}” by {name} has ended.",
     stageStart: "{name} started the stage “{text}”.",

@@ -21,7 +21,7 @@ export const ACTIONS: [value: string, text: string][] = ORDER.map((type) => [Str
 const NOTHING = new Set<string>([text.no, text.noColour, text.off, text.unlimited]);
 /** Whole settings for newcomers, and changes that the sentence says already. */
 const WHOLE = /^(member_verification|welcome_(screen|message)|prompts|default_channel_ids|new_member_actions|resource_channels|target_user_ids|in_raid_queue|application_status)$/;
-const SILENT = new Set(["type", "uses", "inviter_id", "flags", "code", "id", "format_type", "entity_type", "privacy_level", "token_replaced", "application_id", "flagged", "note_id", "restored", "event_type", "trigger_type", "report", "appeal"]);
+const SILENT = new Set(["type", "uses", "inviter_id", "flags", "code", "id", "format_type", "entity_type", "privacy_level", "token_replaced", "application_id", "flagged", "note_id", "restored", "event_type", "trigger_type", "report", "appeal", "export"]);
 
 function value(entry: AuditEntry, key: string, pick: "old_value" | "new_value"): unknown {
   return entry.changes?.find((one) => one.key === key)?.[pick];
@@ -66,6 +66,7 @@ export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(entry
     case 191:
       return deeds.guide({ by });
     case 1:
+      if (value(entry, "export", "new_value")) return deeds.exported({ by });
       if (value(entry, "member_verification", "new_value")) return deeds.rules({ by });
       if (value(entry, "welcome_screen", "new_value")) return deeds.welcome({ by });
       return deeds.community({ by });

@@ -54,6 +54,8 @@ export function systemText(message: Message, name: string, channel: Channel | un
       return words.pinned({ name });
     case 7:
       return words.joined({ name });
+    case 8:
+      return words.boosted({ name });
     case 18:
     case 21:
       return threadLinks.started({ name });
