@@ -37,7 +37,10 @@ async def open_source(
 
         return DceSource(archive, wish.guild_id)
 
-    # Exports of Hearth
+    if kind == "hearth":
+        from hearth.store.imports.hearth_export import HearthExport
+
+        return HearthExport(archive)
 
     archive.close()
     raise SourceFailed("source_unknown")
