@@ -59,7 +59,6 @@ def _serve(config: Config, up: Future[Callable[[], object]]) -> None:
     """Answer calls until the function in `up` is called. `up` gets a failure to open instead."""
     import asyncio
 
-    from hearth.actions.imports.runs import halt_all
     from hearth.actions.messages.consumers import search, unread
     from hearth.net.admin import AdminDoor, answer
     from hearth.net.gateway import saved
@@ -81,7 +80,6 @@ def _serve(config: Config, up: Future[Callable[[], object]]) -> None:
             up.set_result(partial(asyncio.get_running_loop().call_soon_threadsafe, stop.set))
             await stop.wait()
             await door.close()
-            await halt_all(world)
             for consumer in consumers:
                 consumer.cancel()
             await asyncio.wait(consumers)

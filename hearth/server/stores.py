@@ -6,6 +6,7 @@ from collections.abc import AsyncGenerator, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
 from typing import TYPE_CHECKING
 
+from hearth.actions.imports.runs import halt_all
 from hearth.actions.people.sessions import write_uses
 from hearth.config import Config
 from hearth.core.ids import IdMaker
@@ -134,6 +135,7 @@ async def opened(
         stack.push_async_callback(world.read_marks.flush)
         stack.push_async_callback(world.interactions.flush)
         stack.push_async_callback(write_uses, world)
+        stack.push_async_callback(halt_all, world)
         yield world
 
 

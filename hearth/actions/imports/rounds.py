@@ -46,6 +46,7 @@ async def _round(course: Course, source: Source, pace: Pace) -> None:
 
     async def lane() -> None:
         for place in waiting:
+            await asyncio.sleep(0)  # Thousands of threads without news need no other wait.
             await ChannelCopy(structure, pace, place).bring(cursors.get(place.id, 0))
 
     lanes = [asyncio.create_task(lane()) for _ in range(LANES if course.run.token else 1)]

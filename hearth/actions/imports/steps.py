@@ -131,7 +131,7 @@ async def _after(world: World, run: Import, body: ImportStep) -> list[Import]:
         return [replace(run, state=State.PAUSED.value)]
     if body.step == "undo":
         return [replace(each, state=State.UNDOING.value, token=None) for each in (run, *others)]
-    if body.step == "finish" and run.state in _UNFINISHED:
+    if body.step == "finish" and run.state in _UNFINISHED and not run.follow:
         return [_ended(run)]
     if any(each.state in _WRITING for each in others):
         raise Refused(IMPORT_RUNNING)

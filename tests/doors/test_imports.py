@@ -1,0 +1,182 @@
+"""Imports on a real server: the commands, kills at random moments, and every kind of storage."""
+
+import asyncio
+import json
+import random
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from tests import cassandra, postgres
+from tests.command import hearth
+from tests.dce_export import GUILD_ID, write_export
+from tests.discord_sample import sample
+from tests.discord_stand_in import stand_in
+from tests.harness import PAUSE_S, Server
+from tests.nodes import cluster, linked, owner
+from tests.s3_server import S3Server
+
+
+def admin(data: Path, *words: Any, stdin: str = "", code: int = 0) -> Any:
+    """Run `hearth admin import WORDS`, and return its JSON."""
+    ran = hearth("admin", "--data", data, "--json", "import", *words, stdin=stdin)
+    assert ran.returncode == code, ran.stderr
+    return json.loads(ran.stdout)
+
+
+def reached(server: Server, import_id: str, state: str, messages: int | None = None) -> Any:
+    """Return an import once it has a state, or has brought a number of messages."""
+    while True:
+        run = server.operate("show_import", {"id": import_id})
+        if run["state"] == state or (messages is not None and run["done"]["messages"] >= messages):
+            return run
+        assert run["problem"] is None
+        time.sleep(PAUSE_S)
+
+
+def started(server: Server, export: Path) -> str:
+    """Start an import for ann, and return its ID."""
+    import_id = server.operate("check_import", {"kind": "dce", "path": str(export)})["id"]
+    reached(server, import_id, "checked")
+    server.operate("steer_import", {"id": import_id, "step": "start", "owner": "ann"})
+    return import_id
+
+
+def assert_whole(server: Server, import_id: str, messages: int) -> None:
+    """Check that each message came over once, and that search and the report know all."""
+    run = reached(server, import_id, "done")
+    stats = server.operate("show_stats")
+    assert stats["messages"] == run["done"]["messages"] == messages
+    assert stats["totals"]["files"] == run["done"]["files"] > 0
+    while server.operate("show_stats")["search"]["documents"] < messages:
+        time.sleep(PAUSE_S)
+    assert server.operate("check_storage")["faults"] == []
+
+
+def test_the_commands_import_and_undo_without_a_server(tmp_path: Path) -> None:
+    data, export = tmp_path / "data", tmp_path / "export"
+    write_export(export, 60, channels=2, people=5)
+    assert hearth("admin", "--data", data, "user", "create", "ann").returncode == 0
+    checked = hearth("admin", "--data", data, "import", "check", export).stdout
+    assert "60 messages" in checked
+    assert "--open-channels" in checked
+    import_id = checked.split()[1]
+    done = admin(data, "start", import_id, "--owner", "ann", "--open-channels")
+    assert (done["state"], done["done"]["messages"]) == ("done", 60)
+    assert admin(data, "undo", import_id)["state"] == "undone"
+
+
+@pytest.fixture
+def storage(request: pytest.FixtureRequest) -> Iterator[dict[str, str]]:
+    """Return the settings of a kind of server."""
+    with ExitStack() as stack:
+        if request.param == "postgres":
+            database = postgres.Server()
+            stack.callback(database.delete)
+            yield {"HEARTH_STORAGE_METADATA": database.create()}
+        elif request.param == "cassandra":
+            yield {"HEARTH_STORAGE_MESSAGES": cassandra.emptied()}
+        else:
+            yield {"HEARTH_SERVER_WORKERS": "2"} if request.param == "workers" else {}
+
+
+@pytest.mark.parametrize(
+    ("storage", "messages", "kills"),
+    [
+        ("local", 1_500, 1),
+        pytest.param("local", 30_000, 20, marks=pytest.mark.soak),
+        pytest.param("postgres", 8_000, 4, marks=pytest.mark.soak),
+        pytest.param("cassandra", 8_000, 4, marks=pytest.mark.soak),
+    ],
+    indirect=["storage"],
+)
+def test_a_killed_import_goes_on_by_itself(
+    tmp_path: Path, storage: dict[str, str], messages: int, kills: int
+) -> None:
+    rng = random.Random(19)
+    write_export(tmp_path / "export", messages, channels=5, people=30, file_every=500)
+    server = Server(tmp_path / "data", **storage).start()
+    try:
+        server.person("ann")
+        import_id = started(server, tmp_path / "export")
+        # The first point is before any message, while the community is being created.
+        points = [rng.randrange(1, messages // 2 if kills == 1 else messages) for _ in range(kills)]
+        for point in sorted(points if kills == 1 else [0, *points]):
+            reached(server, import_id, "done", point)
+            time.sleep(rng.random() * 0.05)  # The moment between two notes of the progress.
+            server.kill()
+            server.start()
+        assert_whole(server, import_id, messages)
+        if kills > 1:
+            server.operate("steer_import", {"id": import_id, "step": "undo"})
+            server.kill()
+            reached(server.start(), import_id, "undone")
+            assert server.operate("show_stats")["messages"] == 0
+            assert_whole(server, started(server, tmp_path / "export"), messages)
+    finally:
+        server.kill()
+    assert "Traceback" not in server.log.read_text()
+
+
+@pytest.mark.soak
+async def test_a_bot_follows_until_the_finish_and_every_worker_shows_it(tmp_path: Path) -> None:
+    async with stand_in(sample(messages=300)) as discord:
+        server = Server(tmp_path / "data", HEARTH_SERVER_WORKERS="2", **discord.settings())
+        ann = server.start().person("ann")
+
+        async def run(*words: Any, **more: Any) -> Any:
+            return await asyncio.to_thread(admin, server.data, *words, **more)
+
+        try:
+            await ann.connect()
+            id = (await run("check", "--bot", stdin=f"{discord.token}\n"))["id"]
+            assert (await run("start", id, "--owner", "ann", "--follow"))["state"] == "following"
+            assert (await ann.event("GUILD_CREATE"))["id"] == str(discord.guild_id)
+            last, first_token = discord.say("general", "the last word"), discord.token
+            token = discord.revoke()
+            assert (await run("finish", id, code=1))["problem"]["reason"] == "token_refused"
+            assert (await run("resume", id, "--new-token", stdin=token))["state"] == "done"
+            for _ in range(8):  # New connections reach both workers.
+                await ann.close()
+                channels = (await ann.get(f"/guilds/{discord.guild_id}/channels")).body
+                assert str(last) in {each.get("last_message_id") for each in channels}
+        finally:
+            await ann.close()
+            await asyncio.to_thread(server.stop)
+    log = server.log.read_text()
+    assert not any(each in log for each in (first_token, token, "Traceback"))
+
+
+@pytest.mark.soak
+async def test_the_next_owner_of_a_cluster_goes_on(tmp_path: Path, s3: S3Server) -> None:
+    counts = write_export(tmp_path / "export", 20_000, channels=5, people=30, file_every=500)
+    nodes = (await cluster(tmp_path, s3))[:3]
+    try:
+        for node in nodes:
+            await asyncio.to_thread(node.start)
+        await linked(nodes)
+        first = await owner(nodes)
+        ann = first.person("ann")
+        import_id = started(first, tmp_path / "export")
+        assert reached(first, import_id, "done", 2_000)["state"] == "running"
+        first.kill()
+        rest = [each for each in nodes if each is not first]
+        second = await owner(rest)
+        await linked(rest)
+        (ann.server,) = (each for each in rest if each is not second)
+        await ann.connect()
+        await asyncio.to_thread(assert_whole, second, import_id, 20_000)
+        await ann.close()
+        gateway = await ann.connect()
+        (guild,) = gateway.dispatches[0][2]["guilds"]
+        heads = {int(each["id"]) for each in guild["channels"] if each.get("last_message_id")}
+        assert (int(guild["id"]), heads) == (GUILD_ID, set(counts))
+        await ann.close()
+    finally:
+        for node in nodes:
+            if node.process is not None:
+                node.kill()
