@@ -51,6 +51,7 @@ class OldCommunity:
         self.files: dict[str, bytes] = {}
         self.token, self._given = "first", ""
         self.open_count = 0
+        self.away = False
         self.pages_left: int | None = None
         """After this many pages, the source sets `held` and waits for `released`."""
         self.held, self.released = asyncio.Event(), asyncio.Event()
@@ -80,6 +81,8 @@ class OldCommunity:
 
     async def guild(self) -> ForeignGuild:
         self._authorize()
+        if self.away:
+            raise SourceFailed("source_unreachable")
         return self.community
 
     async def threads(self) -> AsyncIterator[list[ForeignChannel]]:

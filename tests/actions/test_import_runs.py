@@ -245,6 +245,10 @@ async def test_following_fetches_new_messages_until_the_finish(move: Move) -> No
     await move.step("start", owner="dan", follow=True)
     while (await move.shown())["state"] != "following":
         pass
+    old.away = True
+    while (await move.shown())["problem"] is None:
+        pass
+    old.away = False
     old.say(NEWS, [40])
     while not await move.ids(NEWS):  # noqa: ASYNC110
         await asyncio.sleep(0)
@@ -257,9 +261,6 @@ async def test_following_fetches_new_messages_until_the_finish(move: Move) -> No
     move.id = following
     await move.step("pause")
     old.say(TALK, [41])
-    await move.step("resume")
-    while (await move.shown())["state"] != "following":
-        pass
     await move.step("finish")
     done = await move.rested()
     assert (done["state"], done["done"]["messages"]) == ("done", 37)

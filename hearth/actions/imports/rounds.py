@@ -1,36 +1,39 @@
 """The work of a running import. One round brings everything that is new at the source."""
 
 import asyncio
-from typing import Any
 
 from hearth.actions.imports.course import Course, closing
 from hearth.actions.imports.message_rounds import ChannelCopy
 from hearth.actions.imports.pace import Pace
-from hearth.actions.imports.structure_rounds import Structure
+from hearth.actions.imports.structure_rounds import Place, Structure
 from hearth.core.imports.state import Counts, State
-from hearth.core.ports.imports import Source
+from hearth.core.ports.imports import Source, SourceFailed
 
 LANES = 4
 """Channels that are read at the same time with a bot. Each channel has its own rate limit."""
 
+PASSING = frozenset({"source_unreachable", "source_strange", "rate_limited", "pages_missing"})
+"""Failures after which an import that follows its source tries again by itself."""
+
 
 async def bring(course: Course) -> None:
     """Do one round, or rounds without end while the import follows. Raises `SourceFailed`."""
-    world = course.world
-    pace = Pace(world)
+    pace = Pace(course.world)
     async with closing(await course.open_source()) as source:
         while True:
-            began_ms = world.wall_ms()
-            await _round(course, source, pace)
-            ended: dict[str, Any] = {"phase": "", "channel": "", "fetched_at_ms": began_ms}
+            try:
+                await _round(course, source, pace)
+            except SourceFailed as failure:
+                if course.run.state != State.FOLLOWING or failure.reason not in PASSING:
+                    raise
+                await course.save(phase="", reason=failure.reason)
             if not course.run.follow:
-                await course.save(state=State.DONE.value, token=None, **ended)
                 return
-            await course.save(state=State.FOLLOWING.value, **ended)
-            await asyncio.sleep(world.importing.follow_s)
+            await asyncio.sleep(course.world.importing.follow_s)
 
 
 async def _round(course: Course, source: Source, pace: Pace) -> None:
+    began_ms = course.world.wall_ms()
     pace.require_room()
     await course.save(phase="structure")
     structure = await Structure.found(course, source)
@@ -42,6 +45,22 @@ async def _round(course: Course, source: Source, pace: Pace) -> None:
     await course.save(phase="threads")
     places += await structure.bring_threads()
     await course.save(phase="messages", repeated=structure.repeated_losses())
+    await _bring_messages(structure, pace, places)
+    await pace.settled()
+    follows = course.run.follow
+    await course.save(
+        repeated=structure.repeated_losses(),
+        state=(State.FOLLOWING if follows else State.DONE).value,
+        token=course.run.token if follows else None,
+        phase="",
+        channel="",
+        reason="",
+        fetched_at_ms=began_ms,
+    )
+
+
+async def _bring_messages(structure: Structure, pace: Pace, places: list[Place]) -> None:
+    course = structure.course
     cursors, waiting = await _cursors(course), iter(places)
 
     async def lane() -> None:
@@ -59,8 +78,6 @@ async def _round(course: Course, source: Source, pace: Pace) -> None:
     for outcome in outcomes:
         if isinstance(outcome, Exception):
             raise outcome
-    await course.save(repeated=structure.repeated_losses())
-    await pace.settled()
 
 
 async def _cursors(course: Course) -> dict[int, int]:

@@ -102,7 +102,7 @@ class ImportObject(Struct, kw_only=True):
     losses: list[ReasonObject]
     """The report: everything that was left out so far."""
     problem: ReasonObject | None
-    """The cause of the states failed and stopped."""
+    """The cause of the states failed and stopped, or why the last fetch of following failed."""
     created_at: str
     started_at: str | None
     fetched_at: str | None
