@@ -219,7 +219,9 @@ async def test_a_revoked_token_stops_the_import_until_a_new_one_comes(move: Move
     assert stopped["done"]["messages"] == 10
     (stored,) = await move.world.directory.import_runs()
     assert b"first" not in (stored.token or b"first")
+    assert [each.key for each in move.world.alerts.active()] == ["import"]
     await move.step("resume", token="second")
+    assert move.world.alerts.active() == []
     done = await move.rested()
     assert (done["state"], done["problem"], done["done"]["messages"]) == ("done", None, 35)
 
@@ -318,7 +320,7 @@ async def test_deleting_the_community_stops_its_import(move: Move) -> None:
     await move.house.call("delete_guild", move.owner, guild_id=OLD)
     move.old.released.set()
     assert (await move.rested())["problem"]["reason"] == "community_deleted"
-    await move.step("resume")
+    await move.step("resume", token="first")
     assert (await move.rested())["problem"]["reason"] == "community_deleted"
     assert await move.world.directory.guild_ids() == [GUILD]
 

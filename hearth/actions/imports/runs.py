@@ -8,15 +8,20 @@ from hearth.actions.imports.checking import check
 from hearth.actions.imports.course import Course
 from hearth.actions.imports.rounds import bring
 from hearth.actions.imports.undoing import undo
+from hearth.actions.operator.alerts import raise_alert
 from hearth.core.errors import STORAGE_FULL, Refused
 from hearth.core.ids import created_ms
 from hearth.core.imports.progress import printable
+from hearth.core.imports.reasons import sentence
 from hearth.core.imports.state import BUSY, DRAFTS, Import, State
 from hearth.core.ports.failures import StorageAway, StorageFull
 from hearth.core.ports.imports import SourceFailed
 from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
+
+ALERT = "import"
+"""The key of the alert about a stopped import."""
 
 DRAFT_MS = 24 * 3_600_000
 """Time after which a check that nobody has started is deleted, with its token."""
@@ -106,5 +111,8 @@ async def _attempt(course: Course) -> bool:
     if state == State.CHECKING:
         await course.save(state=State.FAILED.value, reason=reason, subject=subject, token=None)
     else:
-        await course.save(state=State.STOPPED.value, reason=reason, subject=subject)
+        token = None if reason == "community_deleted" else course.run.token
+        await course.save(state=State.STOPPED.value, reason=reason, subject=subject, token=token)
+        text = f"The import {course.run.id} has stopped. {sentence(reason)}"
+        await raise_alert(course.world, ALERT, text, "Resume, finish or undo the import.")
     return True

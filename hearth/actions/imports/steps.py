@@ -7,9 +7,10 @@ from msgspec.structs import replace
 
 from hearth.actions.imports.course import can_own, sealed
 from hearth.actions.imports.pace import room_bytes
-from hearth.actions.imports.runs import halt, launch
+from hearth.actions.imports.runs import ALERT, halt, launch
 from hearth.actions.imports.undoing import added_since
 from hearth.actions.operator.admin import find_user
+from hearth.actions.operator.alerts import clear_alert
 from hearth.actions.operator.operator_log import person_of, write_down
 from hearth.core.errors import Refused, invalid_form
 from hearth.core.ids import created_ms
@@ -117,6 +118,8 @@ async def steer_import(here: AsOperator, body: ImportStep) -> ImportObject:
                 return import_object(world, run)
             changed = await _after(world, run, body)
             await world.write(changed)
+            if all(each.state != State.STOPPED for each in await world.directory.import_runs()):
+                await clear_alert(world, ALERT)
         finally:
             for each in halted:
                 if (stored := await world.directory.import_run(each.id)) is not None:
