@@ -60,7 +60,7 @@ def assert_whole(server: Server, import_id: str, messages: int) -> None:
 def test_the_commands_import_and_undo_without_a_server(tmp_path: Path) -> None:
     data, export = tmp_path / "data", tmp_path / "export"
     write_export(export, 60, channels=2, people=5)
-    assert hearth("admin", "--data", data, "user", "create", "ann").returncode == 0
+    assert hearth("admin", "--data", data, "user", "create", "ann", "--link").returncode == 0
     checked = hearth("admin", "--data", data, "import", "check", export).stdout
     assert "60 messages" in checked
     assert "--open-channels" in checked

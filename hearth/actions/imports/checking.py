@@ -14,7 +14,9 @@ from hearth.core.ports.imports import SourceFailed
 
 async def check(course: Course) -> None:
     """Look at an import's source, and store the result. Raises `SourceFailed`."""
-    world = course.world
+    world, kind = course.world, course.run.kind
+    if kind != "discord" and world.importing.files is not None:
+        kind = await world.importing.files.kind(course.run.path)
     async with closing(await course.open_source()) as source:
         survey = await source.survey()
     guild, name = survey.guild, progress.printable(survey.guild.name)
@@ -45,6 +47,7 @@ async def check(course: Course) -> None:
     )
     await course.save(
         state=State.CHECKED.value,
+        kind=kind,
         guild_id=guild.id,
         source_guild_id=guild.id,
         name=name,
