@@ -164,7 +164,7 @@ class DiscordService:
             raise SourceFailed("address_refused") from None
         if not valid:
             raise SourceFailed("address_refused", url.host or "")
-        return Site(url=str(url), files_url=str(url), outside=self._outside)
+        return Site(url=str(url), files_url=f"{url}/cdn", outside=self._outside)
 
 
 def _community(guild: Object) -> BotCommunity:
