@@ -84,7 +84,9 @@ class StandIn:
         """Channels that answer with 403, whatever their overwrites say."""
         self.no_direct: set[int] = set()
         """Users who accept no direct messages."""
-        self.searchable = self.files_work = True
+        self.searchable = True
+        self.files_status = 200
+        """The status of the file host for all files."""
         self.direct: list[tuple[int, str]] = []
         """The recipient and text of each direct message."""
         self.posted: list[tuple[int, Object]] = []
@@ -239,11 +241,13 @@ class StandIn:
         self.requests["file"] += 1
         if "Authorization" in request.headers or self.token in str(request.url):
             self.violations.append("the file host got a token")
-        if not self.files_work:
-            return web.Response(status=503)
+        if self.files_status != 200:
+            return web.Response(status=self.files_status)
         if "redirect" in request.query:
             raise web.HTTPFound(request.query["redirect"])
         files, signed = self.community.files, request.query.get("hm") == self._signature
+        if request.path.removesuffix(".gif") + ".webp" in files:
+            return web.Response(status=415)
         if request.path not in files or (request.path.startswith("/attachments") and not signed):
             return web.Response(status=404, text="This content is no longer available.")
         content = files[request.path]
@@ -499,12 +503,17 @@ class StandIn:
         if not self.intents & CONTENT_INTENT:
             shown.pop("poll", None)
             return shown | {"content": "", "attachments": [], "embeds": []}
-        shown["attachments"] = [self._signed(each) for each in shown["attachments"]]
-        shown["embeds"] = [
+        if copies := shown.get("message_snapshots"):
+            shown["message_snapshots"] = [{"message": self._linked(c["message"])} for c in copies]
+        return self._linked(shown)
+
+    def _linked(self, message: Object) -> Object:
+        embeds = [
             each | {"image": self._signed(each["image"])} if "image" in each else each
-            for each in shown["embeds"]
+            for each in message["embeds"]
         ]
-        return shown
+        files = [self._signed(each) for each in message["attachments"]]
+        return message | {"attachments": files, "embeds": embeds}
 
     def _signed(self, file: Object) -> Object:
         query = {"ex": f"{int(time()) + 86400:x}", "is": f"{int(time()):x}", "hm": self._signature}

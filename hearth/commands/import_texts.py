@@ -26,6 +26,21 @@ _STATES = {
 }
 
 
+def bot_lines(bot: dict[str, Any]) -> list[str]:
+    """Return a bot's communities, what it still lacks, and its invite links."""
+    where = "these communities:" if bot["communities"] else "no community."
+    lines = [f"The bot {bot['name']} is in {where}"]
+    for each in bot["communities"]:
+        lacks = f" (it lacks {', '.join(each['lacks'])})" if each["lacks"] else ""
+        lines.append(f"  {each['id']}  {each['name']}{lacks}")
+    lines += [f"Turn on its intent {name} before you import." for name in bot["missing_intents"]]
+    return [
+        *lines,
+        f"Add it with the least permissions: {bot['invite_url']}",
+        f"Or let it read private channels too: {bot['administrator_invite_url']}",
+    ]
+
+
 def headline(run: dict[str, Any]) -> list[str]:
     """Return the state of an import, with its progress and the cause of a stop."""
     name = f" of {run['name']}" if run["name"] else ""

@@ -9,7 +9,13 @@ from typing import Any
 
 import click
 
-from hearth.commands.import_texts import check_lines, headline, progress_line, report_lines
+from hearth.commands.import_texts import (
+    bot_lines,
+    check_lines,
+    headline,
+    progress_line,
+    report_lines,
+)
 from hearth.commands.operator import Operator, be_sure, by_operator, irrevocable, some
 from hearth.commands.serverless import server_or_stand_in
 from hearth.net.ask import ask
@@ -29,6 +35,17 @@ _detachable = click.option("--detach", is_flag=True, help="Return at once, and s
 @click.group("import")
 def imports() -> None:
     """Bring a community over from Discord, Slack or another Hearth."""
+
+
+@imports.command("bot")
+@click.option("--address", help="The URL of a Hearth to ask instead of Discord.")
+@by_operator
+def show_bot(operator: Operator, address: str | None) -> None:
+    """Show a bot's communities and invite links. Its token comes from standard input."""
+    asked = {"token": _token(), "address": address}
+    with server_or_stand_in(operator):
+        bot = operator.call("describe_import_bot", asked)
+    operator.lines(bot, bot_lines(bot))
 
 
 @imports.command()

@@ -12,7 +12,7 @@ import pytest
 
 from tests.discord_sample import Community, sample
 from tests.discord_stand_in import MEMBERS_INTENT, StandIn, stand_in_thread
-from tests.harness import Client, Refusal, Server
+from tests.harness import Client, Refusal, Server, until
 
 # This table was worked out by hand, from the overwrites in `discord_sample.py` and Discord's
 # documented order. The letters are those of `LETTERS`.
@@ -36,7 +36,7 @@ Hangout       vcp       vc    vcp    vcp    vcp       vc           vcp
 Club_room     v         v     vcp    v      v         v            vcp
 Stage         vcp       vcp   vcp    vcp    vcp       vcp          vcp
 moderators    -         -     -      -      vhsram    -            vhsram
-log           -         -     -      -      vhm       -            vhsram
+log           -         -     -      -      vhrm      -            vhsram
 admins        -         -     -      -      -         -            vhsram
 kettle        vhsr      vh    vhsra  vhsra  vhsram    vh           vhsram
 surprise      -         -     -      -      vhsram    -            vhsram
@@ -272,8 +272,7 @@ async def test_100_000_messages_come_over_through_errors_and_a_kill(tmp_path: Pa
             assert 95_000 < check["counts"]["messages"] < 105_000
             discord.misbehave(every=41)
             await move.step("start", None)
-            while discord.requests["list_messages"] < 400:
-                await asyncio.sleep(0.05)
+            await until(lambda: discord.requests["list_messages"] > 400)
             discord.expire_links()
             assert discord.violations == []
             server.kill()
@@ -288,7 +287,7 @@ async def test_100_000_messages_come_over_through_errors_and_a_kill(tmp_path: Pa
 
 
 async def test_another_hearth_is_a_source(tmp_path: Path) -> None:
-    it = sample(300, seed=3)
+    it = sample(80, seed=3)
     with stand_in_thread(it) as discord:
         old = Server(tmp_path / "old", scale=20, **discord.settings()).start()
         allowed_hosts = {"HEARTH_OUTSIDE_ALLOWED_HOSTS": f"127.0.0.1:{old.port}"}

@@ -330,11 +330,25 @@ async def test_files_survive_tears_and_expiry(discord: StandIn, source: Source) 
     assert await failure(content(source, notes, 199_999)) == "lost file_too_large"
     discord.faults = cycle([None] + ["error"] * 5)
     assert await failure(content(source, notes)) == "lost download_failed"
-    discord.faults, discord.files_work = iter(()), False
-    assert await failure(content(source, notes)) == "source_unreachable"
-    discord.files_work = True
+    discord.faults = iter(())
+    for discord.files_status in (503, 403):
+        assert await failure(content(source, notes)) == "source_unreachable"
+    discord.files_status = 200
     discord.community.files.clear()
     assert await failure(content(source, notes)) == "lost download_gone"
+
+
+async def test_files_of_forwards_and_emojis_without_a_gif(discord: StandIn, source: Source) -> None:
+    it = discord.community
+    files = next(each for each in it.history("general") if "attachments" in each)["attachments"]
+    it.history("off-topic")[0]["message_snapshots"][0]["message"]["attachments"] = files
+    [forward, *_] = await listed(source.messages(it.id("off-topic"), 0))
+    discord.expire_links()
+    url = forward.message_snapshots[0]["message"]["attachments"][0]["url"]
+    assert await content(source, url) == b"tea " * 50_000
+    emoji = (await source.guild()).emojis[1]
+    it.files[f"/emojis/{emoji.id}.webp"] = b"RIFF"
+    assert await content(source, emoji.url) == b"RIFF"
 
 
 async def test_files_and_addresses_follow_the_rules_for_hosts(

@@ -46,8 +46,16 @@ async def download(api: Api, url: str, most_bytes: int) -> AsyncGenerator[bytes]
                     given += len(piece)
                     yield piece
             return
-        except Denied:
-            address, origin = await _renewed(api, address, origin), ""
+        except Denied as denied:
+            if denied.status == 415 and address.endswith(".gif"):
+                # Emojis that were uploaded as WebP or AVIF do not exist as GIF.
+                address = f"{address.removesuffix('.gif')}.webp?animated=true"
+            elif renewed := await _renewed(api, address, origin):
+                address, origin = renewed, ""
+            else:
+                if denied.status == 403:
+                    await _require_host(api)
+                raise FileLost("download_gone") from None
         except Unanswered as failure:
             seconds = next(pauses, None)
             if seconds is None:
@@ -86,8 +94,8 @@ async def _fetch(api: Api, address: str, most_bytes: int, skip: int) -> AsyncGen
         raise Unanswered from None
 
 
-async def _renewed(api: Api, address: str, origin: str) -> str:
-    """Return a newly signed address of an attachment, from its message. Raises `FileLost`."""
+async def _renewed(api: Api, address: str, origin: str) -> str | None:
+    """Return a newly signed address of an attachment, if its message still has it."""
     if ids := _ORIGIN.fullmatch(origin):
         try:
             message = await api.one("/channels/{}/messages/{}", *ids.groups())
@@ -96,15 +104,15 @@ async def _renewed(api: Api, address: str, origin: str) -> str:
         for holder, key in links(message):
             if holder[key].partition("?")[0] == address.partition("?")[0]:
                 return holder[key]
-    raise FileLost("download_gone")
+    return None
 
 
 async def _require_host(api: Api) -> None:
-    """Stop the import if the file host is down, because it would lose every file."""
+    """Stop the import if the file host is down or blocks this server. All files would be lost."""
     address = f"{api.site.files_url}/embed/avatars/0.png"
     try:
         async with api.session.get(address, timeout=ClientTimeout(30.0)) as response:
-            if response.status < 500 and response.status != 429:
+            if response.status < 500 and response.status not in (403, 429):
                 return
     except (ClientError, TimeoutError, OSError):
         pass

@@ -18,8 +18,8 @@ PAGE = 100
 SAMPLES = 6
 """Pages that are read from the history of a long channel, at equal distances in time."""
 
-FILE_S, FILE_BYTES_PER_S = 0.1, 10e6
-"""The assumed time for each download, and the assumed bandwidth."""
+FILE_BYTES_PER_S = 10e6
+"""The assumed bandwidth."""
 
 
 class Sample(Struct):
@@ -104,7 +104,7 @@ class Estimator:
             requests += sample.requests * share + ceil(count / PAGE)
         requests += self._threads + 2 * len(guild.channels)
         request_s = max(self._api.latency_s, self._api.limits.interval_s(f"GET {MESSAGES}"))
-        file_s = min(self._api.latency_s, FILE_S)
+        files_s = (files + members) * self._api.latency_s + file_bytes / FILE_BYTES_PER_S
         return Survey(
             guild=guild,
             threads=self._threads,
@@ -114,9 +114,7 @@ class Estimator:
             files=round(files),
             file_bytes=round(file_bytes),
             exact=False,
-            waiting_s=requests * request_s
-            + (files + members) * file_s
-            + file_bytes / FILE_BYTES_PER_S,
+            waiting_s=requests * request_s + files_s,
         )
 
     async def _fit_to_search(self) -> None:

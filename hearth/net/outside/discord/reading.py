@@ -114,33 +114,44 @@ class Reader:
         The address of each file ends with `#CHANNEL/MESSAGE`, where a fresh one can be found.
         """
         origin = f"#{channel_id}/{id_of(found)}"
-        parts = [found.get(key) for key in ("embeds", "components", "message_snapshots")]
-        for holder, key in list(links(parts)):
+        reactions = [
+            _with(each, emoji=self._emoji(each.get("emoji")))
+            for each in as_objects(found.get("reactions"))
+        ]
+        snapshots = [
+            {"message": self._content(as_object(each.get("message")), origin)}
+            for each in as_objects(found.get("message_snapshots"))
+        ]
+        reference, command = found.get("message_reference"), found.get("interaction")
+        return read(
+            ForeignMessage,
+            _with(
+                self._content(found, origin),
+                author=self._user(found.get("author")),
+                reactions=reactions,
+                message_snapshots=snapshots,
+                message_reference=reference and _with(reference),
+                interaction=command and _with(command, user=self._user(_with(command).get("user"))),
+            ),
+        )
+
+    def _content(self, found: Object, origin: str) -> Object:
+        """Return a message, or the copy in a forward, with the addresses of all that it shows."""
+        for holder, key in list(links([found.get("embeds"), found.get("components")])):
             file_key = key.replace("url", "file_url")
             holder.pop(file_key, None)
+            # Pictures of other hosts stay links, so an import contacts nobody else.
             if holder[key].startswith(self._attachments):
                 holder[file_key] = holder[key].partition("#")[0] + origin
         attachments = [
             _with(each, url=f"{each['url']}{origin}" if each.get("url") else None)
             for each in as_objects(found.get("attachments"))
         ]
-        reactions = [
-            _with(each, emoji=self._emoji(each.get("emoji")))
-            for each in as_objects(found.get("reactions"))
-        ]
-        stickers = [self._sticker(each) for each in as_objects(found.get("sticker_items"))]
-        reference = found.get("message_reference")
-        return read(
-            ForeignMessage,
-            _with(
-                found,
-                author=self._user(found.get("author")),
-                mentions=[self._user(each) for each in as_objects(found.get("mentions"))],
-                attachments=attachments,
-                reactions=reactions,
-                sticker_items=stickers,
-                message_reference=reference and _with(reference),
-            ),
+        return _with(
+            found,
+            attachments=attachments,
+            mentions=[self._user(each) for each in as_objects(found.get("mentions"))],
+            sticker_items=[self._sticker(each) for each in as_objects(found.get("sticker_items"))],
         )
 
     def _user(self, found: Any) -> Object:
