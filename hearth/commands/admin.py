@@ -3,6 +3,8 @@
 import sys
 from pathlib import Path
 
+from typing import Any
+
 import click
 
 from hearth.commands.operator import Operator, by_first_operator, by_operator, size, some
@@ -61,9 +63,14 @@ def messages(operator: Operator, channel: int, limit: int) -> None:
 def log(operator: Operator, limit: int) -> None:
     """Print what operators have read and changed, the newest first."""
     value = operator.call("read_operator_log", {"limit": limit})
-    entries = value["entries"]
-    lines = [f"{e['timestamp']} uid={e['uid']} {e['action']} {e['target']}" for e in entries]
-    operator.lines(value, lines)
+    operator.lines(value, [_log_line(each) for each in value["entries"]])
+
+
+def _log_line(entry: dict[str, Any]) -> str:
+    who = f"person={entry['person']}" if entry.get("person") else f"uid={entry['uid']}"
+    line = f"{entry['timestamp']} {who} {entry['action']} {entry['target']}"
+    summary = f" {entry['summary']}" if entry.get("summary") else ""
+    return line + summary + (" (refused)" if entry.get("refused") else "")
 
 
 @admin.group()

@@ -1120,6 +1120,15 @@ SOCKET: dict[str, dict[str, Any]] = {
     "remove_operator": {"user": "bad"},
     "list_alerts": {},
     "delete_alert": {"key": "none"},
+    "find_accounts": {"query": "vic"},
+    "create_person": {"username": "linked"},
+    "create_bot_for": {"username": "tokenless", "owner": "victim"},
+    "add_member": {"guild": "Run", "user": "tokenless"},
+    "find_guilds": {"by_size": True},
+    "find_invites": {},
+    "read_guild_messages": {"channel": "{text}"},
+    "list_reports_as_operator": {},
+    "decide_report_as_operator": {"report": "{report}", "state": "dismissed"},
     "list_users": {},
     "list_bots": {},
     "list_guilds": {},
@@ -1352,6 +1361,7 @@ async def test_operations_of_the_operator(house: House, tmp_path: Path) -> None:
         **{name: (await made(house))[f"{name}_id"] for name, made in PICTURES.items()},
         "folder": tmp_path,
         "appeal": (await an_appeal(house))["appeal_id"],
+        "report": (await a_report(house))["report_id"],
     }
     for name, body in SOCKET.items():
         params = {"guild_id": house.guild} if name.startswith("join_") else {}

@@ -16,6 +16,7 @@ from hearth.actions.console.scopes import (
     require_operator,
     require_proof,
 )
+from hearth.actions.console.summaries import summary_of
 from hearth.actions.operator.admin import find_guild_id, find_user
 from hearth.actions.operator.operator_log import write_down
 from hearth.actions.people.auth import attempt, prove, spend_code
@@ -31,9 +32,6 @@ from hearth.core.ports.failures import StorageFull
 from hearth.core.wire import decode
 from hearth.world.gate import call
 from hearth.world.world import World
-
-FIELD_CHARACTERS = 100
-"""Maximum length of one field of a request in its summary."""
 
 
 class ConsoleProofAsked(Struct):
@@ -102,7 +100,7 @@ async def call_in_console(here: InConsole, name: str, body: ConsoleCall) -> Cons
     form = None if wanted.body is None else decode(wanted.body, msgspec.json.encode(body.arguments))
     params = {"person_id": here.who.user_id}
     if offer.summary is not None:
-        params["entry_id"] = await write_down(here, name, 0, await _summary(world, offer, form))
+        params["entry_id"] = await write_down(here, name, 0, await summary_of(world, offer, form))
     try:
         return ConsoleReply((await call(world, wanted, OPERATOR, params, form)).value)
     except Exception:
@@ -114,24 +112,3 @@ async def _note_refusal(world: World, entry_id: int) -> None:
     with suppress(Refused, StorageFull):
         if entry := await world.directory.operator_entry(entry_id):
             await world.write([replace(entry, refused=True)])
-
-
-async def _summary(world: World, offer: Offer, form: Struct | None) -> str:
-    """Return the words for a change in the operator log."""
-    if callable(offer.summary):
-        return offer.summary(form)
-    template = offer.summary or ""
-    names = [name for _, name, _, _ in string.Formatter().parse(template) if name]
-    return template.format_map({n: await _field(world, n, getattr(form, n)) for n in names})
-
-
-async def _field(world: World, name: str, value: object) -> str:
-    """Return a field of a request in words. An unknown person or guild refuses the call."""
-    if value is not None and name in ("user", "owner"):
-        return f"<@{(await find_user(world, str(value))).id}>"
-    if value is not None and name == "guild":
-        guild_id = await find_guild_id(world, str(value))
-        snapshot = (await world.home(guild_id)).snapshot
-        value = snapshot.guild.name if snapshot and snapshot.guild else guild_id
-    # Foreign text must not pass for a person.
-    return one_line(str(value), FIELD_CHARACTERS).replace("<@", "< @")

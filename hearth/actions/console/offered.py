@@ -3,7 +3,7 @@
 The console refuses every operation that `OFFERED` does not name.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Any
 
 from msgspec import Struct
@@ -13,38 +13,53 @@ class Offer(Struct, frozen=True):
     """How the console runs an operation. With a `summary`, the call needs a proof and is logged."""
 
     summary: str | Callable[[Any], str] | None = None
+    options: Mapping[str, str] = {}
 
 
 READS = Offer()
 """An operation that changes nothing, and that shows no messages."""
 
 
-def changes(summary: str | Callable[[Any], str]) -> Offer:
+def changes(summary: str | Callable[[Any], str], options: Mapping[str, str] | None = None) -> Offer:
     """Return the offer of an operation that needs a proof, and an entry in the operator log.
 
     `summary` is a template with fields of the request, or a function of the request. It must name
-    no secret. In a template, `{user}` and `{owner}` become the person, and `{guild}` its name.
+    no secret. In a template, `{user}` and `{owner}` become the person, and `{guild}`, `{channel}`,
+    `{role}`, `{emoji}` and `{sticker}` become names. `options` has words for fields that are set.
     """
-    return Offer(summary)
+    return Offer(summary, options or {})
 
 
 OFFERED: dict[str, Offer] = {
     # People and bots
+    "find_accounts": READS,
     "list_users": READS,
     "list_bots": READS,
     "show_account": READS,
     "list_sessions": READS,
     "list_operators": READS,
-    "end_sessions": changes("Log out {user}"),
+    "end_sessions": changes("Log out {user}", {"session": "one session"}),
+    "create_person": changes("Create an account"),
+    "create_bot_for": changes("Create a bot for {owner}"),
     "create_reset_link": changes("Create a password link for {user}"),
-    "recover_user": changes("Remove ways to log in from {user}"),
+    "recover_user": changes(
+        "Create a password link for {user}, and end their sessions",
+        {
+            "remove.passkeys": "without passkeys",
+            "remove.identities": "without providers",
+            "remove.second_factor": "without second factor",
+            "remove.password": "without password and address",
+        },
+    ),
     "suspend_user": changes("Disable {user}"),
     "restore_user": changes("Enable {user}"),
-    "delete_user": changes("Delete the account {user}"),
+    "delete_user": changes("Delete the account {user}", {"purge": "with all messages"}),
     "add_operator": changes("Make {user} an operator"),
     "remove_operator": changes("Remove {user} from the operators"),
     # Communities
     "find_guild": READS,
+    "find_guilds": READS,
+    "find_invites": READS,
     "list_guilds": READS,
     "show_guild": READS,
     "measure_guild": READS,
@@ -56,20 +71,24 @@ OFFERED: dict[str, Offer] = {
     "list_emojis_as_operator": READS,
     "list_stickers_as_operator": READS,
     "list_appeals_as_operator": READS,
+    "list_reports_as_operator": READS,
     "create_guild": changes("Create the community {name} for {owner}"),
+    "add_member": changes("Add {user} to {guild}", {"permissions": "with a role"}),
     "transfer_guild": changes("Transfer {guild} to {user}"),
     "erase_deleted_as_operator": changes("Erase the deleted things of {guild}"),
     "delete_guild_as_operator": changes("Delete the community {guild}"),
     "grant_role": changes("Give {user} the role {role} in {guild}"),
     "revoke_role": changes("Take the role {role} from {user} in {guild}"),
-    "add_ban": changes("Ban {user} from {guild}"),
+    "add_ban": changes("Ban {user} from {guild}", {"delete_message_seconds": "with messages"}),
     "remove_ban": changes("Unban {user} in {guild}"),
-    "create_invite": changes("Create an invite to the channel {channel}"),
+    "create_invite": changes("Create an invite to {channel}"),
     "delete_invite": changes("Revoke the invite {code}"),
     "delete_emoji": changes("Delete the emoji {emoji} of {guild}"),
     "delete_sticker": changes("Delete the sticker {sticker} of {guild}"),
-    "decide_appeal_as_operator": changes("Decide the appeal {appeal}: {state}"),
-    "delete_message_as_operator": changes("Delete the message {message} in the channel {channel}"),
+    "decide_appeal_as_operator": changes("Mark an appeal as {state}"),
+    "decide_report_as_operator": changes("Mark a report as {state}"),
+    "read_guild_messages": changes("Read messages of {channel}"),
+    "delete_message_as_operator": changes("Delete a message of {channel}"),
     # The operator log
     "read_operator_log": READS,
     # The server

@@ -171,7 +171,7 @@ async def list_reports(here: InGuild, query: QueueQuery) -> list[ReportObject]:
     found = await _visible(here, _moderator(here), query)
     named = (i for each in found for i in (each.reporter_id, each.user_id, each.moderator_id))
     await here.world.load_users({each for each in named if each})
-    return [_shown(here.world, each) for each in found]
+    return [report_object(here.world, each) for each in found]
 
 
 @operation(
@@ -179,9 +179,11 @@ async def list_reports(here: InGuild, query: QueueQuery) -> list[ReportObject]:
 )
 async def decide_report(here: InGuild, report_id: int, body: ReportDecision) -> ReportObject:
     """Close a report and all others about the same message, and tell their reporters."""
-    me = _moderator(here)
+    me = None if here.who.kind == "operator" else _moderator(here)
     report = await here.world.directory.report(report_id)
-    if report is None or report.guild_id != here.guild.id or not _may_see(here, me, report):
+    if report is None or report.guild_id != here.guild.id:
+        raise Refused(UNKNOWN_CASE)
+    if me is not None and not _may_see(here, me, report):
         raise Refused(UNKNOWN_CASE)
     if report.state != OPEN:
         raise Refused(CASE_DECIDED)
@@ -193,7 +195,7 @@ async def decide_report(here: InGuild, report_id: int, body: ReportDecision) -> 
             each,
             state=body.state,
             answer=body.answer.strip(),
-            moderator_id=here.who.user_id,
+            moderator_id=here.who.user_id or None,
             decided_at_ms=here.world.wall_ms(),
         )
         for each in (report, *(each for each in others if each.id != report.id))
@@ -208,7 +210,7 @@ async def decide_report(here: InGuild, report_id: int, body: ReportDecision) -> 
         tell=[ReportsUpdate(), *(CasesUpdate(e.reporter_id) for e in decided if e.reporter_id)],
     )
     await here.world.load_users({each for each in (report.reporter_id, report.user_id) if each})
-    return _shown(here.world, decided[0])
+    return report_object(here.world, decided[0])
 
 
 def _moderator(here: InGuild) -> Member:
@@ -249,7 +251,8 @@ def _may_see(here: InGuild, member: Member, report: Report) -> bool:
     return has_message_access(snapshot, member, channel, there) and there & needs == needs
 
 
-def _shown(world: World, report: Report) -> ReportObject:
+def report_object(world: World, report: Report) -> ReportObject:
+    """Return a report as moderators see it. Its users must be loaded."""
     return ReportObject(
         **case_fields(report),
         reporter=person(world, report.reporter_id),

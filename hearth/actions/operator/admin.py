@@ -6,10 +6,12 @@ from msgspec import Meta, Struct
 
 from hearth.actions.bots.owners import make_application, new_token
 from hearth.actions.guilds.guilds import starting_channels
-from hearth.actions.operator.operator_log import write_down
+from hearth.actions.operator.operator_log import person_of, write_down
 from hearth.actions.people.accounts import check_free, make_link, save_account
 from hearth.actions.people.auth import give_token, make_credential
+from hearth.actions.people.login_letters import tell_of_operator
 from hearth.core import names
+from hearth.core.console_errors import LAST_OPERATOR
 from hearth.core.commits import Noun
 from hearth.core.errors import (
     BANNED,
@@ -23,7 +25,7 @@ from hearth.core.errors import (
 )
 from hearth.core.events.guilds import GuildMemberAdd, GuildRoleCreate
 from hearth.core.ids import MAX_ID
-from hearth.core.models.accounts import Password
+from hearth.core.models.accounts import ACTIVE, DELETED, Password
 from hearth.core.models.applications import INTENT_FLAGS
 from hearth.core.models.audit import AuditAction
 from hearth.core.models.channels import Channel
@@ -164,6 +166,27 @@ async def find_user(world: World, text: str) -> User:
     return user
 
 
+async def require_existing(world: World, user_id: int) -> None:
+    """Refuse a deleted account."""
+    account = await world.directory.account(user_id)
+    if account is not None and account.disabled == DELETED:
+        raise Refused(UNKNOWN_USER)
+
+
+async def keep_an_operator(world: World, user_id: int) -> None:
+    """Refuse if a user is the only active operator. Only commands may leave a server without."""
+    active = [each.id for each in await world.directory.operators() if each.disabled == ACTIVE]
+    if active == [user_id]:
+        raise Refused(LAST_OPERATOR)
+
+
+async def tell_of_reset(here: AsOperator, user: User) -> None:
+    """Tell a person by mail that an operator creates a password link for them in the console."""
+    if operator_id := person_of(here):
+        await here.world.load_users([operator_id])
+        await tell_of_operator(here.world, user, here.world.user(operator_id).username)
+
+
 async def find_guild_id(world: World, text: str) -> int:
     """Return the ID of the guild with a name or ID, or refuse."""
     directory = world.directory
@@ -189,19 +212,23 @@ async def find_guild(here: AsOperator, body: GuildNamed) -> Found:
 @operation()
 async def create_user(here: AsOperator, body: UserCreate) -> UserMade:
     """Create a person's account. Return its first token."""
-    world = here.world
-    wrong = names.problem(body.username, by_operator=True)
+    user = await make_person(here.world, body.username, body.password)
+    return UserMade(str(user.id), user.username, await give_token(here.world, user))
+
+
+async def make_person(world: World, username: str, password: str | None) -> User:
+    """Store a new account for a person. Without a password, nobody can log in to it yet."""
+    wrong = names.problem(username, by_operator=True)
     if wrong is not None:
         raise invalid_form(wrong)
-    await check_free(world, body.username)
-    looks = names.skeleton(body.username)
-    user = User(id=world.make_id(), username=body.username, skeleton=looks)
-    if body.password is None:
+    await check_free(world, username)
+    user = User(id=world.make_id(), username=username, skeleton=names.skeleton(username))
+    if password is None:
         credential = Credential(user_id=user.id, password_hash="")
     else:
-        credential = await make_credential(user.id, body.password)
+        credential = await make_credential(user.id, password)
     await save_account(world, [user, credential])
-    return UserMade(str(user.id), user.username, await give_token(world, user))
+    return user
 
 
 @operation()
@@ -217,6 +244,7 @@ async def create_reset_link(here: AsOperator, body: UserNamed) -> LinkMade:
     if user.bot:
         raise Refused(INVALID_ACCOUNT_TYPE)
     await write_down(here, "create_reset_link", user.id)
+    await tell_of_reset(here, user)
     return LinkMade(await make_link(here.world, "reset", user.id))
 
 

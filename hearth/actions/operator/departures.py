@@ -6,9 +6,9 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.messages.sweeping import PAGE, sweep_channel
-from hearth.actions.operator.admin import UserNamed, find_user
+from hearth.actions.operator.admin import UserNamed, find_user, keep_an_operator
 from hearth.actions.operator.exports import forget_export
-from hearth.actions.operator.operator_log import write_down
+from hearth.actions.operator.operator_log import person_of, write_down
 from hearth.actions.people.auth import prove
 from hearth.actions.people.ended_sessions import ended
 from hearth.core.commits import Noun
@@ -89,6 +89,8 @@ async def restore_user(here: AsOperator, body: UserNamed) -> None:
 async def _ask(here: AsOperator, body: UserNamed, wish: Suspension) -> None:
     user = await find_user(here.world, body.user)
     action = "restore_user" if wish.disabled == ACTIVE else "suspend_user"
+    if wish.disabled != ACTIVE and person_of(here):
+        await keep_an_operator(here.world, user.id)
     await write_down(here, action, user.id)
     await call(here.world, OPERATIONS["set_disabled"], SYSTEM, {"user_id": user.id}, wish)
 
@@ -107,6 +109,8 @@ async def delete_user(here: AsOperator, body: UserDelete) -> None:
     """
     world = here.world
     user = await find_user(world, body.user)
+    if person_of(here):
+        await keep_an_operator(world, user.id)
     await write_down(here, "delete_user", user.id)
     if not body.purge or user.username != _nameless(user.id):
         await call(world, OPERATIONS["erase_user"], SYSTEM, {"user_id": user.id})

@@ -116,6 +116,10 @@ async def _kept(world: World, user_id: int) -> dict[str, Any]:
             "user": await my_user(world, user_id),
             "created_at": timestamp(created_ms(user_id)),
             "ways_in": await ways_in(world, user_id),
+            "operator_log": [
+                {"timestamp": timestamp(each.at_ms), "action": each.action}
+                for each in await directory.operator_entries_by(user_id)
+            ],
             "sessions": [
                 {
                     "os": each.os,

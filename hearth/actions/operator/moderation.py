@@ -32,7 +32,7 @@ from hearth.core.models.bans import BanObject, BanPut, BansQuery, DeleteSeconds
 from hearth.core.models.emojis import Emoji, EmojiObject
 from hearth.core.models.guild_forms import GuildPatch
 from hearth.core.models.invites import InviteCreate, InviteObject
-from hearth.core.models.members import MemberObject, MembersQuery
+from hearth.core.models.members import MemberObject, MembersQuery, MemberSearchQuery
 from hearth.core.models.messages import MessageObject
 from hearth.core.models.roles import Role, RoleObject
 from hearth.core.models.stickers import Sticker, StickerObject
@@ -76,6 +76,12 @@ class GuildPage(GuildNamed):
 
     after: After = 0
     limit: Most = 100
+
+
+class MembersPage(GuildPage):
+    """A part of a guild's members. With `query`, those whose name begins with it, on one page."""
+
+    query: Annotated[str, Meta(max_length=100)] = ""
 
 
 class GuildGiven(GuildNamed):
@@ -234,9 +240,13 @@ async def end_sessions_of(here: OfUser, body: SessionsOf) -> Ended:
 
 
 @operation()
-async def list_members_as_operator(here: AsOperator, body: GuildPage) -> Members:
-    """List a guild's members, by ID."""
+async def list_members_as_operator(here: AsOperator, body: MembersPage) -> Members:
+    """List a guild's members by ID, or search them by name."""
     guild_id = await find_guild_id(here.world, body.guild)
+    if body.query:
+        search = MemberSearchQuery(query=body.query, limit=body.limit)
+        found = await _ask(here, "search_guild_members", {"guild_id": guild_id}, query=search)
+        return Members([] if body.after else found)
     query = MembersQuery(limit=body.limit, after=body.after)
     return Members(await _ask(here, "list_guild_members", {"guild_id": guild_id}, query=query))
 

@@ -1,5 +1,7 @@
 """The operator log, and the operator's access to messages, which it records first."""
 
+import re
+from collections.abc import Sequence
 from typing import Annotated
 
 from msgspec import Meta, Struct
@@ -7,7 +9,10 @@ from msgspec.structs import replace
 
 from hearth.actions.messages.reading import readable
 from hearth.core.errors import UNKNOWN_CHANNEL, Refused
-from hearth.core.ids import created_ms
+from hearth.core.ids import MAX_ID, created_ms
+from hearth.core.names import normal
+from hearth.actions.people.emails import user_at
+from hearth.world.world import World
 from hearth.core.letters import one_line
 from hearth.core.models.messages import author_of
 from hearth.core.models.operators import OperatorEntry
@@ -21,12 +26,15 @@ NOBODY = (1 << 32) - 1
 SUMMARY_CHARACTERS = 500
 """Maximum length of the summary of an entry."""
 
+_PERSON = re.compile(r"<@([0-9]{1,19})>")
+
 
 class MessagesAsked(Struct):
-    """The channel to read, and how many of its newest messages."""
+    """The channel to read, and how many of its newest messages, or of those `before` an ID."""
 
     channel: Snowflake
     limit: Annotated[int, Meta(ge=1, le=1000)] = 50
+    before: Snowflake | None = None
 
 
 class MessageRead(Struct):
@@ -48,18 +56,26 @@ class MessagesRead(Struct):
 
 
 class LogAsked(Struct):
-    """How many entries of the operator log to read."""
+    """A page of the operator log. `query` is a part of an entry, or a person's name."""
 
     limit: Annotated[int, Meta(ge=1, le=1000)] = 50
+    query: Annotated[str, Meta(max_length=100)] = ""
+    before: Snowflake | None = None
 
 
 class LogLine(Struct):
-    """An entry of the operator log."""
+    """An entry of the operator log. Calls in the console have a `person` and a `summary`."""
 
     timestamp: str
     uid: int
     action: str
     target: str
+    id: str
+    person: str | None
+    summary: str
+    refused: bool
+    target_name: str | None
+    """The username, if the target is a person or bot."""
 
 
 class LogRead(Struct):
@@ -104,7 +120,8 @@ async def read_messages(here: AsOperator, body: MessagesAsked) -> MessagesRead:
         raise Refused(UNKNOWN_CHANNEL)
     private = key == channel_id
     await write_down(here, "read_private_messages" if private else "read_messages", channel_id)
-    records = [readable(record) for record in await world.log.page(channel_id, body.limit)]
+    page = await world.log.page(channel_id, body.limit, before=body.before)
+    records = [readable(record) for record in page]
     messages = [message for message in reversed(records) if message is not None]
     await world.load_users({message.author_id for message in messages})
     return MessagesRead(
@@ -125,9 +142,39 @@ async def read_messages(here: AsOperator, body: MessagesAsked) -> MessagesRead:
 @operation()
 async def read_operator_log(here: AsOperator, body: LogAsked) -> LogRead:
     """List what operators have done, newest first."""
-    return LogRead(
-        [
-            LogLine(timestamp(each.at_ms), each.uid, each.action, str(each.target_id))
-            for each in await here.world.directory.operator_log(body.limit)
-        ]
-    )
+    world, text = here.world, body.query.strip()
+    user_id, before = await user_meant(world, text), body.before or MAX_ID
+    found = await world.directory.find_operator_entries(text, user_id, before, body.limit)
+    return LogRead(await log_lines(world, found))
+
+
+async def log_lines(world: World, entries: Sequence[OperatorEntry]) -> list[LogLine]:
+    """Return entries with the names that their people have now."""
+    ids = {int(found) for each in entries for found in _PERSON.findall(each.summary)}
+    ids |= {id for each in entries for id in (each.person_id, each.target_id)}
+    known = await world.directory.users([each for each in ids if 0 < each <= MAX_ID])
+    names = {each.id: each.username for each in known}
+    return [
+        LogLine(
+            timestamp(each.at_ms),
+            each.uid,
+            each.action,
+            str(each.target_id),
+            str(each.id),
+            names.get(each.person_id, str(each.person_id)) if each.person_id else None,
+            _PERSON.sub(lambda found: names.get(int(found[1]), found[1]), each.summary),
+            each.refused,
+            names.get(each.target_id),
+        )
+        for each in entries
+    ]
+
+
+async def user_meant(world: World, text: str) -> int | None:
+    """Return the ID of the user with exactly this username or confirmed address, or this ID."""
+    if not text or "\0" in text:
+        return None
+    user = await (user_at(world, text) if "@" in text else world.directory.user_named(normal(text)))
+    if user is None and text.isascii() and text.isdecimal() and int(text) <= MAX_ID:
+        return int(text) or None
+    return None if user is None else user.id

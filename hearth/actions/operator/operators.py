@@ -1,11 +1,11 @@
-"""The accounts of operators, which get the alerts of the server."""
+"""The accounts of operators, which can open the console and get the alerts of the server."""
 
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.actions.operator.admin import UserNamed, find_user
+from hearth.actions.operator.admin import UserNamed, find_user, keep_an_operator
 from hearth.actions.operator.alerts import settle_alerts, tell_alerts
-from hearth.actions.operator.operator_log import write_down
+from hearth.actions.operator.operator_log import person_of, write_down
 from hearth.actions.operator.statistics import STATES
 from hearth.actions.people.users import my_user
 from hearth.core.errors import ACCOUNT_DISABLED, INVALID_ACCOUNT_TYPE, Refused
@@ -32,14 +32,15 @@ class OperatorsShown(Struct):
 
 
 class Appointment(Struct):
-    """Whether a person is an operator from now on."""
+    """Whether a person is an operator from now on. With `keep_one`, the last operator stays."""
 
     operator: bool
+    keep_one: bool = False
 
 
 @operation()
 async def list_operators(here: AsOperator) -> OperatorsShown:
-    """List the people who get the alerts of the server."""
+    """List the people who can open the console and get the alerts of the server."""
     return OperatorsShown(
         [
             OperatorShown(str(each.id), each.username, STATES[each.disabled], each.verified)
@@ -50,14 +51,14 @@ async def list_operators(here: AsOperator) -> OperatorsShown:
 
 @operation()
 async def add_operator(here: AsOperator, body: UserNamed) -> None:
-    """Let a person get the alerts of the server."""
+    """Let a person open the console and get the alerts of the server."""
     await _appoint(here, body, Appointment(operator=True))
 
 
 @operation()
 async def remove_operator(here: AsOperator, body: UserNamed) -> None:
-    """Stop showing and mailing the alerts of the server to a person."""
-    await _appoint(here, body, Appointment(operator=False))
+    """Take the console and the alerts of the server from a person."""
+    await _appoint(here, body, Appointment(operator=False, keep_one=bool(person_of(here))))
 
 
 async def _appoint(here: AsOperator, body: UserNamed, wish: Appointment) -> None:
@@ -78,6 +79,8 @@ async def set_operator(here: OfUser, body: Appointment) -> None:
     await settle_alerts(world)
     alerts = world.alerts
     async with alerts.lock:
+        if body.keep_one:
+            await keep_an_operator(world, user_id)
         await world.write([replace(account, operator=body.operator)])
         me = await my_user(world, user_id)
         shown = replace(me, operator=body.operator and world.settings.console)

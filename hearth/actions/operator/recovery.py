@@ -2,7 +2,7 @@
 
 from msgspec import Struct
 
-from hearth.actions.operator.admin import LinkMade, UserNamed, find_user
+from hearth.actions.operator.admin import LinkMade, UserNamed, find_user, tell_of_reset
 from hearth.actions.operator.operator_log import write_down
 from hearth.actions.people.accounts import mailed_resets, make_link
 from hearth.actions.people.ended_sessions import ended
@@ -41,6 +41,7 @@ async def recover_user(here: AsOperator, body: Recovery) -> LinkMade:
     if user.bot:
         raise Refused(INVALID_ACCOUNT_TYPE)
     await write_down(here, "recover_user", user.id)
+    await tell_of_reset(here, user)  # Before the address is removed.
     await call(world, OPERATIONS["remove_ways_in"], SYSTEM, {"user_id": user.id}, body.remove)
     return LinkMade(await make_link(world, "reset", user.id))
 

@@ -105,6 +105,7 @@ class UserShown(AccountShown):
     email: str | None = None
     verified: bool = False
     ways_in: WaysInObject | None = None
+    operator: bool = False
 
 
 class SessionShown(Struct):
@@ -253,6 +254,7 @@ async def show_account(here: AsOperator, body: UserNamed) -> UserShown:
         email=plain_address(world, address),
         verified=address is not None and address.verified_at_ms is not None,
         ways_in=None if user.bot else await ways_in(world, user.id),
+        operator=account is not None and account.operator,
     )
 
 
@@ -285,7 +287,7 @@ async def list_sessions(here: AsOperator, body: UserNamed) -> SessionsShown:
 async def list_guilds(here: AsOperator, body: Page) -> GuildsShown:
     """List guilds, by ID."""
     found = await here.world.directory.guilds_after(body.after, body.limit)
-    return GuildsShown([_guild(each) for each in found])
+    return GuildsShown([guild_shown(each) for each in found])
 
 
 @operation()
@@ -298,7 +300,7 @@ async def show_guild(here: AsOperator, body: GuildNamed) -> GuildDetails:
         raise Refused(UNKNOWN_GUILD)
     await world.load_users([line.owner_id])
     channels = sorted(snapshot.channels.values(), key=lambda each: (each.position, each.id))
-    brief = _guild(line)
+    brief = guild_shown(line)
     return GuildDetails(
         **{name: getattr(brief, name) for name in GuildShown.__struct_fields__},
         owner=world.user(line.owner_id).username,
@@ -359,7 +361,8 @@ async def _owner(world: World, bot_id: int) -> str | None:
     return world.user(application.owner_id).username
 
 
-def _guild(line: GuildLine) -> GuildShown:
+def guild_shown(line: GuildLine) -> GuildShown:
+    """Return a guild as lists show it."""
     return GuildShown(
         str(line.id),
         line.name,

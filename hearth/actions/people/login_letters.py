@@ -110,3 +110,14 @@ async def tell_of_way_in(here: Scope, user: User) -> None:
     texts = await texts_for(world, user.id, spoken(here))
     url = f"{world.settings.origin}/settings/security"
     await post_about(world, user, to, texts, texts.way_added, url, hours=WARNING_HOURS)
+
+
+async def tell_of_operator(world: World, user: User, operator_name: str) -> None:
+    """Tell a person by mail that an operator has created a link that sets their password."""
+    to = await confirmed_address(world, user.id) if world.mail.on else None
+    if to is None:
+        return
+    # No limit applies: somebody could use it up beforehand, to keep this mail from going out.
+    texts = await texts_for(world, user.id)
+    mail, url = texts.operator_reset, f"{world.settings.origin}/settings/security"
+    await post_about(world, user, to, texts, mail, url, hours=WARNING_HOURS, facts=operator_name)

@@ -1,5 +1,9 @@
 """The ways in which a person can log in: password, passkeys and providers. One always stays."""
 
+from msgspec import UNSET
+
+from hearth.core.models.sign_in import OperatorResetObject
+from hearth.core.wire import timestamp
 from hearth.actions.people.passkey_rules import site_of
 from hearth.core.errors import invalid_form
 from hearth.core.ids import created_ms
@@ -8,6 +12,9 @@ from hearth.core.operations import operation
 from hearth.core.wire import timestamp
 from hearth.world.scopes import AsPerson
 from hearth.world.world import World
+
+MOST_RESETS = 20
+"""Maximum password links from operators that a person is shown, the newest first."""
 
 
 @operation("GET", "/users/@me/ways-in")
@@ -20,10 +27,14 @@ async def ways_in(world: World, user_id: int) -> WaysInObject:
     """Return the ways in which a person can log in, and those that no longer work."""
     directory, domain = world.directory, passkey_domain(world)
     credential = await directory.credential(user_id)
+    resets = await directory.console_resets(user_id, MOST_RESETS)
+    await world.load_users({each.person_id for each in resets})
+    shown = [OperatorResetObject(world.user(e.person_id).username, timestamp(e.at_ms)) for e in resets]
     return WaysInObject(
         password=credential is not None and credential.password_hash != "",
         passkeys=[passkey_object(each, domain) for each in await directory.passkeys(user_id)],
         identities=[identity_object(world, each) for each in await directory.identities(user_id)],
+        operator_resets=shown or UNSET,
     )
 
 

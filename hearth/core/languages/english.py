@@ -49,6 +49,16 @@ ENGLISH: Final = Texts(
         ),
         button="Check your account",
     ),
+    operator_reset=AccountMail(
+        subject="An operator has created a password link for your account",
+        text=(
+            "The operator {facts} has created a link that sets a new password for your account"
+            " {user} on {server}. The link works once, within a day.",
+            "If you did not ask for it, contact the people who run the server. Anybody with the"
+            " link can log in as you.",
+        ),
+        button="Check your account",
+    ),
     login=AccountMail(
         subject="New log-in to your account",
         text=(

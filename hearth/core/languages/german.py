@@ -50,6 +50,16 @@ GERMAN: Final = Texts(
         ),
         button="Konto prüfen",
     ),
+    operator_reset=AccountMail(
+        subject="Für dein Konto wurde ein Passwort-Link erstellt",
+        text=(
+            "{facts} betreibt {server} und hat einen Link erstellt, der für dein Konto {user} ein"
+            " neues Passwort festlegt. Der Link funktioniert einmal und gilt einen Tag.",
+            "Wenn du nicht darum gebeten hast, wende dich an die Leute, die den Server betreiben."
+            " Mit dem Link kann man sich als du anmelden.",
+        ),
+        button="Konto prüfen",
+    ),
     login=AccountMail(
         subject="Neue Anmeldung bei deinem Konto",
         text=(

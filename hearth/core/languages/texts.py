@@ -84,6 +84,7 @@ class Texts(Struct, frozen=True, gc=False, kw_only=True):
     address_changed: AccountMail
     password_changed: AccountMail
     way_added: AccountMail
+    operator_reset: AccountMail
     login: AccountMail
     alert: AccountMail
     device: str

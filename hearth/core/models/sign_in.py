@@ -223,12 +223,20 @@ class IdentityObject(Struct, gc=False, kw_only=True):
 # All ways together
 
 
+class OperatorResetObject(Struct, gc=False):
+    """A password link that the operator with this username has created in the console."""
+
+    operator: str
+    created_at: str
+
+
 class WaysInObject(Struct, gc=False, kw_only=True):
-    """The ways in which a person can log in."""
+    """The ways in which a person can log in. `operator_resets` is absent if there are none."""
 
     password: bool
     passkeys: list[PasskeyObject]
     identities: list[IdentityObject]
+    operator_resets: list[OperatorResetObject] | UnsetType = UNSET
 
 
 class ProofObject(Struct, gc=False, kw_only=True):

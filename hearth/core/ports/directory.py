@@ -23,6 +23,7 @@ from hearth.core.ports.interactions import AnsweredInteractions
 from hearth.core.ports.mail import Mail
 from hearth.core.ports.notifying import Notifying
 from hearth.core.ports.oauth import OAuth
+from hearth.core.ports.console import ConsoleSearches
 from hearth.core.ports.overview import Overview
 from hearth.core.ports.people import People
 from hearth.core.ports.polls import Polls
@@ -53,6 +54,7 @@ class Directory(
     Notifying,
     OAuth,
     Overview,
+    ConsoleSearches,
     People,
     Reports,
     Polls,

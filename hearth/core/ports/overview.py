@@ -79,5 +79,5 @@ class Overview(Protocol):
         ...
 
     async def operators(self) -> list[OperatorLine]:
-        """Return the people who get alerts, by ID."""
+        """Return the operators, by ID."""
         ...

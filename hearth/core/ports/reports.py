@@ -17,6 +17,10 @@ class Reports(Protocol):
         """Return up to `limit` open or decided reports of a guild with IDs below `before`."""
         ...
 
+    async def all_reports(self, but: int, limit: int, before: int, decided: bool) -> list[Report]:
+        """Return a page of the reports of all guilds, except those about the user `but`."""
+        ...
+
     async def reports_by(self, reporter_id: int) -> list[Report]:
         """Return the reports that a person has made."""
         ...

@@ -32,6 +32,7 @@ from hearth.store.directory.mail import MailQueries
 from hearth.store.directory.members import MemberQueries
 from hearth.store.directory.notifying import NotifyingQueries
 from hearth.store.directory.oauth import OAuthQueries
+from hearth.store.directory.console import ConsoleQueries
 from hearth.store.directory.overview import OverviewQueries
 from hearth.store.directory.polls import PollQueries
 from hearth.store.directory.private import PrivateQueries
@@ -79,6 +80,7 @@ class SqlDirectory(
     NotifyingQueries,
     OAuthQueries,
     OverviewQueries,
+    ConsoleQueries,
     PollQueries,
     PrivateQueries,
     ReadQueries,

@@ -26,6 +26,21 @@ _TOTALS = ", ".join(
 
 _FILES = "FROM channels c JOIN attachments a ON a.channel_id = c.id WHERE c.guild_id = g.id"
 
+FILE_BYTES = f"(SELECT coalesce(sum(a.size), 0) {_FILES})"
+"""The size of the files of the guild `g`."""
+
+GUILD_LINE = [
+    "g.id",
+    "g.name",
+    "g.owner_id",
+    "(SELECT count(*) FROM members m WHERE m.guild_id = g.id)",
+    "(SELECT count(*) FROM channels c WHERE c.guild_id = g.id AND c.archived = 0"  # noqa: S608
+    f" AND c.type NOT BETWEEN 10 AND 12 AND NOT {hidden('c.id')})",
+    f"(SELECT count(*) {_FILES})",
+    FILE_BYTES,
+]
+"""The columns of a `GuildLine` for the guild `g`."""
+
 
 class OverviewQueries(Queries):
     """Reads for the operator."""
@@ -47,18 +62,8 @@ class OverviewQueries(Queries):
         return [AccountLine(id, name, bots, disabled) for id, name, disabled in rows]
 
     async def guilds_after(self, after: int, limit: int) -> list[GuildLine]:
-        columns = [
-            "g.id",
-            "g.name",
-            "g.owner_id",
-            "(SELECT count(*) FROM members m WHERE m.guild_id = g.id)",
-            "(SELECT count(*) FROM channels c WHERE c.guild_id = g.id AND c.archived = 0"  # noqa: S608
-            f" AND c.type NOT BETWEEN 10 AND 12 AND NOT {hidden('c.id')})",
-            f"(SELECT count(*) {_FILES})",
-            f"(SELECT coalesce(sum(a.size), 0) {_FILES})",
-        ]
         source = "FROM guilds g WHERE g.id > ? ORDER BY g.id LIMIT ?"
-        rows = await self._database.read(lambda c: c.bulk(columns, source, (after, limit)))
+        rows = await self._database.read(lambda c: c.bulk(GUILD_LINE, source, (after, limit)))
         return [GuildLine(*row) for row in rows]
 
     async def operator_log(self, limit: int) -> list[OperatorEntry]:

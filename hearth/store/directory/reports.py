@@ -28,6 +28,10 @@ class ReportQueries(Queries):
         rest = f"WHERE guild_id = ? AND {_DECIDED if decided else _OPEN} AND {_PAGE}"
         return await self._few(REPORTS, rest, guild_id, before, limit)
 
+    async def all_reports(self, but: int, limit: int, before: int, decided: bool) -> list[Report]:
+        rest = f"WHERE coalesce(user_id, -1) <> ? AND {_DECIDED if decided else _OPEN} AND {_PAGE}"
+        return await self._few(REPORTS, rest, but, before, limit)
+
     async def reports_by(self, reporter_id: int) -> list[Report]:
         return await self._few(REPORTS, "WHERE reporter_id = ? ORDER BY id DESC", reporter_id)
 
