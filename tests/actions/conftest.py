@@ -27,6 +27,7 @@ ON_POSTGRES = frozenset(
     for name in (
         "bans",
         "commands",
+        "console_pages",
         "desk",
         "mentions",
         "private",

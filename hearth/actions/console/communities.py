@@ -61,6 +61,12 @@ class GuildsFound(Struct):
     guilds: list[GuildRow]
 
 
+class InvitesAsked(Searched):
+    """A page of the invites of one guild, or of all."""
+
+    guild_id: Snowflake | None = None
+
+
 class InviteRow(Struct, kw_only=True):
     """An invite in the list of the whole server. A `max_uses` of 0 means no limit."""
 
@@ -116,11 +122,13 @@ async def find_guilds(here: AsOperator, body: GuildsAsked) -> GuildsFound:
 
 
 @operation()
-async def find_invites(here: AsOperator, body: Searched) -> InvitesFound:
+async def find_invites(here: AsOperator, body: InvitesAsked) -> InvitesFound:
     """Search the usable invites of all guilds, by code or by the guild's name."""
     world = here.world
     text = body.query.strip().rpartition("/invite/")[2].rpartition("#invite=")[2]
-    found = await world.directory.find_invites(text, body.skip, body.limit, world.wall_ms())
+    found = await world.directory.find_invites(
+        text, body.guild_id, body.skip, body.limit, world.wall_ms()
+    )
     await world.load_users({each.invite.inviter_id for each in found if each.invite.inviter_id})
     return InvitesFound([_invite_row(world, each) for each in found])
 
@@ -148,7 +156,9 @@ async def add_member(here: AsOperator, body: MemberAdd) -> None:
     await write_down(here, "add_member", user.id)
     at = {"guild_id": guild_id}
     if user.bot:
-        await call(world, OPERATIONS["join_bot"], OPERATOR, at, BotJoin(body.user, body.permissions))
+        await call(
+            world, OPERATIONS["join_bot"], OPERATOR, at, BotJoin(body.user, body.permissions)
+        )
     else:
         await call(world, OPERATIONS["join_guild"], OPERATOR, at, UserNamed(body.user))
 

@@ -1,6 +1,5 @@
 """The door of the console: it runs the operator's operations for people who are operators."""
 
-import string
 from contextlib import suppress
 from typing import Any
 
@@ -8,7 +7,7 @@ import msgspec
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.actions.console.offered import OFFERED, Offer
+from hearth.actions.console.offered import OFFERED
 from hearth.actions.console.scopes import (
     InConsole,
     ProvingInConsole,
@@ -17,13 +16,11 @@ from hearth.actions.console.scopes import (
     require_proof,
 )
 from hearth.actions.console.summaries import summary_of
-from hearth.actions.operator.admin import find_guild_id, find_user
 from hearth.actions.operator.operator_log import write_down
 from hearth.actions.people.auth import attempt, prove, spend_code
 from hearth.actions.people.tickets import check_session
 from hearth.core.console_errors import NOT_IN_CONSOLE
 from hearth.core.errors import Refused, invalid_form
-from hearth.core.letters import one_line
 from hearth.core.limits import Rate
 from hearth.core.models.accounts import Code, CodeGiven, GivenPassword
 from hearth.core.models.sign_in import ProofObject

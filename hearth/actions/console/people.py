@@ -6,7 +6,14 @@ from msgspec import Meta, Struct
 from msgspec.structs import replace
 
 from hearth.actions.bots.owners import make_application
-from hearth.actions.operator.admin import BotCreate, Found, Username, find_user, make_person, require_existing
+from hearth.actions.operator.admin import (
+    BotCreate,
+    Found,
+    Username,
+    find_user,
+    make_person,
+    require_existing,
+)
 from hearth.actions.operator.operator_log import user_meant, write_down
 from hearth.actions.operator.statistics import STATES
 from hearth.actions.people.accounts import make_link

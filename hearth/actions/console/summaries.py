@@ -36,7 +36,11 @@ async def _field(world: World, form: Any, name: str) -> str:
     if name in ("guild", "role", "emoji", "sticker"):
         snapshot = (await world.home(await find_guild_id(world, str(form.guild)))).snapshot
         if snapshot is not None and snapshot.guild is not None:
-            things = {"role": snapshot.roles, "emoji": snapshot.emojis, "sticker": snapshot.stickers}
+            things = {
+                "role": snapshot.roles,
+                "emoji": snapshot.emojis,
+                "sticker": snapshot.stickers,
+            }
             if name == "guild":
                 return _plain(snapshot.guild.name)
             text = next((e.name for e in things[name].values() if str(e.id) == text), text)

@@ -11,8 +11,8 @@ from hearth.actions.people.accounts import check_free, make_link, save_account
 from hearth.actions.people.auth import give_token, make_credential
 from hearth.actions.people.login_letters import tell_of_operator
 from hearth.core import names
-from hearth.core.console_errors import LAST_OPERATOR
 from hearth.core.commits import Noun
+from hearth.core.console_errors import LAST_OPERATOR
 from hearth.core.errors import (
     BANNED,
     INVALID_ACCOUNT_TYPE,

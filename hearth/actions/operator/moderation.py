@@ -32,7 +32,7 @@ from hearth.core.models.bans import BanObject, BanPut, BansQuery, DeleteSeconds
 from hearth.core.models.emojis import Emoji, EmojiObject
 from hearth.core.models.guild_forms import GuildPatch
 from hearth.core.models.invites import InviteCreate, InviteObject
-from hearth.core.models.members import MemberObject, MembersQuery, MemberSearchQuery
+from hearth.core.models.members import MemberObject, MemberSearchQuery, MembersQuery
 from hearth.core.models.messages import MessageObject
 from hearth.core.models.roles import Role, RoleObject
 from hearth.core.models.stickers import Sticker, StickerObject

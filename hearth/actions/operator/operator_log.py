@@ -8,17 +8,17 @@ from msgspec import Meta, Struct
 from msgspec.structs import replace
 
 from hearth.actions.messages.reading import readable
+from hearth.actions.people.emails import user_at
 from hearth.core.errors import UNKNOWN_CHANNEL, Refused
 from hearth.core.ids import MAX_ID, created_ms
-from hearth.core.names import normal
-from hearth.actions.people.emails import user_at
-from hearth.world.world import World
 from hearth.core.letters import one_line
 from hearth.core.models.messages import author_of
 from hearth.core.models.operators import OperatorEntry
+from hearth.core.names import normal
 from hearth.core.operations import operation
 from hearth.core.wire import Snowflake, timestamp
 from hearth.world.scopes import AsOperator, Scope
+from hearth.world.world import World
 
 NOBODY = (1 << 32) - 1
 """The system user of a call whose caller is unknown."""

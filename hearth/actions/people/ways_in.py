@@ -2,12 +2,16 @@
 
 from msgspec import UNSET
 
-from hearth.core.models.sign_in import OperatorResetObject
-from hearth.core.wire import timestamp
 from hearth.actions.people.passkey_rules import site_of
 from hearth.core.errors import invalid_form
 from hearth.core.ids import created_ms
-from hearth.core.models.sign_in import Identity, IdentityObject, WaysInObject, passkey_object
+from hearth.core.models.sign_in import (
+    Identity,
+    IdentityObject,
+    OperatorResetObject,
+    WaysInObject,
+    passkey_object,
+)
 from hearth.core.operations import operation
 from hearth.core.wire import timestamp
 from hearth.world.scopes import AsPerson
@@ -29,7 +33,9 @@ async def ways_in(world: World, user_id: int) -> WaysInObject:
     credential = await directory.credential(user_id)
     resets = await directory.console_resets(user_id, MOST_RESETS)
     await world.load_users({each.person_id for each in resets})
-    shown = [OperatorResetObject(world.user(e.person_id).username, timestamp(e.at_ms)) for e in resets]
+    shown = [
+        OperatorResetObject(world.user(e.person_id).username, timestamp(e.at_ms)) for e in resets
+    ]
     return WaysInObject(
         password=credential is not None and credential.password_hash != "",
         passkeys=[passkey_object(each, domain) for each in await directory.passkeys(user_id)],

@@ -58,7 +58,9 @@ class ConsoleSearches(Protocol):
         """Return guilds whose name contains `text`: the newest first, or the most bytes first."""
         ...
 
-    async def find_invites(self, text: str, skip: int, limit: int, now_ms: int) -> list[NamedInvite]:
+    async def find_invites(
+        self, text: str, guild_id: int | None, skip: int, limit: int, now_ms: int
+    ) -> list[NamedInvite]:
         """Return usable invites whose code or guild's name contains `text`, the newest first."""
         ...
 

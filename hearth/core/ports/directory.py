@@ -14,6 +14,7 @@ from hearth.core.ports.applications import Applications
 from hearth.core.ports.authors import ImportedPeople
 from hearth.core.ports.commands import Commands
 from hearth.core.ports.community import Community
+from hearth.core.ports.console import ConsoleSearches
 from hearth.core.ports.desk import Desk
 from hearth.core.ports.devices import Devices
 from hearth.core.ports.files import Files
@@ -23,7 +24,6 @@ from hearth.core.ports.interactions import AnsweredInteractions
 from hearth.core.ports.mail import Mail
 from hearth.core.ports.notifying import Notifying
 from hearth.core.ports.oauth import OAuth
-from hearth.core.ports.console import ConsoleSearches
 from hearth.core.ports.overview import Overview
 from hearth.core.ports.people import People
 from hearth.core.ports.polls import Polls

@@ -71,8 +71,12 @@ class ConsoleQueries(Queries):
         found = [GuildLine(*row) for row in rows]
         return sorted(found, key=lambda each: -each.file_bytes) if by_size else found
 
-    async def find_invites(self, text: str, skip: int, limit: int, now_ms: int) -> list[NamedInvite]:
+    async def find_invites(
+        self, text: str, guild_id: int | None, skip: int, limit: int, now_ms: int
+    ) -> list[NamedInvite]:
         named, values = _has(text, "i.code", "g.name")
+        if guild_id is not None:
+            named, values = f"{named} AND g.id = ?", [*values, guild_id]
         columns = [*(f"i.{each}" for each in INVITES.columns), "g.name", "c.name"]
         source = (
             "FROM invites i JOIN guilds g ON g.id = i.guild_id"

@@ -18,6 +18,7 @@ from hearth.store.directory.authors import AuthorQueries
 from hearth.store.directory.bans import BanQueries
 from hearth.store.directory.channels import ChannelQueries
 from hearth.store.directory.commands import CommandQueries
+from hearth.store.directory.console import ConsoleQueries
 from hearth.store.directory.consumers import CursorQueries
 from hearth.store.directory.desk import DeskQueries
 from hearth.store.directory.devices import DeviceQueries
@@ -32,7 +33,6 @@ from hearth.store.directory.mail import MailQueries
 from hearth.store.directory.members import MemberQueries
 from hearth.store.directory.notifying import NotifyingQueries
 from hearth.store.directory.oauth import OAuthQueries
-from hearth.store.directory.console import ConsoleQueries
 from hearth.store.directory.overview import OverviewQueries
 from hearth.store.directory.polls import PollQueries
 from hearth.store.directory.private import PrivateQueries

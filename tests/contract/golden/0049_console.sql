@@ -1,47 +1,49 @@
 BEGIN TRANSACTION;
 CREATE TABLE _sqlite_migrations (id INTEGER PRIMARY KEY, migration_set TEXT, name TEXT, applied_at TEXT);
-INSERT INTO "_sqlite_migrations" VALUES(1,'hearth','0001_metadata','2026-12-26 07:49:10.650539+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(2,'hearth','0002_operator_log','2026-12-26 07:49:10.650774+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(3,'hearth','0003_private_channels','2026-12-26 07:49:10.651859+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(4,'hearth','0004_bans_invites_emojis','2026-12-26 07:49:10.655690+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(5,'hearth','0006_accounts','2026-12-26 07:49:10.667825+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(6,'hearth','0008_social','2026-12-26 07:49:10.670470+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(7,'hearth','0010_mentions','2026-12-26 07:49:10.670643+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(8,'hearth','0011_people','2026-12-26 07:49:10.671193+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(9,'hearth','0012_assets','2026-12-26 07:49:10.680747+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(10,'hearth','0013_attachments','2026-12-26 07:49:10.682578+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(11,'hearth','0015_media','2026-12-26 07:49:10.691416+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(12,'hearth','0016_group_icons','2026-12-26 07:49:10.692391+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(13,'hearth','0017_application_keys','2026-12-26 07:49:10.694211+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(14,'hearth','0018_pin_and_slowmode','2026-12-26 07:49:10.695570+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(15,'hearth','0019_file_titles','2026-12-26 07:49:10.696579+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(16,'hearth','0020_notifications','2026-12-26 07:49:10.696801+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(17,'hearth','0021_devices','2026-12-26 07:49:10.701824+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(18,'hearth','0022_mail','2026-12-26 07:49:10.703152+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(19,'hearth','0024_saved_messages','2026-12-26 07:49:10.703930+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(20,'hearth','0025_scheduled_messages','2026-12-26 07:49:10.704469+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(21,'hearth','0026_pushes','2026-12-26 07:49:10.706074+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(22,'hearth','0027_scheduled_files','2026-12-26 07:49:10.715113+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(23,'hearth','0028_refusals','2026-12-26 07:49:10.716559+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(24,'hearth','0029_alerts','2026-12-26 07:49:10.716838+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(25,'hearth','0030_sign_in','2026-12-26 07:49:10.718188+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(26,'hearth','0031_applications','2026-12-26 07:49:10.748054+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(27,'hearth','0032_webhooks','2026-12-26 07:49:10.748796+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(28,'hearth','0033_commands','2026-12-26 07:49:10.758411+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(29,'hearth','0034_oauth','2026-12-26 07:49:10.767583+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(30,'hearth','0035_interactions','2026-12-26 07:49:10.773152+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(31,'hearth','0036_welcome','2026-12-26 07:49:10.805049+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(32,'hearth','0037_desk','2026-12-26 07:49:10.807456+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(33,'hearth','0038_forums','2026-12-26 07:49:10.818009+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(34,'hearth','0039_automod','2026-12-26 07:49:10.822725+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(35,'hearth','0040_threads','2026-12-26 07:49:10.856611+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(36,'hearth','0041_polls_and_sounds','2026-12-26 07:49:10.864025+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(37,'hearth','0042_events','2026-12-26 07:49:10.872239+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(38,'hearth','0043_undo','2026-12-26 07:49:10.885728+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(39,'hearth','0044_unarchived','2026-12-26 07:49:10.886254+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(40,'hearth','0045_ban_reasons','2026-12-26 07:49:10.888582+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(41,'hearth','0046_imports','2026-12-26 07:49:10.892357+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(42,'hearth','0049_console','2026-12-26 07:49:10.903564+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(1,'hearth','0001_metadata','2026-12-26 08:04:34.500673+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(2,'hearth','0002_operator_log','2026-12-26 08:04:34.500882+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(3,'hearth','0003_private_channels','2026-12-26 08:04:34.507367+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(4,'hearth','0004_bans_invites_emojis','2026-12-26 08:04:34.524844+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(5,'hearth','0006_accounts','2026-12-26 08:04:34.542137+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(6,'hearth','0008_social','2026-12-26 08:04:34.551724+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(7,'hearth','0010_mentions','2026-12-26 08:04:34.551903+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(8,'hearth','0011_people','2026-12-26 08:04:34.552333+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(9,'hearth','0012_assets','2026-12-26 08:04:34.571953+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(10,'hearth','0013_attachments','2026-12-26 08:04:34.579435+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(11,'hearth','0015_media','2026-12-26 08:04:34.593856+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(12,'hearth','0016_group_icons','2026-12-26 08:04:34.594434+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(13,'hearth','0017_application_keys','2026-12-26 08:04:34.602869+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(14,'hearth','0018_pin_and_slowmode','2026-12-26 08:04:34.608562+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(15,'hearth','0019_file_titles','2026-12-26 08:04:34.619057+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(16,'hearth','0020_notifications','2026-12-26 08:04:34.619442+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(17,'hearth','0021_devices','2026-12-26 08:04:34.625915+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(18,'hearth','0022_mail','2026-12-26 08:04:34.634465+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(19,'hearth','0024_saved_messages','2026-12-26 08:04:34.635066+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(20,'hearth','0025_scheduled_messages','2026-12-26 08:04:34.635610+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(21,'hearth','0026_pushes','2026-12-26 08:04:34.646053+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(22,'hearth','0027_scheduled_files','2026-12-26 08:04:34.661042+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(23,'hearth','0028_refusals','2026-12-26 08:04:34.666284+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(24,'hearth','0029_alerts','2026-12-26 08:04:34.671023+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(25,'hearth','0030_sign_in','2026-12-26 08:04:34.671974+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(26,'hearth','0031_applications','2026-12-26 08:04:34.741937+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(27,'hearth','0032_webhooks','2026-12-26 08:04:34.742404+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(28,'hearth','0033_commands','2026-12-26 08:04:34.749318+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(29,'hearth','0034_oauth','2026-12-26 08:04:34.776388+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(30,'hearth','0035_interactions','2026-12-26 08:04:34.787664+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(31,'hearth','0036_welcome','2026-12-26 08:04:34.894362+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(32,'hearth','0037_desk','2026-12-26 08:04:34.902488+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(33,'hearth','0038_forums','2026-12-26 08:04:34.942455+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(34,'hearth','0039_automod','2026-12-26 08:04:34.962162+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(35,'hearth','0040_threads','2026-12-26 08:04:35.055140+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(36,'hearth','0041_polls_and_sounds','2026-12-26 08:04:35.072446+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(37,'hearth','0042_events','2026-12-26 08:04:35.100720+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(38,'hearth','0043_undo','2026-12-26 08:04:35.121274+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(39,'hearth','0044_unarchived','2026-12-26 08:04:35.121559+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(40,'hearth','0045_ban_reasons','2026-12-26 08:04:35.134456+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(41,'hearth','0046_imports','2026-12-26 08:04:35.139399+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(42,'hearth','0047_guild_exports','2026-12-26 08:04:35.139580+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(43,'hearth','0048_authors','2026-12-26 08:04:35.166148+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(44,'hearth','0049_console','2026-12-26 08:04:35.203054+00:00');
 CREATE TABLE access_tokens (
     hash BLOB PRIMARY KEY NOT NULL,
     user_id INTEGER NOT NULL,
@@ -167,6 +169,13 @@ CREATE TABLE audit_log (
 , private_parent_id INTEGER) STRICT;
 INSERT INTO "audit_log" VALUES(1010,1000,100,11,1002,'[{"key":"name","old_value":"ä"}]','{"count":"1"}','because',1002);
 INSERT INTO "audit_log" VALUES(1011,1000,NULL,20,NULL,NULL,NULL,NULL,NULL);
+CREATE TABLE author_sweeps (
+    id INTEGER PRIMARY KEY,
+    author_id INTEGER NOT NULL
+        REFERENCES imported_authors (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    guild_id INTEGER NOT NULL
+) STRICT;
+INSERT INTO "author_sweeps" VALUES(91,90,1000);
 CREATE TABLE authorization_codes (
     hash BLOB PRIMARY KEY NOT NULL,
     user_id INTEGER NOT NULL,
@@ -254,6 +263,39 @@ INSERT INTO "channels" VALUES(951,1000,0,'deleted',0,NULL,NULL,0,0,'[]',NULL,NUL
 INSERT INTO "channels" VALUES(1001,1000,4,'talk',0,NULL,NULL,0,0,'[]',NULL,NULL,NULL,NULL,NULL,NULL,0,NULL,NULL,NULL,1,'[]','[]',NULL,NULL,NULL,NULL,NULL,0,0,1,NULL,NULL,NULL,NULL,'[]');
 INSERT INTO "channels" VALUES(1002,1000,2,'general',7,1001,'',1,5,'[{"id":1000,"type":0,"allow":4503599627370497,"deny":1024},{"id":101,"type":1,"allow":0,"deny":2048}]',64000,3,'home',2,60,9,32768,100,NULL,NULL,0,'[[100,"Keeper"]]','[{"id":7,"name":"solved","moderated":true,"emoji_id":1152921504606846976,"emoji_name":"✅"}]',1152921504606846976,'👍',1,2,'match_all',0,0,1,NULL,NULL,NULL,NULL,'[]');
 INSERT INTO "channels" VALUES(1008,NULL,1,'',0,NULL,NULL,0,0,'[]',NULL,NULL,NULL,NULL,NULL,NULL,0,NULL,'100-101','i2',1,'[]','[]',NULL,NULL,NULL,NULL,NULL,0,0,1,NULL,NULL,NULL,NULL,'[]');
+CREATE TABLE claim_requests (
+    author_id INTEGER NOT NULL
+        REFERENCES imported_authors (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    user_id INTEGER NOT NULL REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    guild_id INTEGER NOT NULL,
+    at_ms INTEGER NOT NULL,
+    note TEXT NOT NULL,
+    proof TEXT,
+    PRIMARY KEY (author_id, user_id)
+) STRICT;
+INSERT INTO "claim_requests" VALUES(90,100,1000,2199023255552,'It is me','link');
+CREATE TABLE claim_secrets (
+    author_id INTEGER NOT NULL
+        REFERENCES imported_authors (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    kind TEXT NOT NULL,
+    hash BLOB NOT NULL,
+    expires_at_ms INTEGER NOT NULL,
+    made_at_ms INTEGER NOT NULL,
+    made INTEGER NOT NULL,
+    guesses INTEGER NOT NULL,
+    PRIMARY KEY (author_id, kind)
+) STRICT;
+INSERT INTO "claim_secrets" VALUES(90,'code',X'01FF',4398046511104,2199023255552,2,3);
+CREATE TABLE claims (
+    author_id INTEGER PRIMARY KEY
+        REFERENCES imported_authors (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    guild_id INTEGER NOT NULL,
+    user_id INTEGER NOT NULL,
+    proof TEXT NOT NULL,
+    at_ms INTEGER NOT NULL,
+    restored INTEGER NOT NULL
+) STRICT;
+INSERT INTO "claims" VALUES(90,1000,100,'code',2199023255552,1);
 CREATE TABLE command_permissions (
     guild_id INTEGER NOT NULL REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
     id INTEGER NOT NULL,
@@ -370,6 +412,16 @@ CREATE TABLE ephemeral_messages (
     record BLOB NOT NULL
 ) STRICT;
 INSERT INTO "ephemeral_messages" VALUES(982,103,1002,100,X'0100');
+CREATE TABLE former_access (
+    author_id INTEGER NOT NULL
+        REFERENCES imported_authors (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    channel_id INTEGER NOT NULL,
+    thread INTEGER NOT NULL,
+    allow INTEGER NOT NULL,
+    deny INTEGER NOT NULL,
+    PRIMARY KEY (author_id, channel_id)
+) STRICT;
+INSERT INTO "former_access" VALUES(90,1001,1,1125899906842624,2);
 CREATE TABLE former_names (
     guild_id INTEGER NOT NULL REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
     user_id INTEGER NOT NULL REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
@@ -379,6 +431,16 @@ CREATE TABLE former_names (
     PRIMARY KEY (guild_id, user_id, name)
 ) STRICT;
 INSERT INTO "former_names" VALUES(1000,101,'Röb','röb',2199023255552);
+CREATE TABLE guild_exports (
+    guild_id INTEGER PRIMARY KEY REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    id INTEGER NOT NULL,
+    created_at_ms INTEGER NOT NULL,
+    status INTEGER NOT NULL,
+    messages INTEGER NOT NULL,
+    files INTEGER NOT NULL,
+    size_bytes INTEGER
+) STRICT;
+INSERT INTO "guild_exports" VALUES(1000,998,1760000000008,3,2,1,8589934592);
 CREATE TABLE guilds (
     id INTEGER PRIMARY KEY,
     name TEXT NOT NULL,
@@ -423,6 +485,21 @@ CREATE TABLE import_cursors (
     PRIMARY KEY (import_id, channel_id)
 ) STRICT;
 INSERT INTO "import_cursors" VALUES(841,1002,4611686018427387904);
+CREATE TABLE imported_authors (
+    id INTEGER PRIMARY KEY REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    guild_id INTEGER NOT NULL REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    mark TEXT NOT NULL,
+    foreign_id INTEGER,
+    username TEXT NOT NULL,
+    folded TEXT NOT NULL,
+    nick TEXT,
+    roles TEXT NOT NULL,
+    banned INTEGER NOT NULL,
+    pictured INTEGER NOT NULL,
+    state INTEGER NOT NULL
+) STRICT;
+INSERT INTO "imported_authors" VALUES(90,1000,'ab12',2305843009213693952,'cy','cy
+cÿ','Cÿ','[1002]',1,1,1);
 CREATE TABLE imported_pages (
     channel_id INTEGER NOT NULL
         REFERENCES channels (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
@@ -672,6 +749,11 @@ CREATE TABLE notification_settings (
     PRIMARY KEY (user_id, guild_id)
 ) STRICT;
 INSERT INTO "notification_settings" VALUES(100,1000,1,1,1760000000003,900,1,1,0,1,1,1,2048,7,'[{"channel_id":1002,"message_notifications":2,"muted":true,"mute_until_ms":1760000000004,"mute_window_s":60,"collapsed":true,"flags":1}]');
+CREATE TABLE objections (
+    mark TEXT PRIMARY KEY NOT NULL,
+    state INTEGER NOT NULL
+) STRICT;
+INSERT INTO "objections" VALUES('cd34',1);
 CREATE TABLE onboarding_answers (
     guild_id INTEGER NOT NULL,
     user_id INTEGER NOT NULL,
@@ -695,6 +777,15 @@ CREATE TABLE operator_log (
     target_id INTEGER NOT NULL
 , person_id INTEGER NOT NULL DEFAULT 0, summary TEXT NOT NULL DEFAULT '', refused INTEGER NOT NULL DEFAULT 0) STRICT;
 INSERT INTO "operator_log" VALUES(1009,1420070400000,0,'read_messages',1002,0,'',0);
+CREATE TABLE origins (
+    guild_id INTEGER PRIMARY KEY REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    service TEXT NOT NULL,
+    foreign_id INTEGER NOT NULL,
+    bot_token BLOB,
+    bot_until_ms INTEGER NOT NULL,
+    invite_code TEXT
+) STRICT;
+INSERT INTO "origins" VALUES(1000,'discord',1152921504606846976,X'007365616C6564',2199023255552,'aB3');
 CREATE TABLE passkeys (
     id INTEGER PRIMARY KEY,
     user_id INTEGER NOT NULL REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
@@ -950,10 +1041,12 @@ CREATE TABLE users (
     avatar TEXT,
     bot INTEGER NOT NULL DEFAULT 0,
     flags INTEGER NOT NULL DEFAULT 0
-, skeleton TEXT) STRICT;
-INSERT INTO "users" VALUES(100,'ann','Ann','a1',1,1099511627776,'ann');
-INSERT INTO "users" VALUES(101,'bob',NULL,NULL,0,0,NULL);
-INSERT INTO "users" VALUES(102,'bot',NULL,NULL,1,0,NULL);
+, skeleton TEXT, imported_in INTEGER
+    REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED, imported_name TEXT) STRICT;
+INSERT INTO "users" VALUES(90,'Imported-5a',NULL,NULL,0,0,NULL,1000,'cy');
+INSERT INTO "users" VALUES(100,'ann','Ann','a1',1,1099511627776,'ann',NULL,NULL);
+INSERT INTO "users" VALUES(101,'bob',NULL,NULL,0,0,NULL,NULL,NULL);
+INSERT INTO "users" VALUES(102,'bot',NULL,NULL,1,0,NULL,NULL,NULL);
 CREATE TABLE vanity_addresses (
     guild_id INTEGER PRIMARY KEY REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
     code TEXT NOT NULL UNIQUE,
@@ -1113,4 +1206,14 @@ CREATE INDEX kept_blobs_message ON kept_blobs (action_id, message_id);
 CREATE INDEX kept_blobs_user ON kept_blobs (user_id);
 CREATE INDEX channels_unarchived ON channels ((id + 0)) WHERE archived = 0;
 CREATE INDEX import_cursors_channel ON import_cursors (channel_id);
+CREATE INDEX users_imported ON users (imported_in) WHERE imported_in IS NOT NULL;
+CREATE UNIQUE INDEX imported_authors_mark ON imported_authors (guild_id, mark);
+CREATE INDEX imported_authors_name ON imported_authors (guild_id, username);
+CREATE INDEX imported_authors_guild ON imported_authors (guild_id, id);
+CREATE INDEX claims_user ON claims (user_id);
+CREATE INDEX claims_guild ON claims (guild_id);
+CREATE INDEX claim_requests_user ON claim_requests (user_id);
+CREATE INDEX claim_requests_guild ON claim_requests (guild_id, at_ms);
+CREATE INDEX author_sweeps_author ON author_sweeps (author_id);
+CREATE INDEX operator_log_target ON operator_log (target_id, id);
 COMMIT;

@@ -5,6 +5,7 @@ import { consoleFrame as text } from "../i18n/console.ts";
 import { askForProof, consoleProof, consoleProofIs } from "../store/console.ts";
 
 const PROOF_NEEDED = 990003;
+const LAST_OPERATOR = 990005;
 
 /** For calls that read or write all data. */
 export const LONG = { timeoutMs: 6 * 3600_000 };
@@ -23,8 +24,12 @@ export async function withProof<T>(send: (headers: Record<string, string>) => Pr
 
 /** Run an operation that the console offers, and return its result. */
 export async function consoleCall<T = unknown>(name: string, args: object = {}, options: Pick<Options, "signal" | "timeoutMs"> = {}): Promise<T> {
-  const reply = await withProof((headers) => request<{ value: T }>("POST", `/console/calls/${name}`, { ...options, headers, body: { arguments: args } }));
-  return reply.value;
+  try {
+    return (await withProof((headers) => request<{ value: T }>("POST", `/console/calls/${name}`, { ...options, headers, body: { arguments: args } }))).value;
+  } catch (error) {
+    if (error instanceof Refusal && error.code === LAST_OPERATOR) error.message = text.lastOperator;
+    throw error;
+  }
 }
 
 /** Get a proof with a code of the second factor, or with the password. */

@@ -14,9 +14,9 @@ export const cases = texts("cases", {
   report: {
     message: {
       title: "Report a message by {name}",
-      intro: "The community's moderators see your name, the message and the messages around it. The author isn't told.",
+      intro: "The community's moderators and the server's operators see your name, the message and the messages around it. The author isn't told.",
     },
-    person: { title: "Report {name}", intro: "The community's moderators see your name and this person's profile. The person isn't told." },
+    person: { title: "Report {name}", intro: "The community's moderators and the server's operators see your name and this person's profile. The person isn't told." },
     why: "Reason",
     comment: "Details (optional)",
     send: "Send report",

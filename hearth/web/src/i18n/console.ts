@@ -24,6 +24,7 @@ export const consoleFrame = texts("consoleFrame", {
     action: "Confirm",
     cancelled: "Nothing was changed.",
   },
+  lastOperator: "The server would have no operator left. Make another person an operator first.",
   more: "Show more",
   actions: "Actions",
   noResults: "No results. Try fewer words or filters.",

@@ -18,6 +18,11 @@ export const signIn = texts("signIn", {
     unknown: "No account here yet",
     hasAccount: "Already have an account here? Log in to it, then link {provider} in Settings → Security.",
   },
+  resets: {
+    title: "Password links from operators",
+    intro: "Anyone with such a link can log in as you. If you didn't ask for one, contact the people who run this server.",
+    by: "Created by {name} on {date}",
+  },
   proof: {
     ask: "First, confirm that it's you.",
     noWay: "Your account has no password, and no other way to confirm works here. Ask the person who runs this server for a reset link.",

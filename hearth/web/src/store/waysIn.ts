@@ -25,6 +25,8 @@ export interface WaysIn {
   password: boolean;
   passkeys: Passkey[];
   identities: Identity[];
+  /** The password links that operators have created for this person. */
+  operator_resets?: { operator: string; created_at: string }[];
   /** The address of the pages on which passkeys work. */
   passkeyOrigin: string | null;
   providers: { id: string; name: string }[];

@@ -16,7 +16,7 @@ import { Picture } from "../ui/Picture.tsx";
 import { attempt, say } from "../ui/toast.tsx";
 import { DataExport, Deletion } from "./OwnData.tsx";
 import styles from "./Settings.module.css";
-import { Passkeys, Providers } from "./WaysIn.tsx";
+import { OperatorResets, Passkeys, Providers } from "./WaysIn.tsx";
 
 const Email = lazy(() => import("./Email.tsx"));
 const Mfa = lazy(() => import("./Mfa.tsx"));
@@ -109,6 +109,7 @@ export function Security(): JSX.Element {
   return (
     <div class={styles.section}>
       <h1>{settings.tabs.security}</h1>
+      <OperatorResets resets={waysIn()?.operator_resets} />
       <form
         class={styles.part}
         onSubmit={(event) => {

@@ -157,3 +157,18 @@ export function Providers(props: { ways: WaysIn }): JSX.Element {
     </Show>
   );
 }
+
+export function OperatorResets(props: { resets: WaysIn["operator_resets"] }): JSX.Element {
+  const text = signIn.resets;
+  return (
+    <Show when={props.resets}>
+      <section class={styles.part}>
+        <h2>{text.title}</h2>
+        <p class="soft">{text.intro}</p>
+        <ul>
+          <For each={props.resets}>{(one) => <li>{text.by({ name: one.operator, date: longDate(Date.parse(one.created_at)) })}</li>}</For>
+        </ul>
+      </section>
+    </Show>
+  );
+}

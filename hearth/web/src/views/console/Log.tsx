@@ -1,13 +1,52 @@
 // The operator log: what operators have read and changed.
-import type { JSX } from "solid-js";
+import { createSignal, type JSX, Show } from "solid-js";
+import type { Id } from "../../core/types.ts";
 import { consoleFrame } from "../../i18n/console.ts";
-import { createCall, Loaded, Page, Table } from "./pieces.tsx";
+import { consolePeople } from "../../i18n/consolePeople.ts";
+import { createList, Page, Paged, Search, Tag } from "./pieces.tsx";
+import { Name, When } from "./shared.tsx";
+
+const text = consolePeople.log;
+
+interface Entry {
+  id: Id;
+  timestamp: string;
+  action: string;
+  target: Id;
+  target_name: string | null;
+  person: string | null;
+  summary: string;
+  refused: boolean;
+}
 
 export default function Log(): JSX.Element {
-  const log = createCall<{ entries: { action: string }[] }>("read_operator_log");
+  const [query, setQuery] = createSignal("");
+  const list = createList<Entry>("read_operator_log", "entries", () => ({ query: query() }), (last) => ({ before: last.id }));
   return (
-    <Page title={consoleFrame.names.log}>
-      <Loaded call={log}>{(got) => <Table label={consoleFrame.names.log} rows={got().entries} nothing={consoleFrame.noResults} columns={[{ title: consoleFrame.actions, cell: (one) => one.action }]} />}</Loaded>
+    <Page title={consoleFrame.names.log} intro={text.intro}>
+      <Search label={text.search} onSearch={setQuery} />
+      <Paged
+        label={consoleFrame.names.log}
+        list={list}
+        nothing={query() ? consoleFrame.noResults : text.none}
+        columns={[
+          { title: text.what, cell: (one) => <Action of={one} /> },
+          { title: text.who, cell: (one) => one.person ?? text.command },
+          { title: text.when, cell: (one) => <When at={one.timestamp} clock /> },
+        ]}
+      />
     </Page>
+  );
+}
+
+/** Entries of commands have no summary, only the name of the action and its target. */
+function Action(props: { of: Entry }): JSX.Element {
+  const { action, summary, target, target_name: name, refused } = props.of;
+  const words = summary || action.replaceAll("_", " ").replace(/^./, (first) => first.toUpperCase());
+  return (
+    <>
+      <span lang="en">{words}</span>
+      <Show when={name ? !summary.includes(name) : !summary && target !== "0"}>: {name ? <Name of={{ id: target, username: name }} /> : target}</Show> {refused && <Tag tone="bad">{text.refused}</Tag>}
+    </>
   );
 }

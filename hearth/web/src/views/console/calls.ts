@@ -1,5 +1,5 @@
 // Values and lists that the pages of the console load from the server.
-import { batch, createEffect, createSignal, on, onCleanup } from "solid-js";
+import { batch, createEffect, createMemo, createSignal, on, onCleanup } from "solid-js";
 import { consoleCall } from "../../actions/console.ts";
 import { reasonOf } from "../../core/refusal.ts";
 
@@ -48,7 +48,7 @@ export interface List<T> extends Call<T[]> {
 const PAGE = 50;
 
 /** Load the rows in the field `key` of an operation's result, a page at a time. `next` returns the arguments for the page behind a row. */
-export function createList<T>(name: string, key: string, args: () => object, next: (last: T) => object): List<T> {
+export function createList<T>(name: string, key: string, args: () => object, next: (last: T, count: number) => object): List<T> {
   let asked = "";
   let pages = 1;
   let kept: T[] = [];
@@ -59,7 +59,7 @@ export function createList<T>(name: string, key: string, args: () => object, nex
     kept = [];
     for (;;) {
       const last = rows.at(-1);
-      const page = (await consoleCall<Record<string, T[]>>(name, { ...now, ...(last && next(last)), limit: PAGE }))[key] ?? [];
+      const page = (await consoleCall<Record<string, T[]>>(name, { ...now, ...(last && next(last, rows.length)), limit: PAGE }))[key] ?? [];
       rows.push(...page);
       if (page.length < PAGE || rows.length >= wanted) return { rows, more: page.length >= PAGE };
     }
@@ -70,4 +70,15 @@ export function createList<T>(name: string, key: string, args: () => object, nex
     return all.reload();
   };
   return { ...all, value: () => all.value()?.rows, hasMore: () => all.value()?.more ?? false, more };
+}
+
+/** Return rows in which an unchanged row stays the same object. Its elements, its focus and its typed text then survive a reload. */
+export function steadily<T>(rows: () => T[]): () => T[] {
+  let known = new Map<string, T>();
+  return createMemo(() => {
+    const next = rows().map((row): [string, T] => [JSON.stringify(row), row]);
+    const kept = next.map(([key, row]): [string, T] => [key, known.get(key) ?? row]);
+    known = new Map(kept);
+    return kept.map(([, row]) => row);
+  });
 }

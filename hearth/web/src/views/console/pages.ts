@@ -21,8 +21,14 @@ export const PAGES: ConsolePage[] = [
   // Start
 
   // People
+  { name: "people", group: "people", title: names.people, icon: "people", view: lazy(() => import("./People.tsx")) },
+  { name: "bots", group: "people", title: names.bots, icon: "bot", view: lazy(() => import("./People.tsx").then((file) => ({ default: file.Bots }))) },
+  { name: "invites", group: "people", title: names.invites, icon: "mail", view: lazy(() => import("./Invites.tsx")) },
+  { name: "reports", group: "people", title: names.reports, icon: "shield", view: lazy(() => import("./Reports.tsx")) },
 
   // Communities
+  { name: "communities", group: "communities", title: names.communities, icon: "home", view: lazy(() => import("./Communities.tsx")) },
+  { name: "storage", group: "communities", title: names.storage, icon: "folder", view: lazy(() => import("./Storage.tsx")) },
 
   // Server
 

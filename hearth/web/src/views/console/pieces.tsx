@@ -8,11 +8,11 @@ import { TextField } from "../../ui/Field.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { follow } from "../../ui/router.ts";
 import { sending } from "../../ui/sending.ts";
-import type { Call, List } from "./calls.ts";
+import { type Call, type List, steadily } from "./calls.ts";
 import styles from "./pieces.module.css";
 
 export { confirm as ask } from "../../parts/dialogs.ts";
-export { type Call, createCall, createList, createLoad, type List } from "./calls.ts";
+export { type Call, createCall, createList, createLoad, type List, steadily } from "./calls.ts";
 
 /** A page with its heading. `back` leads to the list that the page belongs to. */
 export function Page(props: { title: string; intro?: JSX.Element; actions?: JSX.Element; back?: [path: string, words: string]; children?: JSX.Element }): JSX.Element {
@@ -124,6 +124,7 @@ export interface Column<T> {
 /** A table. On narrow screens each row is a block, with the first column as its heading. */
 export function Table<T>(props: { label: string; rows: T[]; columns: Column<T>[]; nothing: string }): JSX.Element {
   const columns = props.columns;
+  const rows = steadily(() => props.rows);
   return (
     <Show when={props.rows.length} fallback={<Empty>{props.nothing}</Empty>}>
       <div class={styles.around}>
@@ -134,7 +135,7 @@ export function Table<T>(props: { label: string; rows: T[]; columns: Column<T>[]
             </tr>
           </thead>
           <tbody>
-            <For each={props.rows}>
+            <For each={rows()}>
               {(row) => (
                 <tr>
                   <For each={columns}>{(column) => <td data-title={column.title} data-number={column.number}>{column.cell(row)}</td>}</For>

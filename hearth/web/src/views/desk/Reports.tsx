@@ -47,7 +47,8 @@ function Reported(props: { one: Report }): JSX.Element {
   );
 }
 
-function Context(props: { one: Report }): JSX.Element {
+/** The messages or the profile of a report. */
+export function Context(props: { one: Report }): JSX.Element {
   const { one } = props;
   const profile = (
     <li aria-current="true">

@@ -1,0 +1,152 @@
+// The reports and appeals of all communities, in the console.
+import { createSignal, For, type JSX, Show } from "solid-js";
+import { consoleCall } from "../../actions/console.ts";
+import { type Appeal, type Case, keyOf, type Report } from "../../core/cases.ts";
+import type { User } from "../../core/types.ts";
+import { cases } from "../../i18n/cases.ts";
+import { consoleFrame } from "../../i18n/console.ts";
+import { consoleCommunities } from "../../i18n/consoleCommunities.ts";
+import own from "../../parts/cases/cases.module.css";
+import { Button } from "../../ui/Button.tsx";
+import { Choice, TextArea } from "../../ui/Field.tsx";
+import { attempt, say } from "../../ui/toast.tsx";
+import { State, timeOf } from "../desk/Queue.tsx";
+import { Context } from "../desk/Reports.tsx";
+import { BanDialog } from "./community/Bans.tsx";
+import { askToDelete } from "./community/Messages.tsx";
+import { Buttons, createList, Empty, Link, Loaded, More, Page, steadily } from "./pieces.tsx";
+import styles from "./shared.module.css";
+import { Name } from "./shared.tsx";
+
+const text = consoleCommunities.reports;
+
+type Placed<T> = T & { guild_name: string };
+type Kind = "reports" | "appeals";
+
+export default function Reports(): JSX.Element {
+  const [kind, setKind] = createSignal<Kind>("reports");
+  const [shown, setShown] = createSignal<"open" | "decided">("open");
+  return (
+    <Page title={consoleFrame.names.reports} intro={text.intro}>
+      <div class={styles.choices}>
+        <Choice plain label={text.kind} value={kind()} options={[["reports", cases.reports.title], ["appeals", cases.appeals.title]]} onChange={setKind} />
+        <Choice plain label={cases.queue.show} value={shown()} options={[["open", cases.queue.open], ["decided", cases.queue.decided]]} onChange={setShown} />
+      </div>
+      <Show when={kind()} keyed>
+        {(now) => <Queue kind={now} decided={shown() === "decided"} />}
+      </Show>
+    </Page>
+  );
+}
+
+function Queue(props: { kind: Kind; decided: boolean }): JSX.Element {
+  const { kind } = props;
+  const list = createList<Placed<Report | Appeal>>(`list_${kind}_as_operator`, kind, () => ({ decided: props.decided }), (last) => ({ before: last.id }));
+  const rows = steadily(() => list.value() ?? []);
+  return (
+    <Loaded call={list}>
+      {() => (
+        <Show when={rows().length} fallback={<Empty>{props.decided ? cases.queue.noneDecided : cases[kind].none}</Empty>}>
+          <ul class={`${own.cards} ${styles.cases}`}>
+            <For each={rows()}>{(one) => <li class={own.card}>{"category" in one ? <Reported one={one} onChange={list.reload} /> : <Appealed one={one} onChange={list.reload} />}</li>}</For>
+          </ul>
+          <More list={list} />
+        </Show>
+      )}
+    </Loaded>
+  );
+}
+
+function Head(props: { one: Placed<Case>; title: JSX.Element; children: JSX.Element }): JSX.Element {
+  return (
+    <div class={own.head}>
+      <div>
+        <h2>
+          {props.title} · <Link to={`communities/${props.one.guild_id}`}>{props.one.guild_name}</Link>
+        </h2>
+        {props.children}
+      </div>
+      <State state={props.one.state} />
+    </div>
+  );
+}
+
+function Reported(props: { one: Placed<Report>; onChange: () => void }): JSX.Element {
+  const { one } = props;
+  const words = cases.reports;
+  const [banning, setBanning] = createSignal(false);
+  const name = one.user ? <Name of={one.user} /> : <b>{one.names[0]}</b>;
+  const fault = one.category === "automod_fault";
+  return (
+    <>
+      <Head one={one} title={one.category === "automod_fault" ? words.fault.title({ name: one.names[0] ?? "" }) : cases.categories[keyOf(one.category)]}>
+        <Show when={!fault}>
+          <p>{one.message_id ? words.ofMessage({ name, channel: `#${one.channel_name}` }) : words.ofPerson({ name })}</p>
+        </Show>
+        <p class="soft small">{words.by({ name: one.reporter ? <Name of={one.reporter} /> : text.server, time: timeOf(one.created_at) })}</p>
+      </Head>
+      <Show when={one.comment}>
+        <p class={own.quoted}>{one.comment}</p>
+      </Show>
+      <Show when={!fault}>
+        <Context one={one} />
+        <div class={own.measures}>
+          <Show when={one.message_id && one.channel_id}>
+            <Button kind="quiet" icon="trash" onClick={() => askToDelete(one.channel_id as string, one.message_id as string, one.names[0] ?? "")}>
+              {cases.measures.delete}
+            </Button>
+          </Show>
+          <Show when={one.user}>
+            <Button kind="quiet" icon="ban" onClick={() => setBanning(true)}>
+              {cases.measures.ban}
+            </Button>
+          </Show>
+        </div>
+      </Show>
+      <Decision one={one} kind="report" label={words.answer} choices={[["actioned", words.actioned], ["dismissed", words.dismiss]]} onChange={props.onChange} />
+      <Show when={banning()}>
+        <BanDialog guild={one.guild_id} user={one.user?.username ?? ""} onClose={() => setBanning(false)} />
+      </Show>
+    </>
+  );
+}
+
+function Appealed(props: { one: Placed<Appeal>; onChange: () => void }): JSX.Element {
+  const { one } = props;
+  const words = cases.appeals;
+  const accept: [Case["state"], string] = ["accepted", words.accept];
+  return (
+    <>
+      <Head one={one} title={<Name of={one.user} />}>
+        <p class="soft small">{words.appealed({ time: timeOf(one.created_at) })}</p>
+      </Head>
+      <Show when={one.ban_reason}>{(reason) => <p>{cases.mine.reason({ reason: reason() })}</p>}</Show>
+      <p class={own.quoted} dir="auto">
+        {one.text}
+      </p>
+      {/* An operator can overrule moderators who have denied an appeal. */}
+      <Decision one={one} kind="appeal" label={words.answer} again={one.state === "denied"} choices={one.state === "open" ? [accept, ["denied", words.deny]] : [accept]} onChange={props.onChange} />
+    </>
+  );
+}
+
+/** The outcome of a case, and the answer and buttons that decide it. */
+function Decision(props: { one: Case & { moderator: User | null }; kind: "report" | "appeal"; label: string; again?: boolean; choices: [Case["state"], string][]; onChange: () => void }): JSX.Element {
+  const { one, kind } = props;
+  const [answer, setAnswer] = createSignal("");
+  const choose = (state: Case["state"]) => attempt(() => consoleCall(`decide_${kind}_as_operator`, { [kind]: one.id, state, answer: answer() }).then(() => say(cases.queue.told))).then((done) => done && props.onChange());
+  return (
+    <div class={own.decision}>
+      <Show when={one.decided_at}>{(at) => <p class="soft small">{cases.queue.decidedBy({ name: one.moderator?.username ?? cases.queue.operator, time: timeOf(at()) })}</p>}</Show>
+      <Show when={one.answer}>
+        <p class={own.quoted}>{one.answer}</p>
+      </Show>
+      <Show when={one.state === "open" || props.again}>
+        <TextArea label={props.label} rows="1" maxlength="1000" onInput={(event) => setAnswer(event.currentTarget.value)} />
+        <Buttons>
+          <For each={props.choices}>{([state, words]) => <Button onClick={() => void choose(state)}>{words}</Button>}</For>
+        </Buttons>
+      </Show>
+    </div>
+  );
+}

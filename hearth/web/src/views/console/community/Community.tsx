@@ -1,0 +1,104 @@
+// The console's page of one community: its parts, its facts, and the steps that change all of it.
+import { type Component, createSignal, For, type JSX, Show } from "solid-js";
+import { Dynamic } from "solid-js/web";
+import { consoleCall, LONG } from "../../../actions/console.ts";
+import { bytes } from "../../../core/duration.ts";
+import { consoleFrame } from "../../../i18n/console.ts";
+import { consoleCommunities as text } from "../../../i18n/consoleCommunities.ts";
+import { Button } from "../../../ui/Button.tsx";
+import { follow, navigate } from "../../../ui/router.ts";
+import { say } from "../../../ui/toast.tsx";
+import { InvitesOf } from "../Invites.tsx";
+import { ask, Buttons, createCall, Facts, FormDialog, Loaded, Page, Part } from "../pieces.tsx";
+import styles from "../shared.module.css";
+import { type CommunityDetails, count, Name, PersonField, When } from "../shared.tsx";
+import { Bans } from "./Bans.tsx";
+import { Expressions } from "./Expressions.tsx";
+import { Members, Roles } from "./Members.tsx";
+import { Messages } from "./Messages.tsx";
+import { Why } from "./Why.tsx";
+
+type Tab = keyof typeof text.tabs;
+
+/** `onChange` loads the facts of the community again. */
+const TABS: Record<Tab, Component<{ of: CommunityDetails; onChange: () => void }>> = {
+  overview: Overview,
+  members: Members,
+  roles: Roles,
+  bans: Bans,
+  invites: InvitesOf,
+  emoji: Expressions,
+  messages: Messages,
+  why: Why,
+};
+
+export function OneCommunity(props: { id: string; tab?: string }): JSX.Element {
+  const community = createCall<CommunityDetails>("show_guild", () => ({ guild: props.id }));
+  const tabs = Object.keys(TABS) as Tab[];
+  const tab = () => tabs.find((one) => one === props.tab) ?? "overview";
+  const list = consoleFrame.names.communities;
+  return (
+    <Page title={community.value()?.name ?? text.invites.community} back={["/console/communities", list]}>
+      <Loaded call={community}>
+        {(one) => (
+          <>
+            <nav class={styles.tabs} aria-label={text.sections}>
+              <ul>
+                <For each={tabs}>
+                  {(name) => (
+                    <li>
+                      <a href={`/console/communities/${props.id}/${name}`} aria-current={name === tab() ? "page" : undefined} onClick={follow}>
+                        {text.tabs[name]}
+                      </a>
+                    </li>
+                  )}
+                </For>
+              </ul>
+            </nav>
+            <Dynamic component={TABS[tab()]} of={one()} onChange={community.reload} />
+          </>
+        )}
+      </Loaded>
+    </Page>
+  );
+}
+
+function Overview(props: { of: CommunityDetails; onChange: () => void }): JSX.Element {
+  const { id: guild, name } = props.of;
+  const [heir, setHeir] = createSignal<string>();
+  const erase = () => ask({ ...text.erase, title: text.erase.title({ name }), run: () => consoleCall("erase_deleted_as_operator", { guild }, LONG).then(() => say(text.erase.done)) });
+  const remove = () => ask({ ...text.delete, title: text.delete.title({ name }), typed: name, run: () => consoleCall("delete_guild_as_operator", { guild }, LONG).then(() => navigate("/console/communities", { replace: true })) });
+  const transfer = () => consoleCall("transfer_guild", { guild, user: heir() }).then(props.onChange);
+  return (
+    <>
+      <Part title={text.tabs.overview}>
+        <Facts
+          facts={[
+            [text.owner, <Name of={{ id: props.of.owner_id, username: props.of.owner }} />],
+            [text.created, <When at={props.of.created_at} />],
+            [text.id, guild],
+            [text.tabs.members, count(props.of.members)],
+            [text.channels, count(props.of.channels)],
+            [text.tabs.roles, count(props.of.roles)],
+            [text.files, count(props.of.files)],
+            [text.storage.size, bytes(props.of.file_bytes)],
+          ]}
+        />
+      </Part>
+      <Part title={text.manage}>
+        <Buttons>
+          <Button onClick={() => setHeir("")}>{text.transfer.action}</Button>
+          <Button onClick={erase}>{text.erase.action}</Button>
+          <Button kind="bad" onClick={remove}>
+            {text.delete.action}
+          </Button>
+        </Buttons>
+      </Part>
+      <Show when={heir() !== undefined}>
+        <FormDialog title={text.transfer.title({ name })} intro={text.transfer.text} action={text.transfer.action} waiting={!heir()} run={transfer} onClose={() => setHeir()}>
+          <PersonField label={text.transfer.to} value={heir() ?? ""} onInput={setHeir} />
+        </FormDialog>
+      </Show>
+    </>
+  );
+}

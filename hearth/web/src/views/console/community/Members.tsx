@@ -1,0 +1,130 @@
+// The members and roles of a community, in the console.
+import { createSignal, For, type JSX, Show } from "solid-js";
+import { createStore } from "solid-js/store";
+import { consoleCall } from "../../../actions/console.ts";
+import { P } from "../../../core/permissions.ts";
+import type { Id, Role } from "../../../core/types.ts";
+import { consoleFrame } from "../../../i18n/console.ts";
+import { consoleCommunities as text } from "../../../i18n/consoleCommunities.ts";
+import { consolePeople } from "../../../i18n/consolePeople.ts";
+import { GROUPS, wordsOf } from "../../../parts/permissionWords.ts";
+import { Button } from "../../../ui/Button.tsx";
+import { Switch } from "../../../ui/Field.tsx";
+import { Buttons, createCall, createList, Filters, FormDialog, Loaded, Paged, Search, Table, Tag } from "../pieces.tsx";
+import { type CommunityDetails, type Named, PersonField, When, Who } from "../shared.tsx";
+import { BanDialog } from "./Bans.tsx";
+
+const words = text.members;
+
+interface Member {
+  user: Named;
+  nick: string | null;
+  roles: Id[];
+  joined_at: string;
+}
+
+const rolesOf = (guild: Id) => createCall<{ roles: Role[] }>("list_roles_as_operator", () => ({ guild }));
+const ranked = (roles: Role[] = []) => roles.toSorted((a, b) => b.position - a.position);
+
+export function Members(props: { of: CommunityDetails; onChange: () => void }): JSX.Element {
+  const guild = props.of.id;
+  const [query, setQuery] = createSignal("");
+  const [newcomer, setNewcomer] = createSignal<string>();
+  const [edited, setEdited] = createSignal<Member>();
+  const [banned, setBanned] = createSignal<string>();
+  const list = createList<Member>("list_members_as_operator", "members", () => ({ guild, query: query() }), (last) => ({ after: last.user.id }));
+  const roles = rolesOf(guild);
+  const changed = () => (void list.reload(), props.onChange());
+  const held = (one: Member) => ranked(roles.value()?.roles).filter((role) => one.roles.includes(role.id)).map((role) => role.name).join(", ");
+  const isOwner = (one: Member) => one.user.id === props.of.owner_id;
+  return (
+    <>
+      <Filters>
+        <Search label={words.search} onSearch={setQuery} />
+        <Button icon="plus" onClick={() => setNewcomer("")}>
+          {words.add}
+        </Button>
+      </Filters>
+      <Paged
+        label={text.tabs.members}
+        list={list}
+        nothing={consoleFrame.noResults}
+        columns={[
+          { title: text.name, cell: (one) => <Who of={one.user} nick={one.nick} /> },
+          { title: text.tabs.roles, cell: (one) => (isOwner(one) ? <><Tag>{text.owner}</Tag> {held(one)}</> : held(one) || undefined) },
+          { title: words.joined, cell: (one) => <When at={one.joined_at} /> },
+          {
+            cell: (one) => (
+              <Buttons>
+                <Show when={!isOwner(one)}>
+                  <Button onClick={() => setBanned(one.user.username)}>{text.bans.action}</Button>
+                </Show>
+                <Button aria-label={words.rolesOf({ name: one.user.username })} onClick={() => setEdited(one)}>
+                  {words.roles}
+                </Button>
+              </Buttons>
+            ),
+          },
+        ]}
+      />
+      <Show when={newcomer() !== undefined}>
+        <FormDialog title={words.add} intro={words.addIntro} action={words.addAction} waiting={!newcomer()} run={() => consoleCall("add_member", { guild, user: newcomer() }).then(changed)} onClose={() => setNewcomer()}>
+          <PersonField label={consolePeople.person} value={newcomer() ?? ""} onInput={setNewcomer} />
+        </FormDialog>
+      </Show>
+      <Show when={edited()} keyed>
+        {(one) => <RolesDialog guild={guild} member={one} roles={ranked(roles.value()?.roles)} onClose={() => (setEdited(), void list.reload())} />}
+      </Show>
+      <Show when={banned()} keyed>
+        {(name) => <BanDialog guild={guild} user={name} onDone={changed} onClose={() => setBanned()} />}
+      </Show>
+    </>
+  );
+}
+
+function RolesDialog(props: { guild: Id; member: Member; roles: Role[]; onClose: () => void }): JSX.Element {
+  const { guild, member } = props;
+  const givable = () => props.roles.filter((role) => role.id !== guild && !role.managed);
+  const had = new Set(member.roles);
+  const [wanted, setWanted] = createStore<Record<Id, boolean>>(Object.fromEntries(member.roles.map((id) => [id, true])));
+  const run = async () => {
+    for (const { id } of givable().filter((role) => had.has(role.id) !== Boolean(wanted[role.id]))) {
+      await consoleCall(wanted[id] ? "grant_role" : "revoke_role", { guild, user: member.user.id, role: id });
+      if (!had.delete(id)) had.add(id);
+    }
+  };
+  return (
+    <FormDialog title={words.rolesOf({ name: member.user.username })} action={words.save} waiting={!givable().length} run={run} onClose={props.onClose}>
+      <For each={givable()} fallback={<p class="soft">{words.noRoles}</p>}>
+        {(role) => <Switch label={role.name} checked={wanted[role.id] ?? false} onChange={(on) => setWanted(role.id, on)} />}
+      </For>
+    </FormDialog>
+  );
+}
+
+function permissionsOf(role: Role): string {
+  const names = GROUPS.flatMap(([, some]) => some).filter((name) => BigInt(role.permissions) & P[name]);
+  return (names.includes("ADMINISTRATOR") ? ["ADMINISTRATOR" as const] : names).map(wordsOf).join(", ") || text.roles.none;
+}
+
+export function Roles(props: { of: CommunityDetails }): JSX.Element {
+  const roles = rolesOf(props.of.id);
+  return (
+    <>
+      <p class="soft">{text.roles.intro}</p>
+      <Loaded call={roles}>
+        {(got) => (
+          <Table
+            label={text.tabs.roles}
+            rows={ranked(got().roles)}
+            nothing={words.noRoles}
+            columns={[
+              { title: text.name, cell: (one) => <b>{one.name}</b> },
+              { title: text.roles.permissions, cell: (one) => <span class="small">{permissionsOf(one)}</span> },
+            ]}
+          />
+        )}
+      </Loaded>
+    </>
+  );
+}

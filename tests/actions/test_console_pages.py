@@ -1,0 +1,154 @@
+"""The console's operations on people, communities, reports, invites and the operator log."""
+
+import asyncio
+from typing import Any
+
+from hearth.actions.people.letters import deliver
+from hearth.core.console_errors import LAST_OPERATOR, NOT_IN_CONSOLE
+from hearth.core.errors import UNKNOWN_CASE, UNKNOWN_USER, Refused
+from hearth.core.models.attachments import StoredFile
+from hearth.core.models.users import User
+from tests.actions.accounts import do, log_in
+from tests.actions.console import Console, command
+from tests.actions.house import ANN, BOB, CAT, GUILD, MODS, TEXT, House
+from tests.actions.test_emails import ADDRESS, box, confirmed  # noqa: F401
+from tests.mailbox import Mailbox, text_of
+
+
+async def names(console: Console, **search: Any) -> list[str]:
+    return [
+        each["username"] for each in (await console.call("find_accounts", **search))["accounts"]
+    ]
+
+
+async def log(console: Console, query: str = "") -> list[str]:
+    entries = (await console.call("read_operator_log", query=query))["entries"]
+    return [each["summary"] or each["action"] for each in entries]
+
+
+async def test_people_are_found_by_name_id_and_state(house: House) -> None:
+    console = await Console.open(house)
+    await house.owner.save(
+        [
+            User(id=500, username="joanna", global_name="Ärger 100%"),
+            User(id=501, username="anna"),
+            User(id=502, username="ann#502", imported_in=GUILD, imported_name="ann"),
+        ]
+    )
+    await console.call("create_bot_for", username="annbot", owner="bob")
+    await console.call("suspend_user", user="cat")
+    assert await names(console) == ["dan", "cat", "bob", "ann", "anna", "joanna"]
+    assert await names(console, query="@Ann", limit=2) == ["ann", "anna"]
+    assert await names(console, query="ann", before=501) == ["joanna"]
+    for query in ("ärger", "%", "500"):
+        assert await names(console, query=query) == ["joanna"]
+    for query in ("_", "a\0", "502", "9" * 30):
+        assert await names(console, query=query) == []
+    assert await names(console, only="operators") == ["dan"]
+    assert await names(console, only="disabled") == ["cat"]
+    (bot,) = (await console.call("find_accounts", bots=True))["accounts"]
+    assert (bot["username"], bot["owner"]["username"]) == ("annbot", "bob")
+    assert (await console.call("list_sessions", user="annbot"))["sessions"] == []
+    await console.call("delete_user", user="cat", purge=True)
+    assert "cat" not in await names(console)
+    (gone,) = await names(console, only="deleted")
+    await console.refused(UNKNOWN_USER, "add_member", guild="Den", user=gone)
+    # The log keeps no name of a deleted account.
+    wanted = [f"Delete the account {gone} (with all messages)", f"Disable {gone}"]
+    assert (await log(console, gone))[1:] == wanted
+
+
+async def test_people_learn_of_password_links(house: House, box: Mailbox) -> None:  # noqa: F811
+    await confirmed(house, box, "eve")
+    console = await Console.open(house)
+    assert await names(console, query=ADDRESS.upper()) == ["eve"]
+    made = await console.call("recover_user", user="eve", remove={"password": True})
+    await deliver(house.owner)
+    assert "operator dan" in text_of(await box.next("password link"))
+    body = {"token": made["link"].partition("#reset=")[2], "password": "another one"}
+    token = (await do(house, None, "reset_password", body))["token"]
+    (reset,) = (await do(house, token, "get_ways_in"))["operator_resets"]
+    assert reset["operator"] == "dan"
+    made = await console.call("create_person", username="fay")
+    body["token"] = made["link"].partition("#reset=")[2]
+    await do(house, None, "reset_password", body)
+    token = (await log_in(house, "fay", "another one"))["token"]
+    assert "operator_resets" not in await do(house, token, "get_ways_in")
+    assert body["token"] not in repr(await house.owner.directory.operator_log(9))
+
+
+async def test_the_last_operator_stays(house: House) -> None:
+    dan = await Console.open(house)
+    await dan.call("add_operator", user="bob")
+    await dan.call("suspend_user", user="bob")
+    for name in ("remove_operator", "suspend_user", "delete_user"):
+        await dan.refused(LAST_OPERATOR, name, user="dan")
+    eve = await Console.open(house, "eve")
+    both = dan.call("remove_operator", user="eve"), eve.call("remove_operator", user="dan")
+    results = await asyncio.gather(*both, return_exceptions=True)
+    assert [type(each) for each in results].count(Refused) == 1
+    for name in ("dan", "eve", "bob"):
+        await command(house, "remove_operator", user=name)
+
+
+async def test_communities_their_members_and_invites(house: House) -> None:
+    console = await Console.open(house)
+    nest = await console.call("create_guild", name="Nest", owner="bob")
+    file = StoredFile(id=900, channel_id=TEXT, blob=bytes(32), size=7, filename="a.txt")
+    await house.owner.write([file])
+
+    async def guilds(**search: Any) -> list[tuple[str, str, int]]:
+        found = (await console.call("find_guilds", **search))["guilds"]
+        return [(each["name"], each["owner"], each["file_bytes"]) for each in found]
+
+    assert await guilds() == [("Nest", "bob", 0), ("Den", "ann", 7)]
+    assert await guilds(by_size=True, limit=1) == await guilds(skip=1) == await guilds(query="dE")
+    await console.call("add_member", guild=str(GUILD), user="dan")
+    await console.call("grant_role", guild=str(GUILD), user="dan", role=str(MODS))
+    found = await console.call("list_members_as_operator", guild="Den", query="DA")
+    assert [each["roles"] for each in found["members"]] == [[str(MODS)]]
+    await console.call("create_invite", channel=nest["channels"][2]["id"], max_age=60)
+    code = (await console.call("create_invite", channel=TEXT, max_age=0))["id"]
+    assert len((await console.call("find_invites"))["invites"]) == 2
+    for search in ({"query": f"https://chat.test/invite/{code}"}, {"guild_id": GUILD}, {}):
+        house.clock.seconds += 0 if search else 60
+        (invite,) = (await console.call("find_invites", **search))["invites"]
+        assert (invite["code"], invite["guild_name"]) == (code, "Den")
+    wanted = ["Create an invite to #text in Den", "Give dan the role mods in Den", "Add dan to Den"]
+    assert await log(console, "in den") == wanted[:2]
+    assert await log(console, "Den") == wanted
+    first, second = (await console.call("read_operator_log", limit=2))["entries"]
+    assert (await console.call("read_operator_log", before=first["id"]))["entries"][0] == second
+
+
+async def test_only_messages_of_communities_can_be_read(house: House) -> None:
+    console = await Console.open(house)
+    dm = int((await house.call("create_dm", ANN, {"recipient_id": BOB}))["id"])
+    sent = [
+        await house.call("create_message", ANN, {"content": text}, channel_id=channel)
+        for channel, text in ((TEXT, "one"), (TEXT, "two"), (dm, "private"))
+    ]
+    await console.refused(NOT_IN_CONSOLE, "read_guild_messages", channel=dm)
+    read = await console.call("read_guild_messages", channel=TEXT, before=sent[1]["id"])
+    assert [each["content"] for each in read["messages"]] == ["one"]
+    wanted = ["Read messages of #text in Den", f"Read messages of channel {dm}"]
+    assert await log(console, "read") == wanted
+
+
+async def test_operators_decide_reports_that_are_not_about_themselves(house: House) -> None:
+    console = await Console.open(house)
+    await console.call("add_member", guild="Den", user="dan")
+    about = {"category": "spam"}
+    on_bob, on_dan = [
+        await house.call("report_member", CAT, about, guild_id=GUILD, user_id=each)
+        for each in (BOB, console.id)
+    ]
+    (report,) = (await console.call("list_reports_as_operator"))["reports"]
+    assert (report["id"], report["guild_name"]) == (on_bob["id"], "Den")
+    decide = "decide_report_as_operator"
+    await console.refused(UNKNOWN_CASE, decide, report=on_dan["id"], state="dismissed")
+    await console.call(decide, report=on_bob["id"], state="actioned", answer="Thanks")
+    (report,) = (await console.call("list_reports_as_operator", decided=True))["reports"]
+    assert (report["moderator"], report["answer"]) == (None, "Thanks")
+    mine = (await house.call("get_my_cases", CAT))["reports"]
+    assert [each["state"] for each in mine] == ["open", "actioned"]

@@ -1,0 +1,241 @@
+"""The operator's console in a browser: every page by keyboard and with axe, and its changes."""
+
+import os
+import re
+from collections.abc import Callable
+
+import pytest
+from playwright.async_api import Browser, Locator, Page, expect
+
+from tests.e2e.people import CHROMIUM, Reader, settled
+from tests.e2e.test_screens import AXE, Inspector
+from tests.harness import PASSWORD, Client, Server
+from tests.pictures import data_uri, still
+
+pytestmark = pytest.mark.skipif(
+    not CHROMIUM.exists() or not AXE.exists(), reason="Chromium or axe is missing: make setup"
+)
+
+LONG_NAME = "<b>Wheel" + "e" * 60
+
+TOO_WIDE = "main => main.scrollWidth > main.clientWidth"
+
+
+class Tour(Inspector):
+    """Checks the screens of the console. `HEARTH_SHOTS` names a folder for their pictures."""
+
+    def __init__(self, page: Page) -> None:
+        super().__init__()
+        self.page = page
+        self.main = page.get_by_role("main")
+
+    async def check(self, name: str) -> None:
+        """Check the screen once everything on it has loaded."""
+        await expect(self.main.get_by_role("heading", level=1)).to_be_visible()
+        await expect(self.main.locator("p[aria-busy]")).to_have_count(0)
+        await self.look(self.page, name)
+        if await self.main.evaluate(TOO_WIDE):
+            self.faults.append(f"{name} scrolls sideways")
+        if folder := os.environ.get("HEARTH_SHOTS"):
+            width = await self.page.evaluate("innerWidth")
+            await self.page.screenshot(path=f"{folder}/{width}-{name.replace(' ', '-')}.png")
+
+    async def tab_to(self, target: Locator, key: str = "Tab") -> None:
+        """Press a key until an element has the focus."""
+        for _ in range(40):
+            if await target.evaluate("element => element === document.activeElement"):
+                return
+            await self.page.keyboard.press(key)
+        raise AssertionError(f"the keyboard does not reach {target}")
+
+    async def walk(self) -> None:
+        """Open each page of the frame's list by keyboard."""
+        nav = self.page.get_by_role("navigation", name="Server console")
+        opener, links = nav.get_by_role("button", name="Pages"), nav.locator("a")
+        await expect(links.first).to_be_attached()
+        for link in await links.all():
+            name = (await link.text_content() or "").strip()
+            if await opener.is_visible():
+                await self.tab_to(opener, "Shift+Tab")
+                await self.page.keyboard.press("Enter")
+                await self.tab_to(link)
+            else:
+                await self.tab_to(link, "Shift+Tab")
+            await self.page.keyboard.press("Enter")
+            await expect(self.page.get_by_role("main", name=name, exact=True)).to_be_focused()
+            await self.check(name)
+            await expect(self.main.get_by_role("alert")).to_have_count(0)
+
+    async def press(self, name: str, within: Locator | None = None) -> None:
+        """Press a button of the page."""
+        await (within or self.main).get_by_role("button", name=name, exact=True).first.click()
+
+    async def answer(self, action: str, fields: dict[str, str] | None = None) -> None:
+        """Fill in the open dialog, check it, and send it."""
+        dialog = self.page.get_by_role("dialog")
+        title = await dialog.get_by_role("heading").inner_text()
+        for label, text in (fields or {}).items():
+            await dialog.get_by_label(label).fill(text)
+        await self.check(f"dialog {action}")
+        await self.press(action, dialog)
+        await expect(self.page.get_by_role("dialog", name=title)).to_have_count(0)
+        await settled(self.page)
+
+    async def open(self, *names: str) -> None:
+        """Follow links of the page, and check where they lead."""
+        for name in names:
+            await self.main.get_by_role("link", name=name, exact=True).first.click()
+        await self.check(f"at {names[-1]}")
+
+    async def go(self, name: str) -> None:
+        """Open a page from the frame's list."""
+        nav = self.page.get_by_role("navigation", name="Server console")
+        if await nav.get_by_role("button", name="Pages").is_visible():
+            await self.press("Pages", nav)
+        await nav.get_by_role("link", name=name, exact=True).click()
+
+    async def shows(self, text: str) -> None:
+        """Wait for a text on the page."""
+        await expect(self.main).to_contain_text(text)
+
+
+async def furnish(server: Server, clients: Callable[[str], Client]) -> None:
+    """Make ann an operator, and give each page something to show."""
+    server.operate("add_operator", {"user": "ann"})
+    server.operate("create_person", {"username": "cat"})
+    server.operate("create_bot_for", {"username": "kiln", "owner": "bob"})
+    guild, channel = server.guild(LONG_NAME, "bob")
+    server.join(guild, "cat")
+    bob, cat = clients("bob"), clients("cat")
+    sent = await cat.post(f"/channels/{channel}/messages", {"content": "<i>buy</i> " + "x" * 200})
+    await bob.post(f"/channels/{channel}/messages/{sent.body['id']}/reports", {"category": "spam"})
+    await bob.post(f"/channels/{channel}/invites", {})
+    await bob.post(f"/guilds/{guild}/roles", {"name": "Potters"})
+    await bob.post(f"/guilds/{guild}/emojis", {"name": "pot", "image": data_uri(still())})
+
+
+async def enter(browser: Browser, server: Server, width: int, scheme: str) -> tuple[Reader, Tour]:
+    """Open the console as ann."""
+    size = {"width": width, "height": 844}
+    ann = await Reader.open(browser, server, "ann", viewport=size, color_scheme=scheme)
+    await ann.page.goto(f"{server.url}/console")
+    return ann, Tour(ann.page)
+
+
+@pytest.mark.parametrize(
+    ("width", "scheme"),
+    [
+        (390, "light"),
+        pytest.param(1024, "light", marks=pytest.mark.soak),
+        pytest.param(1440, "dark", marks=pytest.mark.soak),
+    ],
+)
+async def test_every_page_opens_by_keyboard_without_a_violation(
+    browser: Browser, server: Server, clients: Callable[[str], Client], width: int, scheme: str
+) -> None:
+    await furnish(server, clients)
+    ann, tour = await enter(browser, server, width, scheme)
+    await tour.walk()
+    assert tour.faults + ann.faults == []
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize(("width", "scheme"), [(390, "dark"), (1440, "light")])
+async def test_an_operator_manages_people_and_communities(
+    browser: Browser, server: Server, clients: Callable[[str], Client], width: int, scheme: str
+) -> None:
+    await furnish(server, clients)
+    ann, tour = await enter(browser, server, width, scheme)
+    page, dialog = ann.page, ann.page.get_by_role("dialog")
+
+    # The first change asks for the password, above the dialog of the change.
+    await tour.go("People")
+    await tour.press("Create an account")
+    await page.keyboard.type("Dan\n")
+    proof = page.get_by_role("dialog", name="Confirm it's you")
+    await expect(proof.get_by_label("Current password")).to_be_focused()
+    await page.keyboard.type("wrong\n")
+    await expect(proof.get_by_role("alert")).to_be_visible()
+    await tour.check("proof")
+    await proof.get_by_label("Current password").fill(PASSWORD)
+    await page.keyboard.press("Enter")
+    await expect(dialog.get_by_label("Password link")).to_have_value(re.compile("#reset="))
+    await tour.answer("Close")
+
+    await tour.main.get_by_role("searchbox").fill("bo")
+    await expect(tour.main.get_by_role("row")).to_have_count(2)
+    await tour.open("bob")
+    await tour.press("Create a password link")
+    await dialog.get_by_role("switch").check()
+    await tour.answer("Create link")
+    await tour.answer("Close")
+    await tour.shows("They aren't logged in anywhere.")
+    for action in ("Disable", "Enable", "Make operator", "Remove as operator"):
+        await tour.press(action)
+        await tour.answer(action)
+    await tour.open("kiln")
+    await tour.go("People")
+    await tour.open("dan")
+    await tour.press("Delete account")
+    await tour.answer("Delete account", {"dan": "dan"})
+    await tour.shows("deleted_user_")
+
+    await tour.go("Reports and appeals")
+    await tour.press("Mark as resolved")
+    await tour.shows("No reports are waiting.")
+
+    await tour.go("Communities")
+    await tour.open(LONG_NAME)
+    await tour.open("Members")
+    await tour.press("Add a member")
+    await tour.answer("Add", {"Username or ID": "ann"})
+    await tour.press("Roles of ann")
+    await dialog.get_by_role("switch", name="Potters").check()
+    await tour.answer("Save")
+    await tour.shows("Potters")
+    await tour.open("Roles")
+    await tour.open("Permissions")
+    await tour.main.get_by_label("Username or ID").fill("cat")
+    await tour.press("Check")
+    await tour.shows("Allowed")
+    await tour.check("why")
+    await tour.open("Messages")
+    await tour.press("Read")
+    await tour.shows("<i>buy</i>")
+    await tour.check("messages")
+    await tour.press("Delete the message by cat")
+    await tour.answer("Delete message")
+    await expect(tour.main).not_to_contain_text("<i>buy</i>")
+    await tour.open("Bans")
+    await tour.press("Ban someone")
+    await tour.answer("Ban", {"Username or ID": "cat", "Reason": "Spam"})
+    await tour.press("Unban")
+    await tour.answer("Unban")
+    await tour.shows("No one is banned.")
+    await tour.open("Invites")
+    await tour.press("Revoke")
+    await tour.answer("Revoke")
+    await tour.shows("There are no active invites.")
+    await tour.press("Create an invite")
+    await tour.answer("Create")
+    await tour.shows("#general")
+    await tour.open("Emoji and stickers")
+    await tour.press("Delete")
+    await tour.answer("Delete")
+    await tour.shows("This community has no emoji.")
+    await tour.open("Overview")
+    await tour.press("Transfer")
+    await tour.answer("Transfer", {"New owner": "ann"})
+    await expect(tour.main.get_by_role("link", name="ann")).to_be_visible()
+    await tour.press("Delete community")
+    await tour.answer("Delete community", {"Wheel": LONG_NAME})
+    await expect(tour.main.get_by_role("row")).to_have_count(2)
+
+    await tour.go("Operator log")
+    await tour.shows(f"Give ann the role Potters in {LONG_NAME}")
+    await tour.check("full log")
+    server.operate("remove_operator", {"user": "ann"})
+    await tour.shows("This page is for operators")
+    await tour.check("closed")
+    # The browser logs the refusals that ask for the proof, and the wrong password.
+    assert tour.faults + [each for each in ann.faults if "status of 40" not in each] == []
