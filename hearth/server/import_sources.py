@@ -36,6 +36,12 @@ async def open_source(
         from hearth.store.imports.dce.source import DceSource
 
         return DceSource(archive, wish.guild_id)
+    if kind == "slack":
+        from hearth.net.outside.slack_files import SlackFiles
+        from hearth.store.imports.slack.source import SlackSource
+
+        host = SlackFiles(config.imports.slack_files_url, proxy=config.outside.proxy)
+        return SlackSource(archive, host if config.imports.slack_files else None)
 
     if kind == "hearth":
         from hearth.store.imports.hearth_export import HearthExport

@@ -143,6 +143,19 @@ REASONS: dict[str, str] = {
     "dce_mentions_plain": "Mentions and emojis stay plain text, because their names are ambiguous."
     " Export again with --markdown false before you start.",
     "dce_messages_empty": "Messages were left out that are empty in the export, such as polls.",
+    "slack_folder_unknown": "These folders were left out, because no list of channels names them.",
+    "slack_notices_left_out": 'Notices such as "joined the channel" were left out.',
+    "slack_versions_left_out": "Deleted messages and old versions of edited ones were left out.",
+    "slack_messages_empty": "Messages were left out that are empty in the export, such as huddles.",
+    "slack_before_2015": "Messages from before 2015 keep their order, but are dated January 2015.",
+    "slack_custom_emojis": "Reactions with custom emojis were left out. The export lacks them.",
+    "slack_files_hidden": "Files are missing, because Slack hides older files on its free plan.",
+    "slack_file_refused": "Slack did not give out these files. They were deleted, or the export's"
+    " links have expired.",
+    "slack_links_expired": "The export's links to files no longer work. Export again before you"
+    " start, or the files will be missing.",
+    "slack_unreachable": "Slack's file host does not answer. Try again later. To import without"
+    " these files, set slack_files = false in [imports].",
     "file_not_plain": "Links, special files and paths that lead out of the export were skipped.",
     "file_unreadable": "Files of the export could not be read. Check their permissions.",
     "file_damaged": "Files in the zip file are damaged or cut short.",

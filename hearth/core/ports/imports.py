@@ -33,6 +33,22 @@ class FileLost(Exception):
         self.reason = reason
 
 
+class FileHost(Protocol):
+    """The hosts from which the files that an export links to may be downloaded."""
+
+    def has(self, url: str) -> bool:
+        """Return whether an address belongs to one of these hosts."""
+        ...
+
+    def read(self, url: str, most_bytes: int) -> AsyncIterator[bytes]:
+        """Yield a file. Raises `FileLost`, or `SourceFailed` if trying later could help."""
+        ...
+
+    async def close(self) -> None:
+        """Close the connections."""
+        ...
+
+
 class Source(Protocol):
     """One community at another service, or in an export.
 

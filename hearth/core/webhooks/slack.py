@@ -107,7 +107,7 @@ class SlackMessage(Struct, kw_only=True):
 def from_slack(sent: SlackMessage) -> WebhookExecute:
     """Return the message that a sender for Slack means."""
     attachments = (sent.attachments or [])[:MAX_BLOCKS]
-    reader = _Reader()
+    reader = SlackReader()
     texts = [reader.blocks(sent.blocks) or reader.markdown(sent.text)]
     texts += [reader.markdown(each.pretext) for each in attachments]
     # Only Slack's own marks ask for everybody, and only outside of attachments.
@@ -115,14 +115,15 @@ def from_slack(sent: SlackMessage) -> WebhookExecute:
     name = cut(display_names.clean(sent.username or ""), NAME_LENGTH)
     return WebhookExecute(
         content=cut("\n".join(filter(None, texts)), MAX_CONTENT),
-        embeds=fitted(_embed(reader, each) for each in attachments),
+        embeds=fitted(embed_of(reader, each) for each in attachments),
         allowed_mentions=mentions,
         username=None if display_names.fault(name, 0, NAME_LENGTH) else name,
         avatar_url=address(sent.icon_url),
     )
 
 
-def _embed(reader: "_Reader", sent: SlackAttachment) -> Embed:
+def embed_of(reader: "SlackReader", sent: SlackAttachment) -> Embed:
+    """Return an attachment as an embed, which can exceed the limits."""
     description = "\n".join(filter(None, (reader.markdown(sent.text), reader.blocks(sent.blocks))))
     if not (description or sent.title or sent.fields or sent.pretext):
         description = reader.markdown(sent.fallback)
@@ -175,18 +176,22 @@ _MARKED = re.compile(
 _EVERYBODY = {"!channel": "@everyone", "!everyone": "@everyone", "!here": "@here"}
 
 
-def _unescaped(text: str) -> str:
+def unescaped(text: str) -> str:
     """Return a text without Slack's three entities. An escaped mention mentions nobody."""
     text = text.replace("&lt;@", f"<{_BLANK}@")
     return text.replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&")
 
 
-def _plain(text: str | None) -> str:
+def plain_text(text: str) -> str:
     """Return a text for a place without links."""
-    return _unescaped(_ANGLED.sub(lambda found: found[2] or found[1], (text or "")[:MAX_READ]))
+    return unescaped(_ANGLED.sub(lambda found: found[2] or found[1], text))
 
 
-class _Reader:
+def _plain(text: str | None) -> str:
+    return plain_text((text or "")[:MAX_READ])
+
+
+class SlackReader:
     """Turns Slack's markup into Markdown, and notes whether it asks for everybody."""
 
     def __init__(self) -> None:
@@ -199,8 +204,12 @@ class _Reader:
         text = (text or "")[: min(MAX_READ, self._left)]
         self._left -= len(text)
         parts = _CODE.split(text)
-        parts[::2] = [_MARKED.sub(self._converted, part) for part in parts[::2]]
-        return _unescaped("".join(parts)).strip()
+        parts[::2] = [self.marked(part) for part in parts[::2]]
+        return unescaped("".join(parts)).strip()
+
+    def marked(self, text: str) -> str:
+        """Return a text without code in Markdown. Its entities stay."""
+        return _MARKED.sub(self._converted, text)
 
     def _converted(self, found: re.Match[str]) -> str:
         if mark := found["mark"]:

@@ -1,0 +1,36 @@
+"""Turns Slack's names of emoji, such as `tada` or `+1::skin-tone-3`, into Unicode."""
+
+import re
+import unicodedata
+from functools import lru_cache
+
+from hearth.core.emoji import spelled
+from hearth.store.imports.slack.emoji_names import NAMES
+
+_CODES = dict[str, str](re.findall(r"(\S+)=(\S+)", NAMES))
+_FLAG = re.compile(r"flag-([a-z]{2})")
+_TONE = re.compile(r"::skin-tone-([2-6])")
+_LETTER_A, _TONE_2 = 0x1F1E6, 0x1F3FB
+
+
+@lru_cache(2048)
+def emoji_named(name: str) -> str | None:
+    """Return a standard emoji, or None for the workspace's own ones."""
+    tone, name = _TONE.search(name), name.partition("::")[0]
+    if codes := _CODES.get(name):
+        emoji = spelled("".join(chr(int(each, 16)) for each in codes.split("+")))
+    else:
+        emoji = by_rule(name)
+    if emoji and tone:
+        return spelled(emoji[0] + chr(_TONE_2 + int(tone[1]) - 2) + emoji[1:]) or emoji
+    return emoji
+
+
+def by_rule(name: str) -> str | None:
+    """Return the flag of a country, or the emoji that has this name in Unicode."""
+    if flag := _FLAG.fullmatch(name):
+        return spelled("".join(chr(_LETTER_A + ord(each) - ord("a")) for each in flag[1]))
+    try:
+        return spelled(unicodedata.lookup(name.replace("_", " ")))
+    except KeyError:
+        return None

@@ -1,0 +1,155 @@
+"""Turns Slack's messages into Discord's forms."""
+
+import re
+from collections.abc import Callable
+from typing import TypeVar
+
+import msgspec
+
+from hearth.core.imports.foreign import (
+    ForeignAttachment,
+    ForeignEmoji,
+    ForeignMessage,
+    ForeignReaction,
+    ForeignUser,
+)
+from hearth.core.webhooks.fitting import address, fitted
+from hearth.core.webhooks.slack import MAX_BLOCKS, SlackAttachment, SlackBlock, embed_of
+from hearth.core.wire import timestamp
+from hearth.store.imports.archive import Archive
+from hearth.store.imports.entries import Entry
+from hearth.store.imports.file_source import Tally
+from hearth.store.imports.slack.emoji import emoji_named
+from hearth.store.imports.slack.forms import File, Message
+from hearth.store.imports.slack.ids import micros_of, timeless_id
+from hearth.store.imports.slack.markup import Markup
+from hearth.store.imports.slack.workspace import Conversation, Workspace
+
+_SAVED = re.compile(r"(?:^|/)(?:__uploads/(F[A-Z0-9]+)/|attachments/(F[A-Z0-9]+)-)[^/]*$")
+"""The two places where other programs add the files to an export."""
+
+_MOST_TEXT_CHARS = 100_000
+"""Maximum characters of a text that are converted. Slack allows 40,000."""
+
+T = TypeVar("T")
+
+
+class Messages:
+    """Converts the messages of one workspace."""
+
+    def __init__(
+        self, archive: Archive, workspace: Workspace, can_fetch: Callable[[str], bool]
+    ) -> None:
+        self._workspace, self._can_fetch = workspace, can_fetch
+        self._saved: dict[str, Entry] = {
+            found[1] or found[2]: entry
+            for entry in archive.entries
+            if (found := _SAVED.search(entry.name))
+        }
+        self._pins = {
+            (each.id, pin.id) for each in workspace.conversations for pin in each.told.pins or ()
+        }
+
+    def convert(
+        self, id: int, said: Message, conversation: Conversation, tally: Tally
+    ) -> ForeignMessage | None:
+        """Return a message, or None if nothing of it can come over."""
+        markup = self._workspace.markup()
+        message = ForeignMessage(
+            id=id,
+            author=self._author(said),
+            content=self._text(said, markup),
+            pinned=conversation.told.id in (said.pinned_to or ())
+            or (conversation.id, said.ts) in self._pins,
+        )
+        if not (said.user or said.comment):
+            message.webhook_id = message.author.id
+        if said.edited and (micros := micros_of(said.edited.ts)):
+            message.edited_timestamp = timestamp(micros // 1000)
+        for file in said.files or ((said.file,) if said.file and not said.comment else ()):
+            self._add_file(message, file, conversation, tally)
+        if attachments := _listed(said.attachments, SlackAttachment):
+            pretexts = (markup.markdown(each.pretext) for each in attachments)
+            message.content = _lines(message.content, *pretexts)
+            embeds = fitted(embed_of(markup, each) for each in attachments)
+            message.embeds = msgspec.to_builtins(embeds)
+        if not (message.content or message.attachments or message.embeds):
+            tally.add("slack_messages_empty", conversation.name)
+            return None
+        message.mentions = [*markup.mentions.values()]
+        if said.reactions:
+            message.reactions = self._reactions(said, tally)
+        return message
+
+    def _author(self, said: Message) -> ForeignUser:
+        """Return the author. An app without a user has its own name in each message."""
+        if name := (said.comment and said.comment.user) or said.user:
+            return self._workspace.person(name)
+        name = said.username or (said.bot_profile and said.bot_profile.name) or "Slack app"
+        return ForeignUser(id=timeless_id(said.bot_id or "app"), username=name, bot=True)
+
+    def _text(self, said: Message, markup: Markup) -> str:
+        if said.bot_id:
+            # The text of an app's message only stands in for its blocks.
+            blocks = [each for each in _listed(said.blocks, SlackBlock) if each.type != "rich_text"]
+            if shown := markup.blocks(blocks):
+                return shown
+        text = (said.comment and said.comment.comment) or said.text or ""
+        text = markup.markdown(text[:_MOST_TEXT_CHARS])
+        return f"_{text}_" if text and said.subtype == "me_message" else text
+
+    def _add_file(
+        self, message: ForeignMessage, file: File, conversation: Conversation, tally: Tally
+    ) -> None:
+        url, saved = file.url_private_download or file.url_private, self._saved.get(file.id or "")
+        if file.mode == "tombstone":
+            return
+        if file.is_external and not saved:
+            link = address(file.url_private)
+            if link and link not in message.content and not self._can_fetch(link):
+                message.content = _lines(message.content, link)
+            return
+        if not (saved or (url and self._can_fetch(url))):
+            hidden = file.mode == "hidden_by_limit"
+            tally.add("slack_files_hidden" if hidden else "file_not_in_export", conversation.name)
+            url = None
+        attachment = ForeignAttachment(
+            id=0,
+            filename=file.name or file.title or "file",
+            size=saved.size if saved else max(file.size or 0, 0),
+            url=saved.name if saved else url,
+            description=file.alt_txt,
+            content_type=file.mimetype,
+        )
+        message.attachments.append(attachment)
+
+    def _reactions(self, said: Message, tally: Tally) -> list[ForeignReaction]:
+        """Return the reactions. Two of Slack's names can mean one emoji."""
+        made: dict[str, ForeignReaction] = {}
+        for each in said.reactions or ():
+            users = [self._workspace.person(name) for name in each.users or ()]
+            count = max(each.count or 0, len(users))
+            if emoji := emoji_named(each.name):
+                reaction = made.setdefault(emoji, ForeignReaction(emoji=ForeignEmoji(name=emoji)))
+                reaction.count += count
+                reaction.users += users
+            else:
+                tally.add("slack_custom_emojis", count=count)
+        return [*made.values()]
+
+
+def _listed(raw: msgspec.Raw, form: type[T]) -> list[T]:
+    """Return those items of a list that have the expected form."""
+    items = (_decoded(raw, list[msgspec.Raw]) if raw else None) or []
+    return [item for each in items[:MAX_BLOCKS] if (item := _decoded(each, form)) is not None]
+
+
+def _decoded(raw: msgspec.Raw, form: type[T]) -> T | None:
+    try:
+        return msgspec.json.decode(raw, type=form, strict=False)
+    except (msgspec.DecodeError, RecursionError):
+        return None
+
+
+def _lines(*texts: str) -> str:
+    return "\n".join(filter(None, texts))

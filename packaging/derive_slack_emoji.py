@@ -1,0 +1,41 @@
+"""Write hearth/store/imports/slack/emoji_names.py: the emoji behind Slack's short names.
+
+The source is the npm package emojibase-data, unpacked into a folder. Run the script with the oldest
+Python that Hearth supports, because names that its Unicode tables know are left out:
+
+    .venv/bin/python packaging/derive_slack_emoji.py FOLDER
+"""
+
+import json
+import sys
+import textwrap
+from pathlib import Path
+
+from hearth.core.emoji import spelled
+from hearth.store.imports.slack.emoji import by_rule
+
+TARGET = Path(__file__).resolve().parent.parent / "hearth/store/imports/slack/emoji_names.py"
+
+HEAD = '''"""Slack's names of emoji that no rule gives, each with its hexadecimal code points.
+
+packaging/derive_slack_emoji.py derives them from emojibase-data (MIT License).
+"""
+
+NAMES = """
+'''
+
+
+def main(folder: Path) -> None:
+    """Write the table."""
+    pairs: list[str] = []
+    for codes, names in json.loads((folder / "en/shortcodes/iamcal.json").read_text()).items():
+        points = [each.lower() for each in codes.split("-") if each != "FE0F"]
+        emoji = spelled("".join(chr(int(each, 16)) for each in points))
+        named = [names] if isinstance(names, str) else names
+        pairs += (f"{n}={'+'.join(points)}" for n in named if emoji and by_rule(n) != emoji)
+    lines = textwrap.wrap(" ".join(sorted(pairs)), 100, break_on_hyphens=False)
+    TARGET.write_text(HEAD + "\n".join(lines) + '\n"""\n')
+
+
+if __name__ == "__main__":
+    main(Path(sys.argv[1]))
