@@ -18,6 +18,7 @@ from hearth.core.models.exports import FAILED
 from hearth.store.bucket import Place
 from tests.command import hearth
 from tests.doors.personal_data import downloaded, export_with
+from tests.doors.test_guild_exports import exported
 from tests.harness import PASSWORD, Answer, Client, Server, until, until_yes
 from tests.pictures import data_uri, opened, photograph, still
 from tests.s3_server import S3Server, settings
@@ -296,6 +297,11 @@ async def test_data_exports_live_in_the_bucket(
     export = await export_with(ann)
     assert not [*(server.data / "exports").iterdir()]
     assert b"ann" in await downloaded(ann, server, export)
+    guild, _ = server.guild("Den", "ann")
+    await ann.post(f"/guilds/{guild}/export", {"password": PASSWORD})
+    assert b"manifest.json" in await exported(ann, server, guild)
+    assert not [*(server.data / "exports").iterdir()]
+    await ann.delete(f"/guilds/{guild}")
 
     # A lost export can be repeated at once, and a file without an export is deleted.
     await ann.close()

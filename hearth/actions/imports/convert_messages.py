@@ -36,7 +36,7 @@ from hearth.core.models.channels import TEXT_CHANNELS, Channel, ChannelType
 from hearth.core.models.embeds import ATTACHMENT
 from hearth.core.models.forwards import Forward
 from hearth.core.models.guilds import Snapshot
-from hearth.core.models.messages import Message, Via
+from hearth.core.models.messages import Message, MessageType, Via
 from hearth.core.models.polls import OpenPoll
 from hearth.core.models.stickers import StickerItem
 from hearth.core.ports.imports import SourceFailed
@@ -101,6 +101,10 @@ async def messages(
             if record.attachments or record.poll:
                 made.rows += _rows(record)
     made.rows += copier.assets.values()
+    if made.messages and made.messages[0].type == MessageType.THREAD_STARTER_MESSAGE:
+        # This message opens the thread, and is not counted.
+        counts = await world.directory.thread_counts([channel.id])
+        made.rows += [replace(c, starter_id=made.messages[0].id) for c in counts if not c.last_id]
     return made
 
 
