@@ -166,6 +166,8 @@ async def test_messages_keep_what_fits_and_name_the_rest(move: Move) -> None:
     old.said.clear()
     names = {"a.png": "png", "b.exe": "text", "c": "large", "d": None}
     files = [ForeignAttachment(id=0, filename=name, url=url) for name, url in names.items()]
+    files += [ForeignAttachment(id=0, filename="a.png", url=str(width)) for width in (2, 3)]
+    old.files |= {str(width): still(width=width) for width in (2, 3)}
     old.say(TALK, [1], attachments=files)
     old.say(TALK, [2], content="\0\ud800" + "x" * 4500)
     picture = {"url": "https://old.example/p.png?ex=1", "file_url": "png"}
@@ -202,7 +204,7 @@ async def test_messages_keep_what_fits_and_name_the_rest(move: Move) -> None:
         "too_many_pins": 2,
     }
     filed, long, rich, saved, stuck, liked, over, running, boost = await read(move, TALK)
-    assert [(each["filename"], each["width"]) for each in filed["attachments"]] == [("a.png", 40)]
+    assert [each["width"] for each in filed["attachments"]] == [40, 2, 3]
     assert (long["content"][:3], len(long["content"])) == ("\ufffd\ufffdx", 4000)
     assert long["attachments"][0]["size"] == 4506
     (shown,) = rich["embeds"]

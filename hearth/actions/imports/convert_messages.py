@@ -1,7 +1,8 @@
 """Converts pages of foreign messages, and copies their files, stickers and webhooks' pictures."""
 
+import asyncio
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from itertools import count
 from urllib.parse import unquote
 
@@ -13,6 +14,7 @@ from hearth.actions.messages.assets import picture_type
 from hearth.actions.messages.attachments import rows_of_message
 from hearth.actions.messages.voice_messages import is_waveform
 from hearth.core.commits import Noun
+from hearth.core.components.forms import MOST_COMPONENTS
 from hearth.core.file_names import address_name, clean_title, title_of
 from hearth.core.imports.contents import pictures_in
 from hearth.core.imports.fitting import storable, valid_id
@@ -33,7 +35,7 @@ from hearth.core.media import content_of
 from hearth.core.models.assets import Asset
 from hearth.core.models.attachments import MOST_FILES, Attachment, Upload
 from hearth.core.models.channels import TEXT_CHANNELS, Channel, ChannelType
-from hearth.core.models.embeds import ATTACHMENT
+from hearth.core.models.embeds import ATTACHMENT, MAX_EMBEDS
 from hearth.core.models.forwards import Forward
 from hearth.core.models.guilds import Snapshot
 from hearth.core.models.messages import Message, MessageType, Via
@@ -91,12 +93,11 @@ async def messages(
         losses=losses,
     )
     made, copier = Page(marks=recorder.marks), _Copier(converter, snapshot, channel)
-    for each in told:
-        if out and each.author.id in out and not by_webhook(each):
-            losses.add("author_stays_out")
-            continue
-        parts = NO_PARTS if _is_plain(each) else await copier.parts(each, forwards.get(each.id))
-        if (record := recorder.record(each, parts)) is not None:
+    kept = [each for each in told if each.author.id not in out or by_webhook(each)]
+    losses.add("author_stays_out", count=len(told) - len(kept))
+    parts = await copier.parts([each for each in kept if not _is_plain(each)], forwards)
+    for each in kept:
+        if (record := recorder.record(each, parts.get(each.id, NO_PARTS))) is not None:
             made.messages.append(record)
             if record.attachments or record.poll:
                 made.rows += _rows(record)
@@ -171,8 +172,24 @@ class _Copier:
         self._avatars: dict[tuple[int, str | None], str | None] = {}
         self.assets: dict[str, Asset] = {}
 
-    async def parts(self, told: ForeignMessage, forward: Forward | None) -> Parts:
-        """Return the parts of a message, after their files are stored."""
+    async def parts(
+        self, page: Sequence[ForeignMessage], forwards: Mapping[int, Forward | None]
+    ) -> dict[int, Parts]:
+        """Return the parts of messages by their IDs, after their files are stored."""
+
+        async def copy(told: ForeignMessage) -> Parts:
+            async with self._converter.copying:
+                return await self._parts(told, forwards.get(told.id))
+
+        tasks = {each.id: asyncio.create_task(copy(each)) for each in page}
+        try:
+            return {id: await task for id, task in tasks.items()}
+        finally:
+            for task in tasks.values():
+                task.cancel()
+            await asyncio.gather(*tasks.values(), return_exceptions=True)
+
+    async def _parts(self, told: ForeignMessage, forward: Forward | None) -> Parts:
         files = await self._files(told)
         parts = Parts(await self._via(told) if by_webhook(told) else None, forward, files)
         if len(told.content) > LONGEST:
@@ -195,7 +212,7 @@ class _Copier:
 
     async def _files(self, told: ForeignMessage) -> dict[str, Attachment]:
         """Return the attachments and the pictures of a message, by their addresses."""
-        pictures = pictures_in([*told.embeds, *told.components])
+        pictures = pictures_in([*told.embeds[:MAX_EMBEDS], *told.components[:MOST_COMPONENTS]])
         shown = {url for url, _ in pictures}
         files: dict[str, Attachment] = {}
         listed = 0
@@ -207,7 +224,8 @@ class _Copier:
             elif upload := await self._upload(each):
                 made = await self._attachment(told, each.id, upload)
                 made = self._described(made, each)
-                files |= dict.fromkeys([f"file {place}", *names], made)
+                for name in (f"file {place}", *names):
+                    files.setdefault(name, made)
         for url, source_url in [each for each in pictures if each[1]][:MOST_SHOWN]:
             if url not in files and source_url not in files:
                 name = unquote(re.split(r"[/\\]", (url or source_url).partition("?")[0])[-1])

@@ -1,5 +1,6 @@
 """The state that the conversion of one import shares, and the copying of its files."""
 
+import asyncio
 from collections.abc import (
     AsyncIterable,
     AsyncIterator,
@@ -31,6 +32,9 @@ Authors = Callable[[Sequence[ForeignUser]], Awaitable[tuple[Mapping[int, int], S
 Picture = tuple[bytes, FileContent]
 """The blob of a picture, and its description."""
 
+COPIED_AT_ONCE = 4
+"""Maximum messages whose files are copied at the same time."""
+
 MOST_REMEMBERED = 2000
 """Maximum pictures that are remembered by their address, so that each is copied once."""
 
@@ -59,6 +63,7 @@ class Converter:
     def __init__(self, world: World, source: Source, guild_id: int) -> None:
         self.world, self.source, self.guild_id = world, source, guild_id
         self.losses = Losses()
+        self.copying = asyncio.Semaphore(COPIED_AT_ONCE)
         self._pictures: dict[str, Picture | None] = {}
         self._stored_bytes: int | None = None
         self._reserved: dict[int, tuple[int, int]] = {}

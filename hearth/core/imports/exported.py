@@ -163,6 +163,7 @@ class Describer(Struct, kw_only=True):
         made.pinned, made.webhook_id = pinned, author.id if message.by_webhook else None
         if points is not None:
             made.message_reference = ForeignReference(**_alike(points, ForeignReference))
+            made.message_reference.message_id = points.message_id or None
         if asked is not None and asked.type == InteractionType.COMMAND:
             user = self.users[asked.user_id]
             made.interaction = ForeignInteraction(id=asked.id, name=asked.name, user=user)
