@@ -111,6 +111,9 @@ NAMES = {
     "members.search": Name("members page", "100,000 members", "search", "ms"),
     "members.active": Name("members page", "100,000 members", "filter by last activity", "ms"),
     "members.pause": Name("members page", "100,000 members", "longest pause of the server", "ms"),
+    "console.page": Name("console", "100,000 accounts", "first page", "ms"),
+    "console.search": Name("console", "100,000 accounts", "search", "ms"),
+    "console.pause": Name("console", "100,000 accounts", "longest pause of the server", "ms"),
     "rss": Name("memory", "nobody connected", "resident memory", "MB"),
     "voiceprocess.idle": Name(
         "memory", "nobody connected, voice in a process of its own", "resident memory", "MB"

@@ -21,6 +21,7 @@ import calls
 import certificates
 import clusters
 import cold
+import console
 import crowd
 import desk
 import gaps
@@ -57,6 +58,7 @@ MODULES = (
     cold,
     crowd,
     desk,
+    console,
     automod,
     gaps,
     loading,

@@ -1,4 +1,4 @@
-"""`hearth admin alert` and `hearth admin operator`: the alerts, and the people who get them."""
+"""`hearth admin alert` and `hearth admin operator`: the alerts, and the operators of the server."""
 
 import click
 
@@ -31,7 +31,7 @@ def clear_alert(operator: Operator, key: str) -> None:
 
 @click.group("operator")
 def operators() -> None:
-    """The people who get the alerts of the server."""
+    """The people who control the server in the console, and get its alerts."""
 
 
 @operators.command("list")
@@ -52,15 +52,15 @@ def list_operators(operator: Operator) -> None:
 @click.argument("name", metavar="USER")
 @by_operator
 def add_operator(operator: Operator, name: str) -> None:
-    """Let a person get alerts in the web client and by mail."""
+    """Let a person control the whole server in the console, and get its alerts."""
     operator.call("add_operator", {"user": name})
-    operator.show({}, f"{name} is an operator and gets the alerts of this server.")
+    operator.show({}, f"{name} is an operator, and can manage this whole server in the console.")
 
 
 @operators.command("remove")
 @click.argument("name", metavar="USER")
 @by_operator
 def remove_operator(operator: Operator, name: str) -> None:
-    """Stop showing and mailing alerts to a person."""
+    """Take the console and the alerts from a person."""
     operator.call("remove_operator", {"user": name})
-    operator.show({}, f"{name} is not an operator and gets no alerts.")
+    operator.show({}, f"{name} is not an operator, and has neither the console nor alerts.")

@@ -20,7 +20,7 @@ from hearth.actions.people.accounts import make_link
 from hearth.core.errors import INVALID_ACCOUNT_TYPE, Refused
 from hearth.core.ids import MAX_ID, created_ms
 from hearth.core.models.applications import INTENT_FLAGS
-from hearth.core.models.desk import date_of
+from hearth.core.models.desk import DAY_MS, date_of
 from hearth.core.models.users import UserObject, user_object
 from hearth.core.operations import operation
 from hearth.core.ports.console import AccountFilter, AccountSearch, FoundAccount
@@ -88,6 +88,7 @@ async def find_accounts(here: AsOperator, body: AccountsAsked) -> AccountsFound:
 
 
 def _row(world: World, found: FoundAccount) -> AccountRow:
+    day = world.wall_ms() // DAY_MS if found.id in world.activity.visitors else found.day
     return AccountRow(
         id=str(found.id),
         username=found.username,
@@ -96,7 +97,7 @@ def _row(world: World, found: FoundAccount) -> AccountRow:
         state=STATES[found.disabled],
         operator=bool(found.operator),
         created_at=timestamp(created_ms(found.id)),
-        last_seen=None if found.day is None else date_of(found.day),
+        last_seen=None if day is None else date_of(day),
         owner=user_object(world.user(found.owner_id)) if found.owner_id else None,
     )
 

@@ -261,6 +261,7 @@ async def create_guild(here: AsOperator, body: GuildCreate) -> GuildMade:
     """Create a guild with a text and a voice channel."""
     world = here.world
     owner = await find_user(world, body.owner)
+    await require_existing(world, owner.id)
     guild_id = world.make_id()
     channels = starting_channels(world.make_id, guild_id)
     nouns: list[Noun] = [

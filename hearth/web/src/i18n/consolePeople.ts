@@ -100,7 +100,7 @@ export const consolePeople = texts("consolePeople", {
     text: "They are deleted for good, in every community and conversation. This can take some minutes.",
   },
   log: {
-    intro: "Each change by an operator, and each time one read messages. Entries are in English, and can't be changed.",
+    intro: "All changes by operators, and each time they read messages. Entries are in English, and can't be changed.",
     search: "Search by words or a username",
     what: "Action",
     who: "By",
