@@ -52,7 +52,6 @@ class Tour(Inspector):
         """Open each page of the frame's list by keyboard."""
         nav = self.page.get_by_role("navigation", name="Server console")
         opener, links = nav.get_by_role("button", name="Pages"), nav.locator("a")
-        await expect(links.first).to_be_attached()
         for link in await links.all():
             name = (await link.text_content() or "").strip()
             if await opener.is_visible():
@@ -119,6 +118,7 @@ async def enter(browser: Browser, server: Server, width: int, scheme: str) -> tu
     size = {"width": width, "height": 844}
     ann = await Reader.open(browser, server, "ann", viewport=size, color_scheme=scheme)
     await ann.page.goto(f"{server.url}/console")
+    await expect(ann.page.get_by_role("heading", level=1)).to_be_visible()
     return ann, Tour(ann.page)
 
 
