@@ -19,6 +19,10 @@ class Imports(Struct, frozen=True, kw_only=True):
     discord_files_url: Origin = "https://cdn.discordapp.com"
     """The address of Discord's pictures, emojis and stickers."""
 
+    requests_per_second: Pace = 40
+    """The most requests that Hearth sends with one bot token in a second. Discord allows 50 to most
+    bots. Lower the number if another program uses the same bot."""
+
     slack_files: bool = True
     """Whether an import from Slack downloads attachments and profile pictures from Slack's file
     hosts. Turn it off on a server that cannot reach them."""
@@ -26,7 +30,3 @@ class Imports(Struct, frozen=True, kw_only=True):
     slack_files_url: Origin | None = None
     """An address that gets the requests for Slack's file hosts. Set it only to try an import with a
     stand-in."""
-
-    requests_per_second: Pace = 40
-    """The most requests that Hearth sends with one bot token in a second. Discord allows 50 to most
-    bots. Lower the number if another program uses the same bot."""

@@ -10,6 +10,7 @@ from urllib.parse import quote
 import aiohttp
 import pytest
 
+from tests.command import hearth
 from tests.discord_sample import Community, sample
 from tests.discord_stand_in import MEMBERS_INTENT, StandIn, stand_in_thread
 from tests.harness import Client, Refusal, Server, until
@@ -216,8 +217,9 @@ def server(discord: StandIn, tmp_path_factory: pytest.TempPathFactory) -> Iterat
 
 
 def test_the_operator_sees_the_bot_or_the_reason(server: Server, discord: StandIn) -> None:
-    bot = server.operate("describe_import_bot", {"token": discord.token})
-    assert [each["id"] for each in bot["communities"]] == [str(discord.guild_id)]
+    shown = hearth("admin", "--data", server.data, "import", "bot", stdin=discord.token).stdout
+    assert f"{discord.guild_id}  Tea Garden\n" in shown
+    assert f"{discord.url}/oauth2/authorize?client_id={discord.client_id}" in shown
     with pytest.raises(Refusal, match=r'"token".*TOKEN_REFUSED'):
         server.operate("describe_import_bot", {"token": "a.b.c"})
     with pytest.raises(Refusal, match=r'"address".*ADDRESS_REFUSED'):
@@ -286,6 +288,7 @@ async def test_100_000_messages_come_over_through_errors_and_a_kill(tmp_path: Pa
         assert server.stop() == 0
 
 
+@pytest.mark.soak
 async def test_another_hearth_is_a_source(tmp_path: Path) -> None:
     it = sample(80, seed=3)
     with stand_in_thread(it) as discord:

@@ -307,6 +307,9 @@ async def test_refusals_are_losses_until_the_bot_is_removed(
         ("reactors_unreadable", "general"),
         ("message_strange", "general"),
     }
+    discord.grant(0)
+    assert await listed(source.messages(it.id("door"), 0)) == []
+    assert ("channel_unreadable", "door") in losses(source)
     del it.members["importer"]
     assert await failure(general(discord, source)) == "bot_not_in_community"
 

@@ -53,12 +53,13 @@ class Estimator:
         self._samples: dict[int, Sample] = {}
         self._everywhere = Sample()
         self._guessed: list[int] = []
-        self._threads = 0
+        self._threads: set[int] = set()
 
-    def add_thread(self, thread: Object) -> None:
-        """Count a thread. It knows the number of its messages, but for the first one."""
-        self._threads += 1
-        self._counts[id_of(thread)] = amount(thread, "message_count") + 1
+    def add_threads(self, threads: list[Object]) -> None:
+        """Count threads. Each knows the number of its messages, but for the first one."""
+        for each in threads:
+            self._threads.add(id_of(each))
+            self._counts[id_of(each)] = amount(each, "message_count") + 1
 
     async def add_channel(self, channel_id: int) -> None:
         """Count a short channel, or estimate a long one. Raises `Denied`."""
@@ -102,12 +103,12 @@ class Estimator:
             files += sample.files * share
             file_bytes += sample.file_bytes * share
             requests += sample.requests * share + ceil(count / PAGE)
-        requests += self._threads + 2 * len(guild.channels)
+        requests += len(self._threads) + 2 * len(guild.channels)
         request_s = max(self._api.latency_s, self._api.limits.interval_s(f"GET {MESSAGES}"))
         files_s = (files + members) * self._api.latency_s + file_bytes / FILE_BYTES_PER_S
         return Survey(
             guild=guild,
-            threads=self._threads,
+            threads=len(self._threads),
             members=members,
             messages={channel_id: round(count) for channel_id, count in self._counts.items()},
             message_bytes=round(text_bytes),

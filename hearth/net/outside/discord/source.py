@@ -67,19 +67,18 @@ class DiscordSource:
         """See the port. Long channels are estimated from samples."""
         guild = await self.guild()
         estimator = Estimator(self._api, guild.id)
-        async for page in self._all_threads():
-            for each in page:
-                estimator.add_thread(each)
+        estimator.add_threads(await self._active_threads())
 
-        async def sample(channel_id: int) -> None:
+        async def sample(channel: ForeignChannel) -> None:
+            async for page in self._threads_of(channel):
+                estimator.add_threads(page)
             try:
-                await estimator.add_channel(channel_id)
+                if channel.type not in _WITHOUT_MESSAGES:
+                    await estimator.add_channel(channel.id)
             except Denied:
-                self._lose_once("channel_unreadable", self._names[channel_id])
+                self._lose_once("channel_unreadable", channel.name)
 
-        await for_each(
-            (c.id for c in self._readable(guild) if c.type not in _WITHOUT_MESSAGES), sample
-        )
+        await for_each(self._readable(guild), sample)
         if not self._permissions[0] & P.ADMINISTRATOR:
             self._lose_once("channels_maybe_hidden")
         self._may_read_bans()
@@ -163,6 +162,8 @@ class DiscordSource:
                     yield messages
                 if len(page) < PAGE and listed is not None and listed <= after:
                     return
+            if page is None and listed is not None:
+                await self.guild()  # If the bot has just lost the history, this names the loss.
         except Denied as denied:
             await self.guild()  # A bot that was removed stops the import, and loses nothing.
             reason = "channel_gone" if denied.status == 404 else "channel_unreadable"
@@ -211,27 +212,16 @@ class DiscordSource:
         async for page in self._thread_lists(await self._known()):
             new = {id_of(each): each for each in page if id_of(each) not in seen}
             seen.update(new)
-            found = [t for t in new.values() if amount(t, "parent_id") not in self._unreadable]
-            for each in found:
+            for each in new.values():
                 self._note(each)
-            if found:
-                yield found
+            if new:
+                yield list(new.values())
 
     async def _thread_lists(self, guild: ForeignGuild) -> AsyncIterator[list[Object]]:
         yield await self._active_threads()
         for channel in self._readable(guild):
-            kinds = ["public"] if channel.type in _WITH_THREADS else []
-            if channel.type == ChannelType.GUILD_TEXT:
-                if self._permissions[channel.id] & P.MANAGE_THREADS:
-                    kinds.append("private")
-                else:
-                    self._lose_once("private_threads_unreadable", channel.name)
-            try:
-                for kind in kinds:
-                    async for page in self._archived_threads(channel.id, kind):
-                        yield page
-            except Denied:
-                self._lose_once("threads_unreadable", channel.name)
+            async for page in self._threads_of(channel):
+                yield page
         yield await self._active_threads()
 
     async def _active_threads(self) -> list[Object]:
@@ -239,7 +229,23 @@ class DiscordSource:
             found = await self._api.one("/guilds/{}/threads/active", self._guild_id)
         except Denied:
             raise SourceFailed("bot_not_in_community") from None
-        return as_objects(found.get("threads"))
+        threads = as_objects(found.get("threads"))
+        return [each for each in threads if amount(each, "parent_id") not in self._unreadable]
+
+    async def _threads_of(self, channel: ForeignChannel) -> AsyncIterator[list[Object]]:
+        """Yield the archived threads of a channel, public and private ones."""
+        kinds = ["public"] if channel.type in _WITH_THREADS else []
+        if channel.type == ChannelType.GUILD_TEXT:
+            if self._permissions[channel.id] & P.MANAGE_THREADS:
+                kinds.append("private")
+            else:
+                self._lose_once("private_threads_unreadable", channel.name)
+        try:
+            for kind in kinds:
+                async for page in self._archived_threads(channel.id, kind):
+                    yield page
+        except Denied:
+            self._lose_once("threads_unreadable", channel.name)
 
     async def _archived_threads(self, channel_id: int, kind: str) -> AsyncIterator[list[Object]]:
         """Yield archived threads, the latest first."""
@@ -277,10 +283,10 @@ class DiscordSource:
 
     # Messages
 
-    async def _page(self, channel_id: int, after: int) -> list[Object]:
-        """Return the next messages in ascending order, or none at the end of the channel.
+    async def _page(self, channel_id: int, after: int) -> list[Object] | None:
+        """Return the next messages in ascending order, or None if the channel shows none at all.
 
-        An empty page alone proves nothing. The newest message tells whether more must come.
+        An empty page alone proves no end. The newest message tells whether more must come.
         """
         pauses, empty = iter(self._patience.pauses_s), 0
         while True:
@@ -291,7 +297,7 @@ class DiscordSource:
             if not newest:
                 empty += 1
                 if empty == 2:
-                    return []
+                    return None
             elif id_of(newest[0]) <= after:
                 return []
             else:
