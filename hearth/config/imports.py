@@ -4,7 +4,7 @@ from typing import Annotated
 
 from msgspec import Meta, Struct
 
-from hearth.config.values import Origin
+from hearth.config.values import Origin, Switch
 
 Pace = Annotated[int, Meta(ge=1, le=10_000, description="a number from 1 to 10000")]
 
@@ -23,7 +23,7 @@ class Imports(Struct, frozen=True, kw_only=True):
     """The most requests that Hearth sends with one bot token in a second. Discord allows 50 to most
     bots. Lower the number if another program uses the same bot."""
 
-    slack_files: bool = True
+    slack_files: Switch = True
     """Whether an import from Slack downloads attachments and profile pictures from Slack's file
     hosts. Turn it off on a server that cannot reach them."""
 
