@@ -15,7 +15,7 @@ from hearth.core.deferred import Deferred
 from hearth.core.errors import ROWS
 from hearth.core.events.base import ALWAYS, EVENTS, Intent
 from hearth.core.models.search import FoundObject
-from hearth.core.operations import OPERATIONS, File, Operation, Png
+from hearth.core.operations import OPERATIONS, File, Operation, Png, RawBody
 from hearth.core.permissions import names
 from hearth.net.rest.oauth import TOKEN_ROUTES
 from hearth.net.rest.routes import is_text
@@ -172,6 +172,8 @@ def _operation(operation: Operation, schemas: Schemas) -> Json:
             "required": not named or bool(named["required"]),
             "content": {"application/json": {"schema": schema}},
         }
+        if operation.body in RawBody.__subclasses__():
+            shown["requestBody"]["content"]["application/octet-stream"] = {}
     return shown
 
 
