@@ -5,10 +5,10 @@ from typing import Any
 
 from hearth.actions.people.letters import deliver
 from hearth.core.console_errors import LAST_OPERATOR, NOT_IN_CONSOLE
-from hearth.core.errors import UNKNOWN_CASE, UNKNOWN_USER, Refused
+from hearth.core.errors import INVALID_FORM, UNKNOWN_CASE, UNKNOWN_USER, Refused
 from hearth.core.models.attachments import StoredFile
 from hearth.core.models.users import User
-from tests.actions.accounts import do, log_in
+from tests.actions.accounts import do, join, log_in
 from tests.actions.console import Console, command
 from tests.actions.house import ANN, BOB, CAT, GUILD, MODS, TEXT, House
 from tests.actions.test_emails import ADDRESS, box, confirmed  # noqa: F401
@@ -58,6 +58,14 @@ async def test_people_are_found_by_name_id_and_state(house: House) -> None:
     assert (await log(console, gone))[1:] == wanted
 
 
+async def test_a_username_cannot_stand_in_for_the_id_of_another_account(house: House) -> None:
+    console = await Console.open(house)
+    await join(house, str(BOB))
+    await console.call("suspend_user", user=str(BOB))
+    assert await names(console, only="disabled") == ["bob"]
+    assert await names(console, query=str(BOB)) == ["bob", str(BOB)]
+
+
 async def test_people_learn_of_password_links(house: House, box: Mailbox) -> None:  # noqa: F811
     await confirmed(house, box, "eve")
     console = await Console.open(house)
@@ -83,6 +91,7 @@ async def test_the_last_operator_stays(house: House) -> None:
     await dan.call("suspend_user", user="bob")
     for name in ("remove_operator", "suspend_user", "delete_user"):
         await dan.refused(LAST_OPERATOR, name, user="dan")
+    await dan.refused(INVALID_FORM, "recover_user", user="dan", remove={"password": True})
     eve = await Console.open(house, "eve")
     both = dan.call("remove_operator", user="eve"), eve.call("remove_operator", user="dan")
     results = await asyncio.gather(*both, return_exceptions=True)

@@ -156,11 +156,13 @@ class WhyAsked(Struct):
 
 
 async def find_user(world: World, text: str) -> User:
-    """Return the user with a name or ID, or refuse."""
-    user = await world.directory.user_named(names.normal(text))
-    if user is None and text.isdecimal() and len(text) < 20:
-        found = await world.directory.users([int(text)])
-        user = found[0] if found else None
+    """Return the user with an ID or name, or refuse.
+
+    The ID goes first, because anybody can take the digits of another account's ID as their name.
+    """
+    is_id = text.isdecimal() and len(text) < 20 and int(text) <= MAX_ID
+    found = await world.directory.users([int(text)]) if is_id else []
+    user = found[0] if found else await world.directory.user_named(names.normal(text))
     if user is None or user.imported_in is not None:
         raise Refused(UNKNOWN_USER)
     return user

@@ -171,10 +171,10 @@ async def log_lines(world: World, entries: Sequence[OperatorEntry]) -> list[LogL
 
 
 async def user_meant(world: World, text: str) -> int | None:
-    """Return the ID of the user with exactly this username or confirmed address, or this ID."""
+    """Return the ID of the user with exactly this ID, username or confirmed address."""
     if not text or "\0" in text:
         return None
+    if text.isdecimal() and int(text) <= MAX_ID and await world.directory.users([int(text)]):
+        return int(text)
     user = await (user_at(world, text) if "@" in text else world.directory.user_named(normal(text)))
-    if user is None and text.isascii() and text.isdecimal() and int(text) <= MAX_ID:
-        return int(text) or None
     return None if user is None else user.id

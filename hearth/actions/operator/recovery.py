@@ -3,11 +3,11 @@
 from msgspec import Struct
 
 from hearth.actions.operator.admin import LinkMade, UserNamed, find_user, tell_of_reset
-from hearth.actions.operator.operator_log import write_down
+from hearth.actions.operator.operator_log import person_of, write_down
 from hearth.actions.people.accounts import mailed_resets, make_link
 from hearth.actions.people.ended_sessions import ended
 from hearth.core.commits import Noun
-from hearth.core.errors import INVALID_ACCOUNT_TYPE, Refused
+from hearth.core.errors import INVALID_ACCOUNT_TYPE, Refused, invalid_form
 from hearth.core.models.users import Credential
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.world.gate import call
@@ -40,6 +40,8 @@ async def recover_user(here: AsOperator, body: Recovery) -> LinkMade:
     user = await find_user(world, body.user)
     if user.bot:
         raise Refused(INVALID_ACCOUNT_TYPE)
+    if user.id == person_of(here):  # The session would end before the console shows the link.
+        raise invalid_form((("user",), "OWN_ACCOUNT", "Change your own account in your settings."))
     await write_down(here, "recover_user", user.id)
     await tell_of_reset(here, user)  # Before the address is removed.
     await call(world, OPERATIONS["remove_ways_in"], SYSTEM, {"user_id": user.id}, body.remove)

@@ -52,6 +52,7 @@ export const consoleCommunities = texts("consoleCommunities", {
   roles: { intro: "Give and take roles under Members. The community's own administrators edit them.", permissions: "Permissions", none: "None" },
   bans: {
     add: "Ban someone",
+    of: "Ban {name}?",
     action: "Ban",
     intro: "They are removed from the community and can't join again. They can read the reason.",
     reason: "Reason",

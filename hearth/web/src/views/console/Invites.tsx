@@ -30,7 +30,7 @@ const invites = (args: () => object) => createList<Invite>("find_invites", "invi
 function columns(list: List<Invite>, place: Column<Invite>): Column<Invite>[] {
   const revoke = (code: string) => ask({ title: text.question({ code }), text: text.text, action: text.revoke, run: () => consoleCall("delete_invite", { code }).then(list.reload) });
   return [
-    { title: text.code, cell: (one) => <b>{one.code}</b> },
+    { title: text.code, cell: (one) => <code>{one.code}</code> },
     place,
     { title: text.by, cell: (one) => one.inviter && <Name of={one.inviter} /> },
     { title: text.expires, cell: (one) => (one.expires_at ? <When at={one.expires_at} /> : text.never) },

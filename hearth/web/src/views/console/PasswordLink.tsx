@@ -4,6 +4,7 @@ import { createStore } from "solid-js/store";
 import { consoleCall } from "../../actions/console.ts";
 import { common } from "../../i18n/common.ts";
 import { consolePeople as text } from "../../i18n/consolePeople.ts";
+import { myId } from "../../store/session.ts";
 import { Button } from "../../ui/Button.tsx";
 import { copy } from "../../ui/clipboard.ts";
 import { Dialog } from "../../ui/Dialog.tsx";
@@ -22,7 +23,8 @@ export function LinkDialog(props: { name: string; link: string; onClose: () => v
 export function Reset(props: { of: Account; onClose: () => void }): JSX.Element {
   const { id, username, mfa, ways_in: ways } = props.of;
   const has = { passkeys: ways?.passkeys.length, identities: ways?.identities.length, second_factor: mfa, password: ways?.password || props.of.email };
-  const removable = (Object.keys(has) as (keyof typeof has)[]).filter((way) => has[way]);
+  // Operators change their own ways in their settings: a removal here would end this session.
+  const removable = (Object.keys(has) as (keyof typeof has)[]).filter((way) => has[way] && id !== myId());
   const [remove, setRemove] = createStore<Record<string, boolean>>({});
   const [link, setLink] = createSignal("");
   const run = async () => {

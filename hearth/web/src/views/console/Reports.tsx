@@ -16,7 +16,7 @@ import { BanDialog } from "./community/Bans.tsx";
 import { askToDelete } from "./community/Messages.tsx";
 import { Buttons, createList, Empty, Link, Loaded, More, Page, steadily } from "./pieces.tsx";
 import styles from "./shared.module.css";
-import { Name } from "./shared.tsx";
+import { Name, type Named } from "./shared.tsx";
 
 const text = consoleCommunities.reports;
 
@@ -96,7 +96,7 @@ function Reported(props: { one: Placed<Report>; onChange: () => void }): JSX.Ele
               {cases.measures.delete}
             </Button>
           </Show>
-          <Show when={one.user}>
+          <Show when={one.user && !(one.user as Named).imported}>
             <Button kind="quiet" icon="ban" onClick={() => setBanning(true)}>
               {cases.measures.ban}
             </Button>
@@ -105,7 +105,7 @@ function Reported(props: { one: Placed<Report>; onChange: () => void }): JSX.Ele
       </Show>
       <Decision one={one} kind="report" label={words.answer} choices={[["actioned", words.actioned], ["dismissed", words.dismiss]]} onChange={props.onChange} />
       <Show when={banning()}>
-        <BanDialog guild={one.guild_id} user={one.user?.username ?? ""} onClose={() => setBanning(false)} />
+        <BanDialog guild={one.guild_id} user={one.user ?? undefined} onClose={() => setBanning(false)} />
       </Show>
     </>
   );

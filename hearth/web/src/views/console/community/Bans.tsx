@@ -35,20 +35,23 @@ export function Bans(props: { of: CommunityDetails; onChange: () => void }): JSX
         ]}
       />
       <Show when={adding()}>
-        <BanDialog guild={guild} user="" onDone={() => (void list.reload(), props.onChange())} onClose={() => setAdding(false)} />
+        <BanDialog guild={guild} onDone={() => (void list.reload(), props.onChange())} onClose={() => setAdding(false)} />
       </Show>
     </>
   );
 }
 
-export function BanDialog(props: { guild: Id; user: string; onDone?: () => void; onClose: () => void }): JSX.Element {
-  const [user, setUser] = createSignal(props.user);
+/** Without a `user`, the dialog asks for one. */
+export function BanDialog(props: { guild: Id; user?: Named; onDone?: () => void; onClose: () => void }): JSX.Element {
+  const [user, setUser] = createSignal(props.user?.id ?? "");
   const [reason, setReason] = createSignal("");
   const [seconds, setSeconds] = createSignal(0);
   const run = () => consoleCall("add_ban", { guild: props.guild, user: user(), reason: reason().trim() || null, delete_message_seconds: seconds() }).then(props.onDone);
   return (
-    <FormDialog bad title={words.add} intro={words.intro} action={words.action} waiting={!user()} run={run} onClose={props.onClose}>
-      <PersonField label={consolePeople.person} value={user()} onInput={setUser} />
+    <FormDialog bad title={props.user ? words.of({ name: props.user.username }) : words.add} intro={words.intro} action={words.action} waiting={!user()} run={run} onClose={props.onClose}>
+      <Show when={!props.user}>
+        <PersonField label={consolePeople.person} value={user()} onInput={setUser} />
+      </Show>
       <TextField label={words.reason} maxLength={512} autocomplete="off" onInput={(event) => setReason(event.currentTarget.value)} />
       <SelectField label={words.messages} value="0" options={PERIODS} onChange={(event) => setSeconds(Number(event.currentTarget.value))} />
     </FormDialog>

@@ -31,7 +31,7 @@ export function Members(props: { of: CommunityDetails; onChange: () => void }): 
   const [query, setQuery] = createSignal("");
   const [newcomer, setNewcomer] = createSignal<string>();
   const [edited, setEdited] = createSignal<Member>();
-  const [banned, setBanned] = createSignal<string>();
+  const [banned, setBanned] = createSignal<Named>();
   const list = createList<Member>("list_members_as_operator", "members", () => ({ guild, query: query() }), (last) => ({ after: last.user.id }));
   const roles = rolesOf(guild);
   const changed = () => (void list.reload(), props.onChange());
@@ -57,7 +57,7 @@ export function Members(props: { of: CommunityDetails; onChange: () => void }): 
             cell: (one) => (
               <Buttons>
                 <Show when={!isOwner(one)}>
-                  <Button onClick={() => setBanned(one.user.username)}>{text.bans.action}</Button>
+                  <Button onClick={() => setBanned(one.user)}>{text.bans.action}</Button>
                 </Show>
                 <Button aria-label={words.rolesOf({ name: one.user.username })} onClick={() => setEdited(one)}>
                   {words.roles}
@@ -76,7 +76,7 @@ export function Members(props: { of: CommunityDetails; onChange: () => void }): 
         {(one) => <RolesDialog guild={guild} member={one} roles={ranked(roles.value()?.roles)} onClose={() => (setEdited(), void list.reload())} />}
       </Show>
       <Show when={banned()} keyed>
-        {(name) => <BanDialog guild={guild} user={name} onDone={changed} onClose={() => setBanned()} />}
+        {(user) => <BanDialog guild={guild} user={user} onDone={changed} onClose={() => setBanned()} />}
       </Show>
     </>
   );
