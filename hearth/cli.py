@@ -26,6 +26,7 @@ from hearth.commands.role import role
 from hearth.commands.rollback import rollback
 from hearth.commands.serve import serve
 from hearth.commands.sticker import sticker
+from hearth.commands.stored_settings import stored_settings
 from hearth.commands.upgrade import upgrade
 from hearth.commands.user import user
 
@@ -41,6 +42,7 @@ main.add_command(admin)
 admin.add_command(alert)
 admin.add_command(operators)
 admin.add_command(imports)
+admin.add_command(stored_settings)
 main.add_command(doctor)
 main.add_command(backups)
 main.add_command(cluster)

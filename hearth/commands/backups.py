@@ -15,6 +15,7 @@ from hearth.commands.backup import emptied, show_restored
 from hearth.commands.operator import Operator, by_first_operator, size, some
 from hearth.commands.ownership import acting_for_owner
 from hearth.commands.settings import failures, require_data
+from hearth.commands.stored_settings import with_console
 from hearth.config import Config, ConfigError
 from hearth.config.load import checked
 from hearth.core.backup_records import Record
@@ -245,7 +246,7 @@ def with_vault(config: Config, work: Path, use: "Callable[[Vault], Awaitable[T]]
 
 def _settings(operator: Operator, place: str | None) -> Config:
     """Return the settings with the place of the command line. Exit if there is no place."""
-    config = operator.config
+    config = with_console(operator.config)
     if place is not None:
         place = place if "://" in place else os.path.abspath(place)
         try:
@@ -295,7 +296,7 @@ def _send(operator: Operator, *, test: bool, take_over: bool) -> None:
     """Let the server make a backup, and print its report."""
     config = operator.config
     require_data(config)
-    place = config.backups.place or ""
+    place = with_console(config).backups.place or ""
     # Without a running server, this process writes to the folder.
     with acting_for_owner(Path(place)) if place.startswith("/") else nullcontext():
         value = operator.call("send_backup", {"test": test, "take_over": take_over})

@@ -5,6 +5,7 @@ from importlib import import_module
 
 from hearth.commands.checkup import Finding
 from hearth.commands.checkup_runner import run_checks
+from hearth.commands.stored_settings import with_console
 from hearth.config import Config
 from hearth.config.secrets import secrets_of
 
@@ -35,25 +36,30 @@ A check returns a list of `Finding`. It works with and without a running server,
 sends no mail and no notification, and tells no secret. Each warning and trouble has a remedy.
 """
 
+_OF_CONSOLE = {"operators", "mail", "push", "voice", "backups", "versions"}
+"""The checks that need the settings of the console."""
+
 
 def check_all(config: Config, within_s: float) -> list[tuple[str, Finding]]:
     """Run all checks, and return each finding with the name of its check."""
-    checks = {name: partial(_check, path) for name, path in CHECKS}
-    secrets = secrets_of(config)
-
-    def hidden(text: str) -> str:
-        # Findings quote other servers, which can repeat a password.
-        for each in secrets:
-            text = text.replace(each, "…")
-        return text
-
+    checks = {name: partial(_check, name, path) for name, path in CHECKS}
     return [
-        (name, each._replace(text=hidden(each.text), todo=hidden(each.todo)))
+        (name, _hidden(each, config))
         for name, found in run_checks(checks, config, within_s).items()
         for each in found
     ]
 
 
-def _check(path: str, config: Config) -> list[Finding]:
+def _check(name: str, path: str, config: Config) -> list[Finding]:
     module, function = path.split(".")
-    return getattr(import_module(f"hearth.commands.{module}"), function)(config)
+    config = with_console(config) if name in _OF_CONSOLE else config
+    found = getattr(import_module(f"hearth.commands.{module}"), function)(config)
+    return [_hidden(each, config) for each in found]
+
+
+def _hidden(finding: Finding, config: Config) -> Finding:
+    """Remove secrets. Findings quote other servers, which can repeat a password."""
+    text, todo = finding.text, finding.todo
+    for each in secrets_of(config):
+        text, todo = text.replace(each, "…"), todo.replace(each, "…")
+    return finding._replace(text=text, todo=todo)

@@ -10,6 +10,7 @@ from hearth.core.ports.failures import StorageFull, Unusable
 from hearth.core.versions import rank
 from hearth.net.outside.releases import NoAnswer, newest_version
 from hearth.server.installation import executable, how_to_upgrade
+from hearth.server.releases import route_of
 from hearth.server.upgrades import DAY_S, available, try_upgrade
 from hearth.store.upgrades import snapshot
 from hearth.store.upgrades.metadata import StoredMetadata, known_schema
@@ -29,7 +30,7 @@ def _check_release(config: Config) -> Finding:
         text = f"This is Hearth {__version__}. Without url in [updates], it looks for no newer one."
         return Finding(_SUBJECT, "ok", text)
     try:
-        newest = asyncio.run(newest_version(url, config.outside.proxy))
+        newest = asyncio.run(newest_version(url, route_of(config)))
     except NoAnswer as error:
         return Finding(
             _SUBJECT, "warning", str(error), "Open the address, and correct the setting."

@@ -11,6 +11,7 @@ import click
 
 from hearth.commands.operator import some
 from hearth.commands.settings import require_data, settings
+from hearth.commands.stored_settings import with_console
 from hearth.edge.text import indented
 from hearth.net.ask import ask
 
@@ -68,7 +69,7 @@ def voice(config: Path | None, data: str | None, as_json: bool) -> None:
     """Check everything that voice needs of a running server. Exits with 1 if something is wrong."""
     chosen = settings(config, data)
     require_data(chosen)
-    findings, routes = _look(chosen)
+    findings, routes = _look(with_console(chosen))
     shown = [{"protocol": each.protocol, "host": each.host, "port": each.port} for each in routes]
     _report(findings, as_json, {"routes": shown})
 
@@ -200,6 +201,7 @@ def mail(address: str, config: Path | None, data: str | None) -> None:
 
     chosen = settings(config, data)
     require_data(chosen)
+    chosen = with_console(chosen)
     server = mail_server(chosen)
     if server is None:
         raise click.ClickException("Mail is off. Set server and sender in section [mail].")

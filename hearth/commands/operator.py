@@ -34,6 +34,8 @@ _READS = frozenset(
         "list_imports",
         "show_import",
         "list_operators",
+        "show_server_settings",
+        "change_server_settings",
         "send_backup",
         "list_users",
         "list_bots",

@@ -6,19 +6,23 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import click
+from msgspec.structs import replace
 
 from hearth.commands.ownership import owner_name
 from hearth.config import Config, ConfigError
 from hearth.config.derived import Values
 from hearth.config.load import gather, settle, with_choice
+from hearth.config.sections import Source
 from hearth.edge.ports import ALLOW_LOW_PORTS
 from hearth.store.whole import has_data
 
 
 def settings(config: Path | None, data: str | None, listen: str | None = None) -> Config:
     """Return the settings, with the options of the command line on top. Exit if one is invalid."""
+    own = own_settings(config, data, listen)
+    names = frozenset(f"{section}.{key}" for section, table in own.items() for key in table)
     try:
-        return settle(with_choice(own_settings(config, data, listen)))
+        return replace(settle(with_choice(own)), source=Source(config, names))
     except ConfigError as error:
         raise click.ClickException(str(error)) from None
 

@@ -195,11 +195,8 @@ def _checked(source: str, section: str, key: str, value: Any, *, strict: bool) -
         hint = f"; section [{moved[0]}] has" if moved else ""
         raise ConfigError(f"{source}: section [{section}] has no key {key}{hint}.")
     kind = known[key].type
-    bare = get_args(kind)[0] if get_origin(kind) is Annotated else kind
-    if get_origin(bare) is tuple and isinstance(value, str):
-        value = [part.strip() for part in value.split(",") if part.strip()]
     try:
-        return msgspec.convert(value, kind, strict=strict, dec_hook=_converted)
+        return typed(kind, value, strict=strict)
     except msgspec.ValidationError:
         # A wrong place for backups can have a password in it.
         hidden = (family, key) in {*SECRET, ("backups", "place")}
@@ -207,6 +204,14 @@ def _checked(source: str, section: str, key: str, value: Any, *, strict: bool) -
         raise ConfigError(
             f"{source}: {key} in section [{section}] must be {allowed(kind)}{said}."
         ) from None
+
+
+def typed(kind: Any, value: Any, *, strict: bool) -> Any:
+    """Return `value` as `kind`. Text with commas can stand for a list. Raises ValidationError."""
+    bare = get_args(kind)[0] if get_origin(kind) is Annotated else kind
+    if get_origin(bare) is tuple and isinstance(value, str):
+        value = [part.strip() for part in value.split(",") if part.strip()]
+    return msgspec.convert(value, kind, strict=strict, dec_hook=_converted)
 
 
 SECRET = {

@@ -459,6 +459,16 @@ class Cluster(Struct, frozen=True, kw_only=True):
     """The place of this machine. Voice channels can choose a region for their calls."""
 
 
+class Source(Struct, frozen=True):
+    """Where the settings come from. They are named `section.key`."""
+
+    file: Path | None = None
+    names: frozenset[str] = frozenset()
+    """The settings that the file, the environment or an option sets."""
+    stored: frozenset[str] = frozenset()
+    """The settings that the console sets."""
+
+
 class Config(Struct, frozen=True, kw_only=True):
     """All settings, with one field for each section."""
 
@@ -488,6 +498,7 @@ class Config(Struct, frozen=True, kw_only=True):
     cluster: Cluster = field(default_factory=Cluster)
     sso: dict[str, Sso] = {}
     """The sections `[sso.ID]`, by ID. They are not in `SECTIONS`, because there can be several."""
+    source: Source = field(default_factory=Source)
 
 
 SECTIONS: dict[str, type[Struct]] = {

@@ -55,6 +55,7 @@ from hearth.core.models.integrations import Integration
 from hearth.core.models.interactions import EphemeralMessage, Interaction
 from hearth.core.models.invites import Invite
 from hearth.core.models.mail import Digest, KnownDevice, MailAddress, QueuedLetter
+from hearth.core.models.maintenance import Figures, StoredSettings
 from hearth.core.models.members import Member
 from hearth.core.models.mentions import Mention
 from hearth.core.models.notifying import Decisions
@@ -130,6 +131,8 @@ Noun = (
     | Recipient
     | OperatorEntry
     | Alert
+    | StoredSettings
+    | Figures
     | Emoji
     | EmojiImage
     | Sticker

@@ -2,10 +2,11 @@
 
 import asyncio
 from collections import deque
+from itertools import islice
 
 EVERY_S = 0.25
-KEPT = 40
-"""Number of measurements that are kept: ten seconds."""
+RECENT, KEPT = 40, 240
+"""Number of measurements in ten seconds, and in the minute that is kept."""
 
 
 class Lag:
@@ -21,6 +22,11 @@ class Lag:
     @property
     def worst_s(self) -> float:
         """The longest delay in the last ten seconds."""
+        return max(islice(reversed(self._late), RECENT), default=0.0)
+
+    @property
+    def worst_of_minute_s(self) -> float:
+        """The longest delay in the last minute."""
         return max(self._late, default=0.0)
 
     def close(self) -> None:

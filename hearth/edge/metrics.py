@@ -118,6 +118,7 @@ _COMBINED: Mapping[str, Callable[[float, float], float]] = {
     "hearth_cluster_linked": min,
     "hearth_cluster_owner": max,
     "hearth_homes": max,
+    "hearth_loop_lag_minute_seconds": max,
     "hearth_loop_lag_seconds": max,
     "hearth_ready": min,
 }

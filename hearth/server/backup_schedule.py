@@ -12,7 +12,7 @@ import secrets
 import shutil
 import sys
 from asyncio.subprocess import PIPE, Process
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import AsyncExitStack, suppress
 from datetime import datetime, time, timedelta
 from pathlib import Path
@@ -24,10 +24,14 @@ from hearth.actions.operator.alerts import clear_alert, raise_alert
 from hearth.config import Config
 from hearth.config.backups import Backups
 from hearth.config.sections import Storage
+from hearth.core.backup_records import Record
+from hearth.core.models.maintenance import BackupsState
 from hearth.core.ports.backup_schedule import Report, Trouble
 from hearth.core.ports.backups import BackupFailed
 from hearth.core.ports.failures import StorageFull
+from hearth.core.wire import timestamp
 from hearth.edge.metrics import Metrics
+from hearth.server.stored_settings import LiveSettings
 from hearth.store.copying import Copier, flush
 from hearth.store.whole import ELSEWHERE
 from hearth.world.world import World
@@ -88,27 +92,60 @@ class State(Struct):
     made_at: float = 0
     passed_at: float = 0
     count: int = 0
+    kept: list[Record] = []
 
 
 def last_due(times: Sequence[str], wall: float) -> float:
     """Return the last moment until `wall` at which the local clock showed one of `times`."""
+    return max(each for each in _moments(times, wall) if each <= wall)
+
+
+def next_due(times: Sequence[str], wall: float) -> float:
+    """Return the first moment after `wall` at which the local clock shows one of `times`."""
+    return min(each for each in _moments(times, wall) if each > wall)
+
+
+def _moments(times: Sequence[str], wall: float) -> Iterator[float]:
     today = datetime.fromtimestamp(wall).date()
-    moments = (
-        datetime.combine(today - timedelta(days=back), time.fromisoformat(each)).timestamp()
-        for back in range(3)
-        for each in times
-    )
-    return max(each for each in moments if each <= wall)
+    for days in range(-2, 3):
+        for each in times:
+            day = today + timedelta(days=days)
+            yield datetime.combine(day, time.fromisoformat(each)).timestamp()
 
 
-def start_backups(config: Config, world: World, metrics: Metrics) -> None:
-    """Start the schedule and its metrics, or tell that it was switched off."""
-    schedule = world.backup_schedule
-    if isinstance(schedule, Schedule):
+def start_backups(live: LiveSettings, world: World, metrics: Metrics) -> None:
+    """Start the schedule and its metrics, or tell that it was switched off. Follow the settings."""
+    data, start, turn = live.config.server.data, world.tasks.start, asyncio.Lock()
+    schedule = world.backup_schedule if isinstance(world.backup_schedule, Schedule) else None
+    if schedule is not None:
         schedule.count(metrics)
-        world.tasks.start(schedule.follow(), name="backups")
-    else:
-        world.tasks.start(_switch_off(world, config.server.data), name="backups")
+    job = start(_switch_off(world, data) if schedule is None else schedule.follow(), name="backups")
+
+    async def adjust() -> None:
+        nonlocal schedule, job
+        async with turn:
+            config = live.config
+            if schedule is not None:
+                await schedule.adjust(config, job)
+            elif config.backups.place is not None:
+                await asyncio.wait([job])
+                schedule = Schedule(config, world)
+                schedule.count(metrics)
+            else:
+                return
+            if config.backups.place is not None:
+                world.backup_schedule, job = schedule, start(schedule.follow(), name="backups")
+                return
+            world.backup_schedule = None
+            with suppress(OSError):  # The operator knows that backups have stopped.
+                await asyncio.to_thread((data / TOLD).touch, 0o600)
+            await _switch_off(world, data)
+
+    def follow(before: Config, now: Config) -> None:
+        if before.backups != now.backups:
+            start(adjust(), name="backup-settings")
+
+    live.hooks.append(follow)
 
 
 async def _switch_off(world: World, data: Path) -> None:
@@ -141,6 +178,8 @@ class Schedule:
         self._turn = asyncio.Lock()
         self._process: Process | None = None
         self._closed = False
+        self._adjusting = False
+        """Whether the run of earlier settings is being stopped."""
         self._failures = {f'step="{each}"': 0 for each in ("backup", "test", "place")}
         self._sent_bytes = 0
         self._took_s = 0.0
@@ -167,6 +206,27 @@ class Schedule:
 
     async def run(self, *, test: bool, take_over: bool) -> Report:
         return await self._run(test=test, take_over=take_over)
+
+    def state(self) -> BackupsState:
+        times, wall = self._config.backups.at, self._world.clock.wall()
+        return BackupsState(
+            place=self.place,
+            running=self._turn.locked(),
+            next_at=timestamp(int(next_due(times, wall) * 1000)) if times else None,
+            kept=self._state.kept,
+        )
+
+    async def adjust(self, config: Config, follower: "asyncio.Task[None]") -> None:
+        """Stop a running backup and the task that runs `follow`, and take other settings."""
+        self._adjusting = True
+        try:
+            self._kill()
+            async with self._turn:
+                follower.cancel()
+                self._config, self.place = config, config.backups.place
+                self._state = await asyncio.to_thread(self._load)
+        finally:
+            self._adjusting = False
 
     async def close(self) -> None:
         self._closed = True
@@ -202,9 +262,10 @@ class Schedule:
         due_at: float | None = None,
         quiet: bool = False,
     ) -> Report:
-        stopping = Report(backup_trouble=Trouble("The server is stopping.", "Try again later."))
+        text = "The server is stopping, or the settings for backups have changed."
+        stopping = Report(backup_trouble=Trouble(text, "Try again later."))
         async with self._turn:
-            if self._closed:
+            if self._closed or self._adjusting:
                 return stopping
             began = self._world.clock.now()
             watch = self._world.tasks.start(self._watch(), name="long-backup")
@@ -230,7 +291,7 @@ class Schedule:
             finally:
                 watch.cancel()
                 await self._clean()
-            if self._closed:
+            if self._closed or self._adjusting:
                 return stopping
             self._took_s = self._world.clock.now() - began
             await self._note(report)
@@ -246,7 +307,7 @@ class Schedule:
         assert process.stdin is not None
         assert process.stdout is not None
         try:
-            if self._closed:
+            if self._closed or self._adjusting:
                 return Report()
             # Secrets of the settings travel in the pipe, where other users cannot see them.
             process.stdin.write(msgspec.json.encode(order, enc_hook=str) + b"\n")
@@ -310,7 +371,7 @@ class Schedule:
             passed = [each.made_at.timestamp() for each in report.kept if each.passed]
             state = self._state
             state.made_at, state.count = report.kept[-1].made_at.timestamp(), len(report.kept)
-            state.passed_at = passed[-1] if passed else 0
+            state.passed_at, state.kept = passed[-1] if passed else 0, report.kept
             with suppress(StorageFull, OSError):  # The place has the same facts.
                 await asyncio.to_thread(self._save)
 

@@ -37,7 +37,8 @@ from hearth.server.run import (
     listen,
 )
 from hearth.server.shelf import save_sessions
-from hearth.server.stores import settings_of
+from hearth.server.stored_settings import LiveSettings, live_settings
+from hearth.server.world_settings import settings_of
 from hearth.store.blobs_disk import DiskBlobs
 from hearth.store.file_move import use_place
 from hearth.store.images import ImagePool
@@ -62,6 +63,7 @@ async def serve_door(config: Config, worker: Worker) -> None:
         log = LogCopy(data / "messages", config.storage.map_size_bytes)
         stack.push_async_callback(log.close)
         world = await open_world(stack, config, line, log)
+        config = live_settings(world).config
         door = Door(config, worker, world, line, number)
         gateway = door.gateway
         # Until now, signals end this process at once: it has no clients yet.
@@ -99,6 +101,8 @@ class Door:
     ) -> None:
         metrics = self.metrics = Metrics()
         gateway = self.gateway = Gateway(world, scale=config.limits.scale)
+        live = live_settings(world)
+        live.hooks.append(lambda before, now: gateway.rescale(now.limits.scale))
         self.moves = line.moves = Moves(gateway, number, line)
         self.hooks: list[Callable[[], Awaitable[None]]] = []
         """Awaited when this worker has an owner again, before it compares its copies."""
@@ -114,6 +118,7 @@ class Door:
         async def again() -> None:
             for hook in self.hooks:
                 await hook()
+            await live.read()
             await copies.compare()
             _follow(line, world, gateway, self.rest, config)
 
@@ -173,6 +178,7 @@ async def open_world(stack: AsyncExitStack, config: Config, line: Line, log: Mes
     )
     files.connect(world, config.storage)
     world.read_marks = _Marks(world, line)
+    world.server_settings = await LiveSettings.open(config, world)
     return world
 
 

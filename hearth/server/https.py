@@ -93,11 +93,13 @@ class Https:
         self.setup_ports = _ports(plain, rest, http)
         """The ports that only the setup page needs."""
         self.renewer: Renewer | None = None
+        self.certificate: Certificate | None = None
         self._task: asyncio.Task[None] | None = None
 
     async def open(self, certificate: Certificate | None) -> None:
         """Begin the work for the certificate of the listeners. Raises BadCertificate, OSError."""
         config, world, node = self._config, self._world, self._node
+        self.certificate = certificate
         if certificate is None:
             await clear_alert(world, ALERT)
             return

@@ -18,13 +18,11 @@ from hearth.actions.messages.scheduled import send_scheduled
 from hearth.actions.moderation.expiry import run_expiry
 from hearth.actions.moderation.reports import trim_reports
 from hearth.actions.notifications import running
-from hearth.actions.notifications.digests import run_digests
 from hearth.actions.notifications.saved import remind
 from hearth.actions.operator.departures import finish_deletions
 from hearth.actions.operator.exports import finish_exports, tidy_exports
 from hearth.actions.people.ended_sessions import trim_ended
 from hearth.actions.people.gateway import end_stays
-from hearth.actions.people.letters import run_queue
 from hearth.actions.people.mentions import trim_mentions
 from hearth.actions.people.sessions import USES_S, write_uses
 from hearth.actions.threads.archiving import keep_archiving
@@ -85,9 +83,6 @@ def start_jobs(
     start(send_scheduled(world), name="scheduled-messages")
     start(run_events(world), name="scheduled-events")
     start(keep_alerts(world), name="alerts")
-    if world.mail.on:
-        start(run_queue(world), name="letters")
-        start(run_digests(world), name="digests")
     # Clean-up of stored data.
     start(_keep_exports(world), name="exports")
     start(_trim(world), name="trim")

@@ -1,10 +1,14 @@
 """Makes the connection to the mail server from the settings."""
 
+import asyncio
 import logging
 from typing import TYPE_CHECKING
 
+from hearth.actions.notifications.digests import run_digests
+from hearth.actions.people.letters import run_queue
 from hearth.config import Config
 from hearth.core.letters import one_line
+from hearth.server.stored_settings import LiveSettings
 from hearth.world.world import World
 
 if TYPE_CHECKING:
@@ -41,3 +45,21 @@ def open_mail(config: Config, world: World) -> None:
         logger.warning("public_url is not set, so links in mails open on this machine only")
     world.mail.name = one_line(config.server.name)
     world.mail.text_allowed = config.mail.text
+
+
+def keep_mailing(live: LiveSettings, world: World) -> None:
+    """Run the jobs that send mail once there is a mail server, and follow its settings."""
+    jobs: list[asyncio.Task[None]] = []
+
+    def start() -> None:
+        if world.mail.on and not jobs:
+            jobs.append(world.tasks.start(run_queue(world), name="letters"))
+            jobs.append(world.tasks.start(run_digests(world), name="digests"))
+
+    def follow(before: Config, now: Config) -> None:
+        if (before.mail, before.server.name) != (now.mail, now.server.name):
+            open_mail(now, world)
+            start()
+
+    start()
+    live.hooks.append(follow)

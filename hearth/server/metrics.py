@@ -1,6 +1,7 @@
 """The values that /metrics reads from the parts of a running server."""
 
 import logging
+import time
 from collections.abc import Callable
 from functools import partial
 from typing import Literal
@@ -41,6 +42,9 @@ def count_worker(metrics: Metrics, world: World, gateway: Gateway, server: HttpS
     gauge("hearth_resident_bytes", "Resident memory of this process.", resident_bytes)
     gauge("hearth_loop_lag_seconds", "Longest delay of the event loop in the last ten seconds.",
           lambda: lag.worst_s)  # fmt: skip
+    gauge("hearth_loop_lag_minute_seconds", "Longest delay of the event loop in the last minute.",
+          lambda: lag.worst_of_minute_s)  # fmt: skip
+    counter("hearth_processor_seconds_total", "Processor time of this process.", time.process_time)
 
 
 def count_stores(metrics: Metrics, world: World, rest: Rest) -> None:

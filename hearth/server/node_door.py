@@ -30,6 +30,7 @@ from hearth.server.run import (
     finish_requests,
     listen,
 )
+from hearth.server.stored_settings import live_settings
 from hearth.server.waiting import CLOSED_S, answer_during
 from hearth.store.sql.migrate import migrations
 from hearth.world.bus import MemoryBus
@@ -53,6 +54,7 @@ async def serve_node_door(
         stack.push_async_callback(line.close)
         # Operations run in the owner, so this process needs only a small part of the log.
         world = await open_world(stack, config, line, cast(MessageLog, line.heads))
+        config = live_settings(world).config
         # Workers of different nodes have the same numbers, so moves need another one.
         door = Door(config, worker, world, line, secrets.randbits(62), VOICE_S)
         gateway = door.gateway

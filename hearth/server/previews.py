@@ -4,7 +4,19 @@ from hearth.actions.messages.previews import LinkPreviews
 from hearth.config import Config
 from hearth.net.outside.addresses import Outside
 from hearth.net.outside.previews import WebClient
+from hearth.server.stored_settings import LiveSettings
 from hearth.world.world import World
+
+
+def keep_previews(live: LiveSettings, world: World) -> None:
+    """Open the previews, and follow their settings."""
+
+    def follow(before: Config, now: Config) -> None:
+        if before.previews != now.previews:
+            open_previews(now, world)
+
+    open_previews(live.config, world)
+    live.hooks.append(follow)
 
 
 def open_previews(config: Config, world: World) -> None:
@@ -17,3 +29,5 @@ def open_previews(config: Config, world: World) -> None:
         )
         previews = LinkPreviews(world, WebClient(outside))
         world.preview_links, world.webhooks.download = previews.add, previews.picture
+    else:
+        world.preview_links, world.webhooks.download = lambda home, message: None, None

@@ -57,6 +57,9 @@ class Renewer:
             # A restart often follows a repair, so it shortens the pause.
             left_s = self.failure.wall + FIRST_PAUSE_S - self._wall()
             self._try_at = self._now() + min(left_s, FIRST_PAUSE_S)
+        self._wishes: list[asyncio.Future[Failure | None]] = []
+        """Operators who wait for a renewal before its time."""
+        self._wished = asyncio.Event()
         self.tried = asyncio.Event()
         """Set once there is a valid certificate, or a try has failed."""
 
@@ -66,9 +69,27 @@ class Renewer:
         found = self._certificate
         return found is not None and found.not_valid_after_utc.timestamp() > self._wall()
 
+    @property
+    def age_s(self) -> float:
+        """The time since the certificate began to be valid. Infinite if there is no valid one."""
+        found = self._certificate if self.valid else None
+        return inf if found is None else self._wall() - found.not_valid_before_utc.timestamp()
+
+    @property
+    def next_try(self) -> float:
+        """The Unix time of the next order."""
+        return self._wall() + max(self._wait_s(), 0.0)
+
+    async def renew_now(self) -> Failure | None:
+        """Order a certificate before its time; return the failure, if there is one."""
+        self._wishes.append(wish := asyncio.get_running_loop().create_future())
+        self._wished.set()
+        return await wish
+
     async def run(self, share: Callable[[], Awaitable[None]] | None = None) -> None:
         """Renew the certificate whenever that is due. `share` gives the files to other nodes."""
         while True:
+            self._wished.clear()
             try:
                 await self._look()
                 if share is not None:
@@ -78,14 +99,21 @@ class Renewer:
                 logger.exception("look at the certificate failed")
                 pause_s = LOOK_S
             self.tried.set()
-            await asyncio.sleep(pause_s)
+            with suppress(TimeoutError):
+                async with asyncio.timeout(pause_s):
+                    await self._wished.wait()
 
     async def _look(self) -> None:
         self._certificate = self._read()
         if self.valid:
             self.tried.set()
             await self._ask()
-        if self._due_s() > 0:
+        if self._wishes:
+            await self._renew()
+            while self._wishes:
+                if not (wish := self._wishes.pop()).done():
+                    wish.set_result(self.failure)
+        elif self._due_s() > 0:
             self._forget_failure()  # It was about other names or another issuer.
         elif self._wait_s() <= 0:
             await self._renew()

@@ -1,7 +1,8 @@
-"""Lets a server that runs from the executable continue as the program that has this name now.
+"""Lets a server continue as the program that is installed now, with the settings of now.
 
-`hearth upgrade` sends `SIGNAL` to the process behind the admin socket. The process keeps its ID and
-its inherited sockets, so systemd notices nothing.
+`hearth upgrade` sends `SIGNAL` to the process behind the admin socket, and the console lets that
+process send it to itself. The process keeps its ID and its inherited sockets, so systemd notices
+nothing.
 """
 
 import asyncio
@@ -11,7 +12,6 @@ import signal
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
 
-from hearth.server.installation import executable
 from hearth.server.succession import own_command, trial_error
 
 logger = logging.getLogger(__name__)
@@ -45,8 +45,7 @@ def listen(stopping: asyncio.Event, stop: Callable[[], None], *, is_worker: bool
         stop()
         _asked.set()
 
-    if executable() is not None:
-        loop.add_signal_handler(SIGNAL, restart)
+    loop.add_signal_handler(SIGNAL, restart)
 
 
 def cancel() -> None:
@@ -56,14 +55,14 @@ def cancel() -> None:
 
 @contextmanager
 def restarting() -> Generator[None]:
-    """Start the executable anew after the block, if the server in it has stopped for a restart."""
-    program = executable()
-    is_passed = program is not None and os.environ.get("LISTEN_PID") == str(os.getpid())
+    """Start the program anew after the block, if the server in it has stopped for a restart."""
+    is_passed = os.environ.get("LISTEN_PID") == str(os.getpid())
     count = int(os.environ.get("LISTEN_FDS", "0")) if is_passed else 0
     spares = [os.dup(_FIRST + i) for i in range(count)]  # The server closes its sockets.
     yield
-    if program is not None and _asked.is_set():
-        logger.info("restarting program=%s", program)
+    if _asked.is_set():
+        command = own_command()
+        logger.info("restarting program=%s", command[0])
         for i, spare in enumerate(spares):
             os.dup2(spare, _FIRST + i)
-        os.execv(program, own_command())  # noqa: S606
+        os.execv(command[0], command)  # noqa: S606

@@ -41,15 +41,16 @@ from hearth.server.endpoints import open_endpoints
 from hearth.server.files import start_move
 from hearth.server.https import Https, trust_of
 from hearth.server.jobs import DAY_S, every, start_consumers, start_jobs
-from hearth.server.mail import open_mail
+from hearth.server.machine import ThisMachine
+from hearth.server.mail import keep_mailing, open_mail
 from hearth.server.media_streams import MEDIA_SOCKET, accept_streams
 from hearth.server.metrics import count_stores, count_worker
 from hearth.server.patience import OWNER_S, entered
-from hearth.server.previews import open_previews
+from hearth.server.previews import keep_previews
 from hearth.server.shelf import check_shelf, keep_counters, restore_sessions, save_sessions
 from hearth.server.sso import providers_of
+from hearth.server.stored_settings import live_settings
 from hearth.server.stores import opened
-from hearth.server.upgrades import start_upgrade_jobs
 from hearth.server.voice import open_voice, place_voice
 from hearth.server.ways import open_ways
 from hearth.store.messages.log import LmdbLog
@@ -128,7 +129,8 @@ async def serve(
         )
         if world is None:
             return
-        data = config.server.data
+        live = live_settings(world)
+        config, data = live.config, config.server.data
         if member is not None:
             await member.share()
             # Another node may have served since they were saved.
@@ -140,6 +142,7 @@ async def serve(
         open_mail(config, world)
         world.providers.update(providers_of(config, world.clock))
         gateway = Gateway(world, scale=config.limits.scale)
+        live.hooks.append(lambda before, now: gateway.rescale(now.limits.scale))
         count, refusal = Everywhere(world).count, log_refusal(world)
         owner = None
         if worker is not None:
@@ -163,6 +166,7 @@ async def serve(
         count_worker(metrics, world, gateway, http)
         count_stores(metrics, world, rest)
         ways = open_ways(config, world)
+        machine = world.machine = ThisMachine(live, world, whole.report)
         operate = partial(answer, world)
         admin = AdminDoor(operate, data / "admin.sock")
         if member is None:
@@ -171,10 +175,10 @@ async def serve(
             member.admin.here = operate
         consumers = start_consumers(world)
         start_jobs(world, gateway, http, gateway.uses if owner is None else owner.uses)
-        start_upgrade_jobs(config, world)
+        keep_mailing(live, world)
         start_move(config, world)  # Before backups, which wait for it.
-        start_backups(config, world, metrics)
-        open_previews(config, world)
+        start_backups(live, world, metrics)
+        keep_previews(live, world)
         open_endpoints(config, world, stack)
         certificate = certificate_of(config, world.tasks)
         listeners = await listen(config, http, certificate, worker)
@@ -184,6 +188,7 @@ async def serve(
         # The owner of a cluster has no listeners, and Unix sockets have no TLS.
         is_used = member is not None or any(each.certificate for each in listeners)
         await https.open(certificate if is_used else None)
+        machine.https = https
         places = [each.place for each in listeners if each.place]
         world.settings.listening = [each.url for each in listeners]
         voice = None
@@ -232,6 +237,7 @@ async def serve(
             consumer.cancel()
         await asyncio.wait(consumers)
         await ways.close()
+        await machine.close()
         if world.backup_schedule is not None:
             await world.backup_schedule.close()
         if world.backups is not None:

@@ -10,7 +10,6 @@ from hearth.actions.imports.runs import halt_all
 from hearth.actions.people.sessions import write_uses
 from hearth.config import Config
 from hearth.core.ids import IdMaker
-from hearth.core.models.attachments import MediaLimits
 from hearth.core.ports.clock import Clock
 from hearth.core.ports.message_log import Committed, Entry
 from hearth.core.ports.processes import Alone, Bus
@@ -20,8 +19,9 @@ from hearth.edge.tasks import Tasks
 from hearth.server.backup_schedule import Schedule
 from hearth.server.files import count_bucket, open_files
 from hearth.server.import_sources import offer_sources
+from hearth.server.stored_settings import LiveSettings
 from hearth.server.upgrades import before_migration, require_expected_data
-from hearth.server.ways import push_contact
+from hearth.server.world_settings import settings_of
 from hearth.store.backup import DataBackups
 from hearth.store.blobs_disk import DiskBlobs
 from hearth.store.images import ImagePool
@@ -35,7 +35,6 @@ from hearth.store.upgrades.snapshot import note_version
 from hearth.store.whole import require_whole
 from hearth.world.bus import MemoryBus
 from hearth.world.future_ids import starting_id
-from hearth.world.settings import Settings
 from hearth.world.world import World
 
 if TYPE_CHECKING:
@@ -128,8 +127,9 @@ async def opened(
             search=index,
             backups=backups,
         )
-        if config.backups.place is not None:
-            world.backup_schedule = Schedule(config, world)
+        world.server_settings = live = await LiveSettings.open(config, world)
+        if live.config.backups.place is not None:
+            world.backup_schedule = Schedule(live.config, world)
         files.connect(world, config.storage)
         offer_sources(config, world)
         stack.push_async_callback(world.read_marks.flush)
@@ -139,50 +139,8 @@ async def opened(
         yield world
 
 
-def settings_of(config: Config, key: bytes) -> Settings:
-    """Return the settings that operations need. `key` is the secret key of the server."""
-    return Settings(
-        scale=config.limits.scale,
-        key=key,
-        name=config.server.name,
-        registration=config.registration.mode,
-        application_creators=config.applications.creators,
-        applications_per_person=config.applications.per_person,
-        sticker_packs=tuple(map(int, config.media.sticker_packs)),
-        discovery=config.discovery.enabled,
-        console=config.console.enabled,
-        data=config.server.data,
-        reserve_bytes=config.storage.reserve_bytes,
-        origin=_origin(config),
-        media=_media_limits(config),
-        push_contact=push_contact(config),
-        keep_deleted_s=config.moderation.keep_deleted_hours * 3600,
-        answer_s=config.interactions.answer_seconds,
-    )
-
-
 def _counter(metrics: Metrics) -> Committed:
     def count(results: Sequence[tuple[Entry, Exception | None]]) -> None:
         metrics.commits.add(len(results))
 
     return count
-
-
-def _origin(config: Config) -> str:
-    """Return the URL of this server, as far as the settings tell it."""
-    http = config.http
-    first = next((each for each in http.listen if each.rpartition(":")[2].isdecimal()), "")
-    scheme = "http" if config.tls.certificate is None else "https"
-    return http.public_url or f"{scheme}://{first or 'localhost'}"
-
-
-def _media_limits(config: Config) -> MediaLimits:
-    media = config.media
-    return MediaLimits(
-        file_bytes=media.file_bytes,
-        user_bytes_per_hour=media.user_bytes_per_hour,
-        user_bytes=media.user_bytes,
-        guild_bytes=media.guild_bytes,
-        allowed=media.allowed_types,
-        denied=media.denied_types,
-    )

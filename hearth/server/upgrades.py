@@ -1,4 +1,4 @@
-"""Makes the snapshot before a migration, deletes it in time, and looks for newer versions."""
+"""Makes the snapshot before a migration, and deletes it in time."""
 
 import asyncio
 import logging
@@ -9,19 +9,14 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from hearth import __version__
-from hearth.actions.operator.alerts import clear_alert, raise_alert
 from hearth.config import Config
 from hearth.core.ports.backups import MESSAGES
 from hearth.core.ports.failures import Unavailable, Unreachable, Unusable
-from hearth.core.versions import rank
-from hearth.net.outside.releases import NoAnswer, newest_version
-from hearth.server.installation import how_to_upgrade
 from hearth.store.upgrades import snapshot
 from hearth.store.upgrades.keyspace import keyspace_of
 from hearth.store.upgrades.metadata import StoredMetadata
 from hearth.store.upgrades.nodes import NOTE, Holder, holder_in
 from hearth.store.whole import has_data
-from hearth.world.world import World
 
 if TYPE_CHECKING:
     from hearth.server.member import Member
@@ -29,8 +24,6 @@ if TYPE_CHECKING:
 logger = logging.getLogger(__name__)
 
 DAY_S = 86_400.0
-
-ALERT = "update"
 
 
 def require_expected_data(config: Config) -> None:
@@ -88,27 +81,10 @@ def try_upgrade(config: Config) -> None:
             snapshot.require_room(metadata, config.storage.reserve_bytes)
 
 
-def start_upgrade_jobs(config: Config, world: World) -> None:
-    """Start the daily jobs. `world.tasks` ends them."""
-    world.tasks.start(_daily(config, world), name="updates")
-
-
-async def _daily(config: Config, world: World) -> None:
-    while True:
-        try:
-            await asyncio.to_thread(_expire, config, world.clock.wall())
-            await _look(config, world)
-        except NoAnswer as error:
-            logger.warning("newest version unknown reason=%s", error)
-        except Exception:
-            logger.exception("daily work for updates failed")
-        await asyncio.sleep(DAY_S)
-
-
 async def expire_daily(config: Config) -> None:
     """Delete the snapshot in time on a node that is not the owner, until cancelled."""
     while True:
-        work = asyncio.create_task(asyncio.to_thread(_expire, config, time.time()))
+        work = asyncio.create_task(asyncio.to_thread(expire_snapshot, config, time.time()))
         try:
             await asyncio.shield(work)
         except OSError as error:
@@ -118,7 +94,7 @@ async def expire_daily(config: Config) -> None:
         await asyncio.sleep(DAY_S)
 
 
-def _expire(config: Config, wall: float) -> None:
+def expire_snapshot(config: Config, wall: float) -> None:
     """Delete an old snapshot: it has messages and accounts that people have deleted since."""
     data = config.server.data
     snapshot.tidy(data)  # A node that was killed during its snapshot may never be the owner again.
@@ -128,15 +104,6 @@ def _expire(config: Config, wall: float) -> None:
         snapshot.discard(data, snapshot.SNAPSHOT)
         snapshot.tidy(data)
         logger.info("snapshot deleted days=%d", config.updates.snapshot_days)
-
-
-async def _look(config: Config, world: World) -> None:
-    url = config.updates.url
-    newest = None if url is None else await newest_version(url, config.outside.proxy)
-    if newest is None or rank(newest) <= rank(__version__):
-        await clear_alert(world, ALERT)
-    else:
-        await raise_alert(world, ALERT, available(newest), how_to_upgrade())
 
 
 def available(version: str) -> str:

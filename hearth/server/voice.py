@@ -74,7 +74,6 @@ def place_voice(config: Config, world: World, name: str) -> None:
 def _offer_tests(config: Config, world: World) -> None:
     """Let browsers test their connection, with short-lived passwords. User 0 is a guest."""
     turn = Turn(config.voice.turn, config.voice.turn_secret or "")
-    world.settings.guests_check_voice = config.voice.guests_check
     world.voice_relays = lambda user_id: turn.servers(user_id or GUEST, world.clock.wall(), TRY_S)
 
 

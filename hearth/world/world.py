@@ -20,6 +20,7 @@ from hearth.core.models.attachments import (
 )
 from hearth.core.models.exports import Progress
 from hearth.core.models.guilds import Guild
+from hearth.core.models.maintenance import Task
 from hearth.core.models.messages import Message
 from hearth.core.models.notifying import Decision
 from hearth.core.models.users import ReadState, User
@@ -32,6 +33,7 @@ from hearth.core.ports.directory import Directory
 from hearth.core.ports.discord import Discord, no_discord
 from hearth.core.ports.exports import Exports
 from hearth.core.ports.failures import StorageFull, Unavailable
+from hearth.core.ports.maintenance import Machine, ServerSettings
 from hearth.core.ports.message_log import (
     Committed,
     Entry,
@@ -130,6 +132,10 @@ class World:
         self.importing = Importing()
         self.backups = backups
         self.backup_schedule: BackupSchedule | None = None
+        self.server_settings: ServerSettings | None = None
+        self.machine: Machine | None = None
+        self.console_tasks: dict[str, Task] = {}
+        """The last run of each task that operators have started, by name."""
 
         self.direct: Direct | None = None
         """Signed addresses for clients, if the files are in a bucket."""

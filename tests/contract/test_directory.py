@@ -209,7 +209,7 @@ async def test_deleting_a_guild_deletes_its_records(world: SqlDirectory) -> None
         worlds.harvest,
         worlds.decisions,
     ]
-    left += [worlds.alert, worlds.dm_icon, *worlds.MAIL]
+    left += [worlds.alert, worlds.dm_icon, *worlds.MAIL, *worlds.MAINTENANCE]
     left += [worlds.device, worlds.device_use, visit, stopped_import, objection]
     assert same(await everything(world), left)
     assert {name for name, found in (await rows(world)).items() if found} == {
@@ -217,7 +217,7 @@ async def test_deleting_a_guild_deletes_its_records(world: SqlDirectory) -> None
         "request_logs",
         "users", "credentials", "tokens", "applications", "channels", "recipients",
         "operator_log", "token_uses", "accounts", "second_factors", "recovery_codes", "links",
-        "alerts",
+        "alerts", "stored_settings", "figures",
         "relationships", "notes", "settings", "notification_settings", "dismissed_mentions",
         "saved_messages", "scheduled_messages", "harvests", "notification_decisions",
         "assets", "mail_addresses", "letters", "digests", "known_devices",
@@ -250,6 +250,7 @@ async def test_owners_cannot_be_deleted_before_their_guilds(world: SqlDirectory)
         await world.commit([], [worlds.ann])
     await world.commit([], [worlds.ann, worlds.guild, worlds.application])
     left = [worlds.bob, worlds.bot, worlds.look, worlds.alert, worlds.dm_icon]
+    left += worlds.MAINTENANCE
     left += [worlds.signing_key, visit, objection, stopped_import]
     assert same(await everything(world), left)
 

@@ -36,6 +36,7 @@ from hearth.core.models.integrations import Integration
 from hearth.core.models.interactions import EphemeralMessage, Interaction
 from hearth.core.models.invites import Invite
 from hearth.core.models.mail import Digest, KnownDevice, MailAddress, QueuedLetter
+from hearth.core.models.maintenance import Figures, StoredSettings
 from hearth.core.models.members import Member
 from hearth.core.models.mentions import Mention
 from hearth.core.models.notifying import Decision, Decisions
@@ -439,6 +440,11 @@ harvest = Harvest(
 ban_sweep = BanSweep(guild_id=GUILD, user_id=BOB, oldest=1, newest=1 << 62, action_id=950)
 
 alert = Alert(key="disk", text="It is full.", remedy="Free it.", raised_at_ms=5, mailed_at_ms=6)
+MAINTENANCE = [
+    StoredSettings(revision=3, content=b"sealed"),
+    Figures(step_s=60, slot=7, at_s=420, minutes=2, online=3, messages=4, in_voice=5,
+            busy_permille=6, memory_bytes=1 << 33, free_bytes=1 << 42, lag_ms=9),
+]  # fmt: skip
 decision = Decision(
     message_id=501, channel_id=CHANNEL, guild_id=GUILD, at_ms=7, result="never", rule="read"
 )
@@ -590,6 +596,7 @@ WORLD: list[Struct] = [
     entry,
     operator_entry,
     alert,
+    *MAINTENANCE,
     application_emoji,
     request_log,
     application,
@@ -664,6 +671,7 @@ async def everything(directory: Directory) -> list[Struct]:
     for private in await directory.private_channels(ANN):
         found += [private.channel, *private.recipients]
     found += [*await directory.operator_log(10), *await directory.alerts()]
+    found += [*filter(None, [await directory.stored_settings()]), *await directory.figures()]
     found += [mention] if counts == {CHANNEL: 1} else []
     own = await directory.personal(ANN)
     found += [*own.relationships, *own.notes, *own.settings, *own.notification_settings]

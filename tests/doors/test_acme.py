@@ -19,6 +19,7 @@ from hearth.net.certificates import parts
 from hearth.net.certificates.challenges import ALPN, PROTOCOL, Challenge, Challenges
 from hearth.net.certificates.renewal import read_failure
 from tests import pebble as pebbles
+from tests.doors.maintenance import task
 from tests.harness import WAIT_S, Server, own_port, until
 from tests.pebble import Pebble
 
@@ -222,3 +223,18 @@ async def test_profiles_and_the_wish_for_an_early_renewal(tmp_path: Path) -> Non
         with serving(data, pebble, **address) as server:
             await until(lambda: shown(server, pebble.trust(), "127.0.0.1") != first)
         assert "is a replacement of" in pebble.log.read_text()
+
+
+@pytest.mark.soak
+async def test_the_console_renews_before_the_time_but_not_twice(
+    tmp_path: Path, pebble: Pebble
+) -> None:
+    store(tmp_path / "data", ending_in(80, pebble.directory))
+    with serving(tmp_path / "data", pebble) as server:
+        state = server.operate("show_server")["machine"]["certificate"]
+        assert (state["source"], state["names"]) == ("acme", [NAME])
+        assert (await task(server, "renew"))[0]["state"] == "ok"
+        renewed = shown(server, pebble.trust())
+        assert server.operate("show_server")["machine"]["certificate"] != state
+        assert "less than a day old" in (await task(server, "renew"))[0]["text"]
+        assert shown(server, pebble.trust()) == renewed

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 from aiohttp import web
+from aiohttp.test_utils import TestServer
 
 from hearth import __version__
 from hearth.commands.checkup_versions import check_versions
@@ -17,6 +18,7 @@ from hearth.server.restart import SIGNAL
 from hearth.store.upgrades.signature import BadSignature, verify
 from tests import earlier
 from tests.command import hearth
+from tests.doors.maintenance import change, state_with, task
 from tests.doors.test_rollback import Done, good, kill_at, refused
 from tests.earlier import FILES, TEXTS, history
 from tests.engines import missing
@@ -339,3 +341,30 @@ async def test_doctor_looks_for_a_newer_version(
     config = load(None, {}, {"server.data": str(tmp_path), "updates.url": f"{releases}/{page}"})
     (found,) = await asyncio.to_thread(check_versions, config)
     assert (found.state, text in found.text, bool(found.todo)) == (state, True, state != "ok")
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("workers", [1, 2])
+async def test_the_console_installs_only_a_signed_release(machine: Machine, workers: int) -> None:
+    file = machine.release("9.0.0", MIGRATION)
+    (machine.folder / "SHA256SUMS").write_text(file.name)
+    app = web.Application()
+    app.router.add_static("/", machine.folder)
+    async with TestServer(app) as site:
+        env = {"HEARTH_OUTSIDE_ALLOWED_HOSTS": f"127.0.0.1:{site.port}"}
+        env |= {"HEARTH_SERVER_WORKERS": str(workers), **machine.env}
+        server = machine.serve(Server(machine.data, **env))
+        server.person("ann")
+        change(server, {"updates.url": f"http://127.0.0.1:{server.port}/SHA256SUMS"})
+        assert "no public address" in (await task(server, "look"))[0]["text"]
+        change(server, {"updates.url": str(site.make_url("/SHA256SUMS"))})
+        await state_with(server, lambda state: state["machine"]["updates"]["newer"] == "9.0.0")
+        Signer(machine.folder / "stranger").sign(file)
+        assert "was signed with the key" in (await task(server, "upgrade"))[0]["text"]
+        assert machine.is_untouched()
+        machine.signer.sign(file)
+        server.operate("start_task", {"name": "upgrade"})
+        state = await state_with(server, lambda state: state["version"] == "9.0.0")
+    updates = state["machine"]["updates"]
+    assert (updates["rollback_version"], bool(updates["rollback_until"])) == (__version__, True)
+    await until(lambda: not (machine.data / "downloads").exists())

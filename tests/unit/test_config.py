@@ -32,7 +32,7 @@ def test_defaults():
 
 
 def test_sections_are_the_fields_of_config():
-    assert [known.name for known in fields(Config)] == [*SECTIONS, "sso"]
+    assert [known.name for known in fields(Config)] == [*SECTIONS, "sso", "source"]
     assert [type(getattr(Config(), name)) for name in SECTIONS] == list(SECTIONS.values())
 
 

@@ -8,6 +8,9 @@ from typing import Any
 
 from msgspec import Struct
 
+from hearth.actions.operator.maintenance import task_summary
+from hearth.actions.operator.server_settings import change_summary
+
 
 class Offer(Struct, frozen=True):
     """How the console runs an operation. With a `summary`, the call needs a proof and is logged."""
@@ -101,6 +104,12 @@ OFFERED: dict[str, Offer] = {
     "delete_alert": changes("Clear the alert {key}"),
     "rebuild_search": changes("Rebuild the search index"),
     "send_backup": changes("Make a backup"),
+    "show_server": READS,
+    "show_figures": READS,
+    "show_server_settings": READS,
+    "change_server_settings": changes(change_summary),
+    "create_backup_key": changes("Create a key for backups"),
+    "start_task": changes(task_summary),
     # Imports
     "describe_import_bot": READS,
     "list_imports": READS,

@@ -5,6 +5,7 @@ from typing import Protocol
 from msgspec import Struct
 
 from hearth.core.backup_records import Record
+from hearth.core.models.maintenance import BackupsState
 from hearth.core.ports.backups import Counts
 
 
@@ -46,6 +47,10 @@ class BackupSchedule(Protocol):
         `test` restores it for a test even if none is due. `take_over` uses the place although an
         earlier copy of this server did, or although its backups are gone.
         """
+        ...
+
+    def state(self) -> BackupsState:
+        """Return what the server knows of its backups, without a look at their place."""
         ...
 
     async def close(self) -> None:

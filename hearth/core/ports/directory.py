@@ -22,6 +22,7 @@ from hearth.core.ports.guilds import Guilds
 from hearth.core.ports.import_runs import ImportRuns
 from hearth.core.ports.interactions import AnsweredInteractions
 from hearth.core.ports.mail import Mail
+from hearth.core.ports.maintenance import StoredMaintenance
 from hearth.core.ports.notifying import Notifying
 from hearth.core.ports.oauth import OAuth
 from hearth.core.ports.overview import Overview
@@ -61,6 +62,7 @@ class Directory(
     Saved,
     Scheduled,
     SignIn,
+    StoredMaintenance,
     Threads,
     Undoing,
     Unread,

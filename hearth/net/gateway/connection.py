@@ -63,10 +63,11 @@ class Gateway:
         self.sessions = self.hub.sessions
         self.events = self.hub.events
         self.uses = self.hub.uses
-        self.max_messages = max(1, int(conversation.SENDS * scale))
+        self.max_messages = 0
         """Maximum messages of one connection per window."""
-        self.max_connections = max(1, int(MAX_CONNECTIONS * scale))
+        self.max_connections = 0
         """Maximum connections of one person."""
+        self.rescale(scale)
         self.logins = Logins()
         self.connections: dict[Connection, None] = {}
         self.of_session: dict[str, Connection] = {}
@@ -83,6 +84,11 @@ class Gateway:
         self._share = 0
 
     # The end of sessions
+
+    def rescale(self, scale: float) -> None:
+        """Set the factor for the limits of new connections."""
+        self.max_messages = max(1, int(conversation.SENDS * scale))
+        self.max_connections = max(1, int(MAX_CONNECTIONS * scale))
 
     def revoke(self, session: Session) -> None:
         """Close a session whose token was revoked."""

@@ -30,6 +30,7 @@ from hearth.store.directory.imports import ImportQueries
 from hearth.store.directory.interactions import InteractionQueries
 from hearth.store.directory.invites import InviteQueries
 from hearth.store.directory.mail import MailQueries
+from hearth.store.directory.maintenance import MaintenanceQueries
 from hearth.store.directory.members import MemberQueries
 from hearth.store.directory.notifying import NotifyingQueries
 from hearth.store.directory.oauth import OAuthQueries
@@ -76,6 +77,7 @@ class SqlDirectory(
     InteractionQueries,
     InviteQueries,
     MailQueries,
+    MaintenanceQueries,
     MemberQueries,
     NotifyingQueries,
     OAuthQueries,

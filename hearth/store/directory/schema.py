@@ -32,6 +32,7 @@ from hearth.store.directory.imports import IMPORT_TABLES
 from hearth.store.directory.interactions import EPHEMERAL_MESSAGES, INTERACTIONS
 from hearth.store.directory.invites import INVITES
 from hearth.store.directory.mail import DIGESTS, KNOWN_DEVICES, LETTERS, MAIL_ADDRESSES
+from hearth.store.directory.maintenance import FIGURES, STORED_SETTINGS
 from hearth.store.directory.members import MEMBERS
 from hearth.store.directory.notifying import DECISIONS
 from hearth.store.directory.oauth import (
@@ -101,6 +102,8 @@ TABLES: tuple[Table[Any], ...] = (
     RECIPIENTS,
     OPERATOR_LOG,
     ALERTS,
+    STORED_SETTINGS,
+    FIGURES,
     EMOJIS,
     EMOJI_IMAGES,
     STICKERS,

@@ -44,6 +44,7 @@ _SUBJECTS = {
     "attachments": "files",
     "scheduled_messages": "scheduled messages",
     "webhooks": "webhooks",
+    "stored_settings": "settings of the console",
     "commands": "commands of bots",
     "command_permissions": "limits of commands",
     "interactions": "interactions",

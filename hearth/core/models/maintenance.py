@@ -1,0 +1,128 @@
+"""The state of the server as the console shows it: settings, figures, backups and tasks."""
+
+from typing import Any, Literal
+
+from msgspec import Struct
+
+from hearth.core.backup_records import Record
+from hearth.core.ports.voice import Health
+
+
+class StoredSettings(Struct, frozen=True, gc=False, kw_only=True):
+    """The one row with all settings of the console. `content` is a sealed JSON object."""
+
+    id: int = 1
+    revision: int
+    """Counts the changes, so that no process applies an older row after a newer one."""
+    content: bytes
+
+
+class SettingShown(Struct, kw_only=True):
+    """A setting. Of a `secret` one, `value` only says whether it is set."""
+
+    value: Any
+    default: Any
+    secret: bool
+    fixed: bool
+    """Whether the file or the environment decides it."""
+    stored: bool
+    """Whether the console has a value for it."""
+    at_start: bool
+    """Whether a change counts from the next start on."""
+    fault: str | None
+    """Why the stored value is not used."""
+
+
+class SettingsShown(Struct):
+    """The settings of the console, by `section.key`."""
+
+    settings: dict[str, SettingShown]
+
+
+class Figures(Struct, frozen=True, gc=False, kw_only=True):
+    """The figures of the `step_s` seconds from `at_s` on, of which `minutes` were measured.
+
+    `messages` and `busy_permille` are sums over these minutes, `free_bytes` is their least value,
+    and the others are their greatest. A later period replaces the row with the same `slot`.
+    """
+
+    step_s: int = 0
+    slot: int = 0
+    at_s: int = 0
+    minutes: int = 1
+    online: int
+    messages: int
+    in_voice: int
+    busy_permille: int
+    """Use of the processor, in thousandths of one core."""
+    memory_bytes: int
+    free_bytes: int
+    lag_ms: int
+
+
+class Finding(Struct, frozen=True):
+    """One result of a task, and what to do about it. `check` names the part of the server."""
+
+    check: str
+    state: Literal["ok", "warning", "trouble"]
+    text: str
+    todo: str = ""
+
+
+class Task(Struct, kw_only=True):
+    """The last run of some long work. It still runs while `ended_at` is None."""
+
+    started_at: str
+    ended_at: str | None = None
+    findings: list[Finding] = []
+    value: Any = None
+    """The result of the command that does the same, if the findings cannot tell it."""
+
+
+class BackupsState(Struct, kw_only=True):
+    """The scheduled backups. `kept` are those that the last run found at the place."""
+
+    place: str | None = None
+    running: bool = False
+    next_at: str | None = None
+    kept: list[Record] = []
+
+
+class CertificateState(Struct, kw_only=True):
+    """The certificate. `source` is `none` for plain HTTP, also behind a proxy."""
+
+    source: Literal["none", "files", "acme", "own"] = "none"
+    origin: str
+    names: list[str] = []
+    ends_at: str | None = None
+    renews_at: str | None = None
+    failure: Finding | None = None
+    failed_at: str | None = None
+
+
+class UpdatesState(Struct, kw_only=True):
+    """Newer versions, and the way back from the last upgrade."""
+
+    looks: bool
+    """Whether the server has an address at which it looks for releases."""
+    looked_at: str | None = None
+    failure: str | None = None
+    newer: str | None = None
+    can_install: bool = False
+    steps: str
+    """How to install a release in a terminal."""
+    rollback_version: str | None = None
+    rollback_until: str | None = None
+    """When the snapshot is deleted. None if a rollback needs none, or is not possible."""
+
+
+class MachineState(Struct, kw_only=True):
+    """The facts that only the running server knows. `waiting` are settings for the next start."""
+
+    started_at: str
+    cluster: bool
+    waiting: list[str]
+    backups: BackupsState
+    certificate: CertificateState
+    updates: UpdatesState
+    voice_processes: list[Health]

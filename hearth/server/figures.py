@@ -1,0 +1,152 @@
+"""Measures the whole server each minute, and keeps the figures for the graphs of the console."""
+
+import asyncio
+import logging
+import re
+from collections import Counter, deque
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
+from typing import NamedTuple
+
+from hearth.core.errors import Refused
+from hearth.core.figures import History
+from hearth.core.models.maintenance import Figures
+from hearth.core.ports.message_log import Entry, Kind
+from hearth.store.free_space import free_bytes
+from hearth.world.world import World
+
+logger = logging.getLogger(__name__)
+
+MINUTE_S = 60.0
+
+SAVE_MINUTES = 10
+"""Minutes between two saves. After a crash, they are a gap in the graphs."""
+
+ANSWER_S = 5.0
+"""Time for all workers to tell their metrics."""
+
+FRESH_S = 2.0
+"""Time for which the figures of now are used again."""
+
+_METRIC = re.compile(
+    r"^hearth_(processor_seconds_total|resident_bytes|loop_lag(?:_minute)?_seconds) (\S+)$",
+    re.MULTILINE,
+)
+
+
+class Totals(NamedTuple):
+    """The values that only grow, at a monotonic time."""
+
+    now: float
+    processor_s: float
+    messages: int
+
+
+class Measures:
+    """The figures of a server. `report` returns the metrics of all workers."""
+
+    def __init__(self, world: World, report: Callable[[], Awaitable[str]]) -> None:
+        self._world, self._report = world, report
+        self._history = History()
+        self._loaded = False
+        self._messages = 0
+        self._totals: deque[Totals] = deque(maxlen=2)
+        """The totals at the last two measurements."""
+        self._fresh: tuple[float, Figures | None] = -FRESH_S, None
+        self._turn = asyncio.Lock()
+        world.logging_hooks.append(self._count)
+
+    async def keep(self) -> None:
+        """Measure each minute until cancelled."""
+        await self._measure(keep=True)
+        minutes = 0
+        while True:
+            # In the middle of a minute, so that a late measurement still falls into it.
+            pause_s = (MINUTE_S / 2 - self._world.clock.wall()) % MINUTE_S
+            await asyncio.sleep(pause_s + (MINUTE_S if pause_s < MINUTE_S / 2 else 0))
+            try:
+                await self.add_minute()
+                if (minutes := minutes + 1) % SAVE_MINUTES == 0:
+                    await self.save()
+            except Refused as refused:  # The database is away.
+                logger.warning("figures not kept reason=%s", refused.error.text)
+            except Exception:
+                logger.exception("figures not kept")
+
+    async def add_minute(self) -> None:
+        """Add the figures since the last minute to the history."""
+        await self._load()
+        if (minute := await self._measure(keep=True)) is not None:
+            self._history.add(minute, self._world.clock.wall())
+
+    async def save(self) -> None:
+        """Store the new figures. If the disk is full or the database away, they stay in memory."""
+        history = self._history
+        if keys := set(history.unsaved):
+            with suppress(Refused):
+                await self._world.write([history.rows[key] for key in keys])
+                history.unsaved -= keys
+
+    async def shown(self, step_s: int) -> tuple[Figures | None, list[Figures]]:
+        """Return the figures of now, and those of one graph."""
+        await self._load()
+        clock = self._world.clock
+        if clock.now() - self._fresh[0] >= FRESH_S:
+            self._fresh = clock.now(), await self._measure(keep=False)
+        return self._fresh[1], self._history.of(step_s, clock.wall())
+
+    async def _load(self) -> None:
+        async with self._turn:
+            if not self._loaded:
+                rows = await self._world.directory.figures()
+                self._history.rows = {(each.step_s, each.slot): each for each in rows}
+                self._loaded = True
+
+    def _count(self, results: Sequence[tuple[Entry, Exception | None]]) -> None:
+        for entry, error in results:
+            if entry.kind is Kind.CREATE and error is None:
+                self._messages += 1
+
+    async def _measure(self, *, keep: bool) -> Figures | None:
+        """Return the figures for a minute, or None if a worker does not answer.
+
+        With `keep`, they count from the last kept measurement, otherwise from the one before it.
+        """
+        world, data = self._world, self._world.settings.data
+        try:
+            async with asyncio.timeout(ANSWER_S):
+                text = await self._report()
+                free = 0 if data is None else await asyncio.to_thread(free_bytes, data)
+        except (TimeoutError, OSError):
+            return None
+        metrics = Counter({name: float(value) for name, value in _METRIC.findall(text)})
+        totals = Totals(world.clock.now(), metrics["processor_seconds_total"], self._messages)
+        since = self._totals[-1 if keep else 0] if self._totals else totals
+        if keep:
+            self._totals.append(totals)
+        seconds = max(totals.now - since.now, 1.0)
+        online, in_voice = _people(world)
+        media = (each.resident_bytes for each in world.voice_health() if each.process.isdecimal())
+        lag_s = metrics["loop_lag_minute_seconds" if keep else "loop_lag_seconds"]
+        return Figures(
+            online=online,
+            messages=round((totals.messages - since.messages) * MINUTE_S / max(seconds, MINUTE_S)),
+            in_voice=in_voice,
+            # The sum falls when a worker is replaced.
+            busy_permille=round(max(totals.processor_s - since.processor_s, 0) * 1000 / seconds),
+            memory_bytes=int(metrics["resident_bytes"]) + sum(media),
+            free_bytes=free,
+            lag_ms=round(lag_s * 1000),
+        )
+
+
+def _people(world: World) -> tuple[int, int]:
+    """Return the number of people who are connected to any worker, and of those in voice."""
+    online = in_voice = 0
+    for key, home in world.homes.items():
+        if home.snapshot is not None:
+            in_voice += len(home.snapshot.voice_states)
+        elif home.presences:
+            user = world.known_user(key)
+            online += user is None or not user.bot
+    return online, in_voice

@@ -1,0 +1,58 @@
+"""Runs a command of Hearth in a process of its own, with the settings of this server.
+
+The console uses this for work that a command does already, and that loads many modules.
+"""
+
+import asyncio
+import os
+import sys
+import tempfile
+from contextlib import suppress
+from typing import NamedTuple
+
+from hearth.config import Config, variable
+from hearth.server.installation import executable
+
+MOST_BYTES = 1 << 20
+"""Bytes of each output that are read."""
+
+
+class Done(NamedTuple):
+    """The exit code of a command, its output, and its error without the first word."""
+
+    code: int
+    output: bytes
+    error: str
+
+
+async def run_command(config: Config, *words: str, within_s: float, outlives: bool = False) -> Done:
+    """Run `hearth WORDS`. A command that `outlives` this server is not killed when it stops."""
+    program, file = executable(), config.source.file
+    command = [str(program)] if program else [sys.executable, "-m", "hearth"]
+    command += [*words, "--data", str(config.server.data), *([f"--config={file}"] if file else [])]
+    environment = dict(os.environ)
+    if "http.listen" in config.source.names:  # It may come from an option.
+        environment[variable("http", "listen")] = ",".join(config.http.listen)
+    # Unlike a pipe, a file can be written after this server has ended.
+    with tempfile.TemporaryFile() as output, tempfile.TemporaryFile() as errors:
+        process = await asyncio.create_subprocess_exec(
+            *command,
+            stdin=asyncio.subprocess.DEVNULL,
+            stdout=output,
+            stderr=errors,
+            env=environment,
+        )
+        try:
+            async with asyncio.timeout(within_s):
+                code = await process.wait()
+        except TimeoutError:
+            outlives = False
+            return Done(1, b"", f"The command has not ended after {within_s:.0f} seconds.")
+        finally:
+            if process.returncode is None and not outlives:
+                with suppress(ProcessLookupError):
+                    process.kill()
+        output.seek(0)
+        errors.seek(0)
+        error = errors.read(MOST_BYTES).decode(errors="replace").strip()
+        return Done(code, output.read(MOST_BYTES), error.rpartition("Error: ")[2])

@@ -1,0 +1,203 @@
+"""Settings, figures, backups and restarts from the console, on servers with two workers."""
+
+import asyncio
+import json
+import sqlite3
+from collections.abc import Iterator
+from contextlib import closing
+from pathlib import Path
+
+import aiohttp
+import pytest
+
+from hearth.config import load
+from hearth.server.figures import Measures
+from hearth.server.stores import opened
+from tests.command import hearth
+from tests.doors.conftest import Den
+from tests.doors.maintenance import change, faults, state_with, task
+from tests.harness import Held, Server
+from tests.mailbox import mailbox
+
+pytestmark = pytest.mark.usefixtures("clean_log")
+
+CONNECTIONS = 12
+"""Enough new connections that each of two workers gets one."""
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
+    data = tmp_path_factory.mktemp("maintenance") / "data"
+    running = Server(data, HEARTH_SERVER_WORKERS="2", HEARTH_DISCOVERY_ENABLED="false").start()
+    yield running
+    assert running.stop() == 0
+
+
+async def test_a_change_counts_at_once_in_every_worker(den: Den) -> None:
+    change(den.server, {"registration.mode": "closed", "media.file_bytes": 10})
+    assert (await den.ann.get("/auth/registration")).body["mode"] == "closed"
+    # The worker that receives a file measures it.
+    for _ in range(CONNECTIONS):
+        form = aiohttp.FormData()
+        form.add_field("files[0]", b"x" * 11, filename="a.txt")
+        url = f"{den.server.url}/api/v10/channels/{den.channel}/messages"
+        async with aiohttp.request(
+            "POST", url, data=form, headers={"Authorization": den.ann.token}
+        ) as answer:
+            assert (await answer.json())["code"] == 50045
+    shown = change(den.server, {"registration.mode": None, "media.file_bytes": None})
+    assert (shown["registration.mode"]["value"], shown["media.file_bytes"]["stored"]) == (
+        "invite",
+        False,
+    )
+
+
+def test_a_bad_change_is_refused_whole(server: Server, tmp_path: Path) -> None:
+    found = faults(
+        server,
+        {
+            "server.name": "Club",
+            "registration.mode": "ajar",
+            "discovery.enabled": True,
+            "updates.public_key": "RW" + "x" * 54,
+            "mail.server": "127.0.0.1",
+        },
+    )
+    assert found.pop("registration.mode") == "Must be one of open, invite, closed."
+    assert {*found} == {"discovery.enabled", "updates.public_key", "mail.sender"}
+    shown = server.operate("show_server_settings")["settings"]
+    assert (shown["server.name"]["value"], shown["discovery.enabled"]["fixed"]) == ("Hearth", True)
+    key = {"backups.public_keys": [server.operate("create_backup_key")["public_key"]]}
+    (tmp_path / "files").mkdir()
+    (tmp_path / "files" / "link").symlink_to(server.data)
+    for place, why in (
+        (tmp_path, "other files"),
+        (server.data / "new", "outside of the data"),
+        (tmp_path / "files" / "link" / "new", "outside of the data"),
+        (tmp_path / "disk" / "new", "mounted"),
+    ):
+        assert why in faults(server, key | {"backups.place": str(place)})["backups.place"]
+    mistyped = {"backups.public_keys": ["age1" + "q" * 58]}
+    assert "typing error" in faults(server, mistyped)["backups.public_keys"]
+
+
+async def test_mail_begins_without_a_restart_and_its_password_stays_secret(den: Den) -> None:
+    server, secret = den.server, "the password of the mailbox"
+    assert (await task(server, "mail", address="ann@example.org"))[0]["text"] == "Mail is off."
+    async with mailbox(auth_require_tls=False) as box:
+        box.password = secret
+        mail = {"server": "127.0.0.1", "port": box.port, "tls": "none", "sender": "h@example.org"}
+        mail |= {"user": "hearth", "password": secret}
+        shown = change(server, {f"mail.{key}": value for key, value in mail.items()})
+        assert shown["mail.password"]["value"] is True
+        assert (await den.ann.get("/auth/registration")).body["mail"]
+        assert (await task(server, "mail", address="ann@example.org"))[0]["state"] == "ok"
+        await box.next("Test mail")
+    assert "Enter this again" in faults(server, {"mail.port": 1})["mail.password"]
+    listed = hearth("admin", "--data", server.data, "settings", "list").stdout
+    assert 'mail.user = "hearth"\nmail.password = (secret)\n' in listed
+    kept = [server.log, *server.data.glob("metadata.db*")]
+    assert not any(secret.encode() in each.read_bytes() for each in kept)
+    assert hearth("admin", "--data", server.data, "settings", "reset", "mail").returncode == 0
+    assert not (await den.ann.get("/auth/registration")).body["mail"]
+
+
+async def test_backups_begin_at_once_and_open_with_the_shown_key(
+    server: Server, tmp_path: Path
+) -> None:
+    keys, place = server.operate("create_backup_key"), str(tmp_path / "place")
+    change(server, {"backups.place": place, "backups.public_keys": [keys["public_key"]]})
+    state = await state_with(server, lambda state: state["machine"]["backups"]["kept"])
+    assert state["machine"]["backups"]["kept"][0]["tested_at"]
+    # The command finds the place although no file names it.
+    words = "backups", "--data", server.data, "test", "--key", "-"
+    assert "All is well" in hearth(*words, stdin=keys["private_key"]).stdout
+    change(server, {"backups.place": None})
+    state = await state_with(server, lambda state: not state["machine"]["backups"]["place"])
+    assert (await task(server, "backup"))[0]["text"] == "Backups have no place."
+    assert server.operate("list_alerts")["alerts"] == []
+
+
+async def test_figures_count_the_people_of_all_workers(den: Den) -> None:
+    for client in (den.bot(), *(den.member("cat") for _ in range(CONNECTIONS // 2))):
+        await client.connect()
+    await den.say(den.ann, "hello")
+    while (now := den.server.operate("show_figures")["now"])["online"] != CONNECTIONS // 2:  # noqa: ASYNC110
+        await asyncio.sleep(0.1)
+    assert now["messages"] >= 1
+    assert min(now["memory_bytes"], now["free_bytes"], now["busy_permille"]) > 0
+
+
+async def test_figures_outlast_a_restart(tmp_path: Path) -> None:
+    config = load(None, {}, {"server.data": str(tmp_path / "data")})
+
+    async def report() -> str:
+        return "hearth_resident_bytes 7\n"
+
+    async with opened(config) as world:
+        measures = Measures(world, report)
+        await measures.add_minute()
+        await measures.save()
+    async with opened(config) as world:
+        _, past = await Measures(world, report).shown(14_400)
+    assert [each.memory_bytes for each in past] == [7]
+
+
+async def test_damaged_settings_keep_no_server_from_starting(tmp_path: Path) -> None:
+    config = load(None, {}, {"server.data": str(tmp_path / "data")})
+    async with opened(config) as world:
+        assert world.server_settings is not None
+        await world.server_settings.change({"server.name": "Club"})
+    async with opened(config) as world:
+        assert world.settings.name == "Club"
+    with closing(sqlite3.connect(tmp_path / "data" / "metadata.db")) as sql, sql:
+        sql.execute("UPDATE stored_settings SET content = x'00'")
+    async with opened(config) as world:
+        assert world.settings.name == "Hearth"
+        assert world.server_settings is not None
+        await world.server_settings.change({"server.name": "Club again"})
+        assert world.settings.name == "Club again"
+
+
+@pytest.mark.soak
+async def test_the_checks_run_with_the_settings_of_the_console(server: Server) -> None:
+    async with mailbox() as box:
+        mail = {"server": "127.0.0.1", "port": box.port, "tls": "none", "sender": "h@example.org"}
+        change(server, {f"mail.{key}": value for key, value in mail.items()})
+        found = await task(server, "doctor")
+        change(server, {f"mail.{key}": None for key in mail})
+    states = {(each["check"], each["state"]) for each in found}
+    assert {("server", "ok"), ("ports", "ok"), ("mail", "ok")} <= states, json.dumps(found)
+    assert {each["check"] for each in await task(server, "voice")} == {"voice"}
+    assert await task(server, "check") == await task(server, "search") == []
+    await task(server, "stats")
+    assert "disk" in server.operate("show_server")["tasks"]["stats"]["value"]
+
+
+@pytest.mark.parametrize(
+    ("kind", "workers"),
+    [(Held, 1), *(pytest.param(Server, count, marks=pytest.mark.soak) for count in (2, 1))],
+    ids=["systemd", "workers", "alone"],
+)
+async def test_a_restart_applies_the_settings_that_wait(
+    tmp_path: Path, kind: type[Server], workers: int
+) -> None:
+    file = tmp_path / "config.toml"
+    file.touch()
+    server = kind(tmp_path / "data", HEARTH_SERVER_WORKERS=str(workers))
+    server.prefix, server.words = server.prefix or ("env",), ("--config", str(file))
+    server.start()
+    try:
+        change(server, {"voice.upload_kbps": 5000})
+        assert server.operate("show_server")["machine"]["waiting"] == ["voice.upload_kbps"]
+        file.write_text("no settings")
+        assert "is not TOML" in (await task(server, "restart"))[0]["text"]
+        file.write_text("")
+        server.operate("start_task", {"name": "restart"})
+        await state_with(server, lambda state: not state["machine"]["waiting"])
+        async with aiohttp.request("GET", f"{server.url}/readyz") as answer:
+            assert answer.status == 200
+    finally:
+        assert server.stop() == 0
+        if isinstance(server, Held):
+            server.socket.close()
