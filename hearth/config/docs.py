@@ -33,14 +33,15 @@ mode = "open"
 ```
 
 Then start Hearth with `hearth serve --config FILE`. `config.example.toml` lists every setting with
-its default. Hearth reads its settings once, at the start: restart it after a change.
+its default. Hearth reads this file once, at the start: restart it after a change.
 
-Settings come from four places. Later ones win:
+Settings come from five places. Later ones win:
 
 1. the defaults, and the choice of the [setup page](#setup)
-2. the file named by `--config`
-3. environment variables: `HEARTH_SECTION_KEY`, for example `HEARTH_HTTP_LISTEN`
-4. the options `--data` and `--listen`
+2. the [console](console.md#settings), which changes the most common settings while Hearth runs
+3. the file named by `--config`
+4. environment variables: `HEARTH_SECTION_KEY`, for example `HEARTH_HTTP_LISTEN`
+5. the options `--data` and `--listen`
 
 In environment variables and options, the items of a list are separated by commas. An unknown
 section or key, or an invalid value, stops the start. The error names the place and valid values.

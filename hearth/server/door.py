@@ -118,7 +118,7 @@ class Door:
         async def again() -> None:
             for hook in self.hooks:
                 await hook()
-            await live.read()
+            world.tasks.start(live.catch_up(), name="settings")
             await copies.compare()
             _follow(line, world, gateway, self.rest, config)
 

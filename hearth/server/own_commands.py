@@ -6,9 +6,8 @@ The console uses this for work that a command does already, and that loads many 
 import asyncio
 import os
 import sys
-import tempfile
 from contextlib import suppress
-from typing import NamedTuple
+from typing import BinaryIO, NamedTuple
 
 from hearth.config import Config, variable
 from hearth.server.installation import executable
@@ -33,8 +32,7 @@ async def run_command(config: Config, *words: str, within_s: float, outlives: bo
     environment = dict(os.environ)
     if "http.listen" in config.source.names:  # It may come from an option.
         environment[variable("http", "listen")] = ",".join(config.http.listen)
-    # Unlike a pipe, a file can be written after this server has ended.
-    with tempfile.TemporaryFile() as output, tempfile.TemporaryFile() as errors:
+    with _file() as output, _file() as errors:
         process = await asyncio.create_subprocess_exec(
             *command,
             stdin=asyncio.subprocess.DEVNULL,
@@ -56,3 +54,8 @@ async def run_command(config: Config, *words: str, within_s: float, outlives: bo
         errors.seek(0)
         error = errors.read(MOST_BYTES).decode(errors="replace").strip()
         return Done(code, output.read(MOST_BYTES), error.rpartition("Error: ")[2])
+
+
+def _file() -> BinaryIO:
+    """Return a file in memory. It needs no disk, and unlike a pipe it outlasts this server."""
+    return os.fdopen(os.memfd_create("output"), "w+b")

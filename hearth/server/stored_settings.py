@@ -21,7 +21,7 @@ from hearth.config.adjustable import (
     with_stored,
 )
 from hearth.core.commits import Commit
-from hearth.core.errors import invalid_form
+from hearth.core.errors import Refused, invalid_form
 from hearth.core.models.maintenance import SettingShown, SettingsShown, StoredSettings
 from hearth.core.seal import NONCE_BYTES
 from hearth.core.sealed_settings import sealed, values_in
@@ -29,6 +29,9 @@ from hearth.server.world_settings import settings_of
 from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
+
+RETRY_S = 5.0
+"""Pause after the stored settings could not be read."""
 
 _OF_WORLD = (
     "name", "scale", "registration", "application_creators", "applications_per_person",
@@ -69,13 +72,20 @@ class LiveSettings:
         """Give the world its stored settings, and follow their changes."""
         live = cls(base, world)
         world.bus.subscribe(live._hear)
-        await live.read()
+        await live._read()
         live.at_start = live.config
         world.settings.push_contact = settings_of(live.config, b"").push_contact
         return live
 
-    async def read(self) -> None:
-        """Apply the stored row. A worker may have missed a change while it had no owner."""
+    async def catch_up(self) -> None:
+        """Apply a change that a worker has missed while it had no owner."""
+        while True:
+            try:
+                return await self._read()
+            except Refused:  # The database is away.
+                await asyncio.sleep(RETRY_S)
+
+    async def _read(self) -> None:
         if (row := await self._world.directory.stored_settings()) is not None:
             self._apply(row)
 
@@ -110,7 +120,8 @@ class LiveSettings:
                     *((("values", name), "SETTING_INVALID", text) for name, text in faults.items())
                 )
             key, nonce = self._world.settings.key, secrets.token_bytes(NONCE_BYTES)
-            row = StoredSettings(revision=self._revision + 1, content=sealed(key, stored, nonce))
+            content = sealed(key, stored, nonce)
+            row = StoredSettings(id=1, revision=self._revision + 1, content=content)
             # Shielded: if the caller disappears, memory must still follow the disk.
             await asyncio.shield(self._world.save([row]))
 

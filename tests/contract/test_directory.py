@@ -108,6 +108,8 @@ async def test_saving_a_record_again_replaces_it(world: SqlDirectory) -> None:
         replace(worlds.bob_recipient, open=True),
         replace(worlds.look, uid=5),
         replace(worlds.alert, raised_at_ms=None),
+        replace(worlds.MAINTENANCE[0], revision=4),
+        replace(worlds.MAINTENANCE[1], at_s=4020),
         replace(worlds.token_use, used_at_ms=2),
         replace(worlds.account, operator=False, bio="", accent_color=None),
         replace(worlds.second_factor, step=3),

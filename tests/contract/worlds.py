@@ -441,7 +441,7 @@ ban_sweep = BanSweep(guild_id=GUILD, user_id=BOB, oldest=1, newest=1 << 62, acti
 
 alert = Alert(key="disk", text="It is full.", remedy="Free it.", raised_at_ms=5, mailed_at_ms=6)
 MAINTENANCE = [
-    StoredSettings(revision=3, content=b"sealed"),
+    StoredSettings(id=1, revision=3, content=b"sealed"),
     Figures(step_s=60, slot=7, at_s=420, minutes=2, online=3, messages=4, in_voice=5,
             busy_permille=6, memory_bytes=1 << 33, free_bytes=1 << 42, lag_ms=9),
 ]  # fmt: skip

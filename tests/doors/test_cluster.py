@@ -10,11 +10,13 @@ from itertools import count
 from pathlib import Path
 from typing import Any, Self
 
+import aiohttp
 import pytest
 
 from tests import apart
 from tests.command import hearth
 from tests.components import button, row
+from tests.doors.maintenance import change, task
 from tests.doors.personal_data import downloaded, export_with, has_indexed
 from tests.doors.test_interactions import EPHEMERAL, callback, hook
 from tests.harness import Client, Gateway, until
@@ -325,3 +327,35 @@ def _state(node: Node) -> dict[str, Any]:
     """Return a node's address, and the owner that it sees."""
     state = json.loads(hearth("cluster", "--json", "--data", node.data, **node.env).stdout)
     return {name: state[name] for name in ("address", "owner", "epoch")}
+
+
+@pytest.mark.soak
+async def test_settings_of_the_console_reach_all_nodes_and_the_next_owner(
+    nodes: list[Node],
+) -> None:
+    talk, first = await Talk.begin(nodes), await owner(nodes)
+    shown = await asyncio.to_thread(change, first, {"media.file_bytes": 10})
+    assert shown["voice.addresses"]["fixed"]
+    await asyncio.to_thread(first.kill)
+    nodes.remove(first)
+    await talk.say("one")
+    await asyncio.to_thread(first.start)
+    nodes.append(first)
+    await linked(nodes)
+
+    async def statuses() -> set[int]:
+        found: set[int] = set()
+        for talk.ann.server in nodes:
+            form = aiohttp.FormData()
+            form.add_field("files[0]", b"x" * 11, filename="a.txt")
+            found.add((await talk.ann.call("POST", talk.place, data=form)).status)
+        return found
+
+    assert await statuses() == {400}
+    second = await owner(nodes)
+    await asyncio.to_thread(change, second, {"media.file_bytes": None})
+    await talk.say("two")
+    assert await statuses() == {200}
+    assert (await asyncio.to_thread(second.operate, "show_figures"))["now"]["memory_bytes"]
+    assert "cannot restart a cluster" in (await task(second, "restart"))[0]["text"]
+    await talk.end()

@@ -24,8 +24,10 @@ def change_summary(body: SettingsChange) -> str:
     """Return the entry of the operator log. It has no values but that of the place for backups."""
     place = body.values.get("backups.place")
     # A mistyped address can have a password before its "@".
-    to = f"; backups go to {place.rpartition('@')[2]}" if isinstance(place, str) else ""
-    return f"Change the settings {', '.join(body.values)}{to}"
+    to = f"Send backups to {place.rpartition('@')[2]}. " if isinstance(place, str) else ""
+    # The log cuts long entries, and must keep the settings of backups.
+    names = ", ".join(sorted(body.values, key=lambda name: not name.startswith("backups.")))
+    return f"{to}Change the settings {names}".replace("<@", "< @")
 
 
 @operation()

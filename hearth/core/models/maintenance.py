@@ -11,7 +11,7 @@ from hearth.core.ports.voice import Health
 class StoredSettings(Struct, frozen=True, gc=False, kw_only=True):
     """The one row with all settings of the console. `content` is a sealed JSON object."""
 
-    id: int = 1
+    id: int
     revision: int
     """Counts the changes, so that no process applies an older row after a newer one."""
     content: bytes

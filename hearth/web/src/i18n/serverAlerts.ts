@@ -5,6 +5,7 @@ export const serverAlerts = texts("serverAlerts", {
   title: "Server alert",
   who: "Only operators see this",
   count: "{number} of {all}",
+  open: "Fix it in the console",
   next: "Next alert",
   hide: "Hide until this changes",
 });

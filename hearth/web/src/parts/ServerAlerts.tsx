@@ -3,8 +3,10 @@ import { createSignal, For, type JSX, Show } from "solid-js";
 import { serverAlerts as words } from "../i18n/serverAlerts.ts";
 import { remembered } from "../store/kept.ts";
 import { type ServerAlert, serverAlerts } from "../store/serverAlerts.ts";
+import { session } from "../store/session.ts";
 import { IconButton } from "../ui/Button.tsx";
 import { Icon } from "../ui/Icon.tsx";
+import { follow } from "../ui/router.ts";
 import styles from "./ServerAlerts.module.css";
 
 /** The alerts that were put away, by key, each with its content at that time. */
@@ -29,6 +31,12 @@ export default function ServerAlerts(): JSX.Element {
               <Sentences text={alert().remedy} />
             </p>
             <p class={styles.who}>
+              <Show when={session.me?.operator}>
+                <a href="/console/overview" onClick={follow}>
+                  {words.open}
+                </a>
+                {" · "}
+              </Show>
               {words.who}
               {open().length > 1 ? ` · ${words.count({ number: at() + 1, all: open().length })}` : ""}
             </p>

@@ -11,6 +11,7 @@ import { me, myId } from "../store/session.ts";
 import { Button } from "../ui/Button.tsx";
 import { TextField } from "../ui/Field.tsx";
 import { sending } from "../ui/sending.ts";
+import { saveFile } from "../ui/saveFile.ts";
 import { say } from "../ui/toast.tsx";
 import styles from "./Settings.module.css";
 
@@ -18,14 +19,6 @@ import styles from "./Settings.module.css";
 const LOOK_MS = 1500;
 /** The server makes one export a day. */
 const DAY_MS = 24 * 3_600_000;
-/** Time for the browser to begin saving a file. */
-const SAVE_MS = 60_000;
-
-function save(file: Blob, name: string): void {
-  const link = Object.assign(document.createElement("a"), { href: URL.createObjectURL(file), download: name });
-  link.click();
-  setTimeout(() => URL.revokeObjectURL(link.href), SAVE_MS);
-}
 
 export function DataExport(): JSX.Element {
   const text = ownData.export;
@@ -43,7 +36,7 @@ export function DataExport(): JSX.Element {
   const asking = sending(() => requestExport().then(setLast));
   const loading = sending(async () => {
     const name = `${me().username}-${last()?.created_at.slice(0, 10)}.zip`;
-    save(await exportedFile(last()?.download_url ?? ""), name);
+    saveFile(await exportedFile(last()?.download_url ?? ""), name);
   });
   const state = () => {
     const now = last();

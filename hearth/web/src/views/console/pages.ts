@@ -19,6 +19,7 @@ const { names } = text;
 /** The first page opens at /console. */
 export const PAGES: ConsolePage[] = [
   // Start
+  { name: "overview", group: "start", title: names.overview, icon: "signal", view: lazy(() => import("./server/Overview.tsx")) },
 
   // People
   { name: "people", group: "people", title: names.people, icon: "people", view: lazy(() => import("./People.tsx")) },
@@ -31,6 +32,13 @@ export const PAGES: ConsolePage[] = [
   { name: "storage", group: "communities", title: names.storage, icon: "folder", view: lazy(() => import("./Storage.tsx")) },
 
   // Server
+  { name: "settings", group: "server", title: names.settings, icon: "gear", view: lazy(() => import("./server/Settings.tsx")) },
+  { name: "mail", group: "server", title: names.mail, icon: "mail", view: lazy(() => import("./server/Mail.tsx")) },
+  { name: "backups", group: "server", title: names.backups, icon: "archive", view: lazy(() => import("./server/Backups.tsx")) },
+  { name: "certificate", group: "server", title: names.certificate, icon: "lock", view: lazy(() => import("./server/Certificate.tsx")) },
+  { name: "updates", group: "server", title: names.updates, icon: "download", view: lazy(() => import("./server/Updates.tsx")) },
+  { name: "voice", group: "server", title: names.voice, icon: "volume", view: lazy(() => import("./server/Voice.tsx")) },
+  { name: "checks", group: "server", title: names.checks, icon: "check", view: lazy(() => import("./server/Checks.tsx")) },
 
   { name: "log", group: "server", title: names.log, icon: "clock", view: lazy(() => import("./Log.tsx")) },
 ];

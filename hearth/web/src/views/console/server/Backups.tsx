@@ -1,0 +1,214 @@
+// Backups: their list, their key, place and schedule, and how to restore one.
+import { createSignal, For, type JSX, Show } from "solid-js";
+import { consoleCall } from "../../../actions/console.ts";
+import { bytes } from "../../../core/duration.ts";
+import { stamp } from "../../../core/time.ts";
+import { consoleFrame } from "../../../i18n/console.ts";
+import { consoleServer } from "../../../i18n/consoleServer.ts";
+import { Button } from "../../../ui/Button.tsx";
+import { Choice, Switch } from "../../../ui/Field.tsx";
+import { saveFile } from "../../../ui/saveFile.ts";
+import { attempt } from "../../../ui/toast.tsx";
+import { Buttons, FormDialog, Loaded, Page, Part, Table, Tag } from "../pieces.tsx";
+import type { Name, Settings } from "./fields.ts";
+import styles from "./server.module.css";
+import { createSettings, SettingsForm, type StoredSettings } from "./SettingsForm.tsx";
+import { type Backup, createServer, type Server, type ServerState } from "./state.ts";
+import { Alert, Command, moment, TaskButton, TaskResult } from "./tasks.tsx";
+
+const text = consoleServer.backups;
+
+const KEY_FILE = "hearth-backups.key";
+
+/** The settings of each kind of place, besides its address. */
+const ACCESS = {
+  folder: [],
+  s3: ["backups.s3_endpoint", "backups.s3_region", "backups.s3_key_id", "backups.s3_secret"],
+  sftp: ["backups.sftp_password", "backups.sftp_host_keys"],
+} satisfies Record<string, Name[]>;
+
+type Kind = keyof typeof ACCESS;
+
+const KINDS = Object.keys(ACCESS) as Kind[];
+
+const kindOf = (settings: Settings): Kind => KINDS.find((kind) => String(settings["backups.place"].value).startsWith(`${kind}://`)) ?? "folder";
+const hasKey = (settings: Settings) => (settings["backups.public_keys"].value as string[]).length > 0;
+
+export default function Backups(): JSX.Element {
+  const server = createServer();
+  const settings = createSettings(server.reload);
+  return (
+    <Page title={consoleFrame.names.backups} intro={text.intro}>
+      <Loaded call={server}>
+        {(state) => (
+          <Show when={state().machine.backups.place}>
+            <List server={server} state={state()} />
+          </Show>
+        )}
+      </Loaded>
+      <Show when={server.value()}>
+        <Loaded call={settings}>
+          {(now) => (
+            <>
+              <Key settings={settings} now={now()} />
+              <Show when={hasKey(now())} fallback={<Part title={text.place.title} intro={text.place.first} />}>
+                <Place settings={settings} now={now()} />
+              </Show>
+              <Show when={now()["backups.place"].value}>
+                <SettingsForm settings={settings} title={text.schedule} names={["backups.at", "backups.test_days", "backups.keep_days", "backups.keep_weeks", "backups.keep_months"]} />
+                <Part title={text.restore.title} intro={text.restore.intro}>
+                  <ol class={styles.steps}>
+                    <li>{text.restore.install}</li>
+                    <li>
+                      {text.restore.run}
+                      <Command text={restoreCommand(now())} />
+                    </li>
+                    <li>{text.restore.start}</li>
+                  </ol>
+                </Part>
+              </Show>
+            </>
+          )}
+        </Loaded>
+      </Show>
+    </Page>
+  );
+}
+
+function List(props: { server: Server; state: ServerState }): JSX.Element {
+  const backups = () => props.state.machine.backups;
+  const intro = () => {
+    const { running, next_at } = backups();
+    return running ? text.running : next_at && text.next({ time: moment(next_at) });
+  };
+  return (
+    <>
+      <For each={props.state.alerts.filter((one) => one.key.startsWith("backup"))}>
+        {(alert) => (
+          <Alert
+            server={props.server}
+            alert={alert}
+            actions={
+              <Show when={alert.remedy.includes("--take-over")}>
+                <TaskButton server={props.server} name="take_over" question={text.takeOver}>
+                  {text.takeOver.action}
+                </TaskButton>
+              </Show>
+            }
+          />
+        )}
+      </For>
+      <Part
+        title={text.list}
+        intro={intro()}
+        actions={
+          <>
+            <TaskButton server={props.server} name="backup" primary>
+              {consoleServer.remedies.backup}
+            </TaskButton>
+            <TaskButton server={props.server} name="backup_test">
+              {consoleServer.remedies.backupTest}
+            </TaskButton>
+          </>
+        }
+      >
+        <TaskResult server={props.server} names={["backup", "backup_test", "take_over"]} verdict />
+        <Table
+          label={text.list}
+          rows={[...backups().kept].reverse()}
+          nothing={text.none}
+          columns={[
+            { title: text.made, cell: (one) => stamp(Date.parse(one.made_at), Date.now()) },
+            { title: text.name, cell: (one) => one.name },
+            { title: text.result, cell: result },
+            { title: text.size, number: true, cell: (one) => bytes(one.archive.size + one.file_bytes) },
+          ]}
+        />
+      </Part>
+    </>
+  );
+}
+
+function result(backup: Backup): JSX.Element {
+  if (backup.faults.length || backup.archive_damaged) return <Tag tone="bad">{text.failed}</Tag>;
+  if (backup.damaged) return <Tag tone="warn">{text.incomplete}</Tag>;
+  return backup.tested_at ? <Tag tone="ok">{text.passed}</Tag> : <Tag>{text.untested}</Tag>;
+}
+
+function Key(props: { settings: StoredSettings; now: Settings }): JSX.Element {
+  const [pair, setPair] = createSignal<{ private_key: string; public_key: string }>();
+  const [kept, setKept] = createSignal(false);
+  const create = async () => {
+    setKept(false);
+    setPair(await consoleCall<ReturnType<typeof pair>>("create_backup_key"));
+  };
+  return (
+    <>
+      <SettingsForm
+        kept
+        settings={props.settings}
+        title={text.key.title}
+        intro={text.key.intro}
+        names={["backups.public_keys"]}
+        actions={
+          <Show when={!props.now["backups.public_keys"].fixed}>
+            <Button kind={hasKey(props.now) ? "plain" : "primary"} icon="key" onClick={() => void attempt(create)}>
+              {hasKey(props.now) ? text.key.replace : text.key.create}
+            </Button>
+          </Show>
+        }
+      />
+      <Show when={pair()} keyed>
+        {({ private_key, public_key }) => (
+          <FormDialog
+            title={text.key.dialog}
+            intro={text.key.once}
+            action={text.key.use}
+            waiting={!kept()}
+            run={() => props.settings.change({ "backups.public_keys": [public_key] })}
+            onClose={() => setPair(undefined)}
+          >
+            <Command text={private_key} />
+            <Buttons>
+              <Button autofocus icon="download" onClick={() => saveFile(new Blob([`# The private key for backups of Hearth.\n# public key: ${public_key}\n${private_key}\n`]), KEY_FILE)}>
+                {text.key.download}
+              </Button>
+            </Buttons>
+            <Switch label={text.key.kept} hint={hasKey(props.now) ? text.key.former : undefined} checked={kept()} onChange={setKept} />
+          </FormDialog>
+        )}
+      </Show>
+    </>
+  );
+}
+
+function Place(props: { settings: StoredSettings; now: Settings }): JSX.Element {
+  const [chosen, choose] = createSignal<Kind>();
+  const kind = () => chosen() ?? kindOf(props.now);
+  return (
+    <SettingsForm
+      settings={props.settings}
+      title={text.place.title}
+      intro={text.place.intro}
+      resetText={text.place.reset}
+      names={["backups.place", ...ACCESS[kind()]]}
+      // The access to the place in use stays until its address changes too.
+      dropped={(changed) => (changed.includes("backups.place") ? KINDS.filter((one) => one !== kind()).flatMap((one): Name[] => ACCESS[one]) : [])}
+      hints={{ "backups.place": text.place.hints[kind()] }}
+    >
+      <Show when={!props.now["backups.place"].fixed}>
+        <Choice label={text.place.kind} value={kind()} options={KINDS.map((one) => [one, text.place.kinds[one]])} onChange={choose} />
+      </Show>
+    </SettingsForm>
+  );
+}
+
+/** Return the command that restores from the place in these settings. Secrets are left to fill in. */
+function restoreCommand(settings: Settings): string {
+  const quoted = (value: unknown) => `'${String(value).replaceAll("'", "'\\''")}'`;
+  const variables = ACCESS[kindOf(settings)].flatMap((name) => {
+    const { value, secret } = settings[name];
+    return value && String(value) ? [`HEARTH_${name.replace(".", "_").toUpperCase()}=${quoted(secret ? "SECRET" : value)} \\\n`] : [];
+  });
+  return `${variables.join("")}hearth backups restore --place ${quoted(settings["backups.place"].value)} --key ${KEY_FILE} --data FOLDER`;
+}

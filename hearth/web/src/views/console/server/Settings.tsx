@@ -1,0 +1,34 @@
+// The general settings of the server. /console/settings/files opens at the limits for files.
+import { For, type JSX, onMount } from "solid-js";
+import { consoleFrame } from "../../../i18n/console.ts";
+import { consoleSettings as text } from "../../../i18n/consoleSettings.ts";
+import { Loaded, Page } from "../pieces.tsx";
+import type { Name } from "./fields.ts";
+import { createSettings, SettingsForm } from "./SettingsForm.tsx";
+
+const PARTS: [keyof typeof text.parts, Name[]][] = [
+  ["general", ["server.name", "registration.mode", "moderation.keep_deleted_hours", "media.sticker_packs", "discovery.enabled"]],
+  ["files", ["media.file_bytes", "media.user_bytes_per_hour", "media.user_bytes", "media.guild_bytes", "media.allowed_types", "media.denied_types"]],
+  ["bots", ["applications.creators", "applications.per_person", "interactions.answer_seconds", "limits.scale"]],
+  ["previews", ["previews.enabled", "previews.refused_domains"]],
+];
+
+export default function Settings(props: { rest: string[] }): JSX.Element {
+  const settings = createSettings();
+  const reach = (part: string, element: HTMLElement) => onMount(() => part === props.rest[0] && element.scrollIntoView());
+  return (
+    <Page title={consoleFrame.names.settings} intro={text.intro}>
+      <Loaded call={settings}>
+        {() => (
+          <For each={PARTS}>
+            {([part, names]) => (
+              <div ref={(element) => reach(part, element)}>
+                <SettingsForm settings={settings} title={text.parts[part]} names={names} />
+              </div>
+            )}
+          </For>
+        )}
+      </Loaded>
+    </Page>
+  );
+}

@@ -1,0 +1,21 @@
+// The texts of settings, and the lines of graphs.
+import { expect, test } from "vitest";
+import { type Setting, textOf, type Value, valueOf } from "./fields.ts";
+import { pathsOf } from "./lines.ts";
+
+const setting = (value: Value, secret = false): Setting => ({ value, default: value, secret, fixed: false, stored: false, at_start: false, fault: null });
+
+test("sizes are typed in megabytes, and doubtful numbers are refused", () => {
+  const size = setting(100 << 20);
+  expect(textOf("media.file_bytes", size)).toBe("100");
+  expect(["0,5", " 2 ", "", "1,000", "ten"].map((typed) => valueOf("media.file_bytes", size, typed))).toEqual([1 << 19, 2 << 20, null, undefined, undefined]);
+});
+
+test("an empty list stays a list, and a secret keeps its spaces", () => {
+  expect(valueOf("backups.at", setting(["03:00"]), " ")).toEqual([]);
+  expect(valueOf("mail.password", setting(null, true), " a b ")).toBe(" a b ");
+});
+
+test("a line ends at a gap", () => {
+  expect(pathsOf([2, 1, undefined, 0], 2).line).toBe("M0 0H1L1 50H2M3 100H4");
+});

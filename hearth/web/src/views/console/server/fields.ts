@@ -1,0 +1,44 @@
+// The settings of the server as fields of a form: the text that each value has, and the value that a text means.
+import type { consoleSettings } from "../../../i18n/consoleSettings.ts";
+
+export type Name = keyof typeof consoleSettings.fields;
+export type Value = string | number | boolean | string[] | null;
+
+export interface Setting {
+  /** Of a secret, this only says whether there is one. */
+  value: Value;
+  default: Value;
+  secret: boolean;
+  fixed: boolean;
+  stored: boolean;
+  at_start: boolean;
+  fault: string | null;
+}
+
+export type Settings = Record<Name, Setting>;
+
+const MEGABYTE = 1 << 20;
+
+const unitOf = (name: Name) => (name.includes("_bytes") ? MEGABYTE : 1);
+
+export const isNumber = (name: Name, setting: Setting): boolean => typeof setting.default === "number" || name === "mail.port";
+
+/** Return the text of a field. Sizes are in megabytes. */
+export function textOf(name: Name, { value, secret }: Setting): string {
+  if (secret || value === null) return "";
+  if (typeof value === "number") return String(Number((value / unitOf(name)).toPrecision(8)));
+  return Array.isArray(value) ? value.join(", ") : String(value);
+}
+
+/** Return the value for the server, or undefined if a number is none. An empty field means the default. */
+export function valueOf(name: Name, setting: Setting, typed: string): Value | undefined {
+  if (setting.secret) return typed;
+  if (typeof setting.default === "boolean") return typed === "true";
+  if (Array.isArray(setting.default)) return typed.split(/[\s,]+/).filter(Boolean);
+  if (!typed.trim()) return null;
+  if (!isNumber(name, setting)) return typed.trim();
+  // "1,000" could mean one or a thousand.
+  if (!/^\d+(\.\d+|,\d\d?)?$/.test(typed.trim())) return undefined;
+  const number = Number(typed.replace(",", "."));
+  return unitOf(name) === 1 ? number : Math.round(number * MEGABYTE);
+}

@@ -1,0 +1,44 @@
+"""Every alert of the server has a button in the console, and every setting a field."""
+
+import ast
+import re
+from importlib import import_module
+from pathlib import Path
+
+from hearth.config.adjustable import ADJUSTABLE
+
+ROOT = Path(__file__).resolve().parents[2]
+PAGES = ROOT / "hearth/web/src/views/console"
+
+
+def keys_of(file: Path) -> set[str]:
+    """Return the keys that the functions of a file can pass to `raise_alert`."""
+    module = import_module(".".join(file.relative_to(ROOT).with_suffix("").parts))
+    found: set[str] = set()
+    for function in ast.walk(ast.parse(file.read_text())):
+        nodes = [*ast.walk(function)] if isinstance(function, ast.AsyncFunctionDef) else []
+        for call in nodes:
+            if isinstance(call, ast.Call) and ast.unparse(call.func) == "raise_alert":
+                key = call.args[1]
+                # A local variable holds one of the constants that its function names.
+                named = nodes if ast.unparse(key).islower() else [key]
+                values = [getattr(module, n.id, None) for n in named if isinstance(n, ast.Name)]
+                values = [key.value] if isinstance(key, ast.Constant) else values
+                keys = {each for each in values if isinstance(each, str)}
+                assert keys, f"{file}:{call.lineno}: name the key of this alert by a constant"
+                found |= keys
+    return found
+
+
+def test_each_alert_has_a_remedy() -> None:
+    sources = [*(ROOT / "hearth").glob("[!w]*/**/*.py"), *(ROOT / "hearth/world").glob("*.py")]
+    keys = {key for file in sources if "raise_alert(" in file.read_text() for key in keys_of(file)}
+    table = (PAGES / "server/remedies.ts").read_text()
+    assert keys == set(re.findall(r'^  "([a-z-]+)": ', table, re.MULTILINE))
+    pages = set(re.findall(r'name: "(\w+)"', (PAGES / "pages.ts").read_text()))
+    assert set(re.findall(r'page: "(\w+)', table)) <= pages
+
+
+def test_each_setting_has_a_field() -> None:
+    forms = "".join(each.read_text() for each in (PAGES / "server").glob("*.tsx"))
+    assert [name for name in ADJUSTABLE if f'"{name}"' not in forms] == []
