@@ -55,7 +55,7 @@ TEXTS = {
     "discord_url": "http://127.0.0.1:9000",
     "discord_files_url": "http://127.0.0.1:9001",
     "requests_per_second": "20",
-    "slack_files": "false",
+    "slack_files": "False",
     "slack_files_url": "http://127.0.0.1:9002",
     "expect_data": "True",
     "url": "https://example.org/SHA256SUMS",
