@@ -21,6 +21,7 @@ from aiohttp import FormData  # noqa: E402
 from PIL import Image, ImageDraw  # noqa: E402
 from playwright.async_api import Browser, FilePayload, Page, async_playwright  # noqa: E402
 
+from tests.dce_export import write_export  # noqa: E402
 from tests.e2e.people import ARGS, CHROMIUM  # noqa: E402
 from tests.harness import Client, Server  # noqa: E402
 
@@ -32,6 +33,7 @@ SHOWN = (
     "search-1440-dark",
     "audit-1440-dark",
     "create-1440-dark",
+    "import-1440-dark",
 )
 
 PEOPLE = {
@@ -198,6 +200,13 @@ async def _group(crowd: dict[str, Client]) -> int:
     return int(group)
 
 
+def _check_export(server: Server) -> str:
+    """Make mira an operator, and check a sample export. Return the ID of the import."""
+    server.operate("add_operator", {"user": "mira"})
+    write_export(server.data / "imports" / "old-home", 4200, 6, people=48, file_every=40)
+    return server.operate("check_import", {"kind": "dce", "path": "old-home"})["id"]
+
+
 async def page_of(browser: Browser, server: Server, token: str | None, **context: Any) -> Page:
     """Open a page, logged in if there is a token."""
     made = await (await browser.new_context(**context)).new_page()
@@ -259,6 +268,7 @@ STEPS = {
     "emoji": _choose_emoji,
     "room": _join,
     "create": _describe,
+    "import": lambda page: page.get_by_role("button", name="Start import").wait_for(),
     "sticker": _send_sticker,
 }
 """Steps before the picture of a view is taken."""
@@ -285,6 +295,7 @@ async def shoot(out: Path, only: Sequence[str] = ()) -> None:
             "emoji": f"/settings/guild/{made['guild']}/emoji",
             "stickers": f"/settings/guild/{made['guild']}/stickers",
             "create": "/welcome#new",
+            "import": f"/console/imports/{_check_export(server)}",
             "login": "/login",
             "invite": f"/invite/{invite}",
         }

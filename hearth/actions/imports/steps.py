@@ -212,6 +212,7 @@ def import_object(world: World, run: Import) -> ImportObject:
         steps=steps_of(run),
         kind=run.kind,
         path=run.path,
+        address=run.address,
         guild_id=None if run.guild_id is None else str(run.guild_id),
         name=run.name,
         owner_id=None if run.owner_id is None else str(run.owner_id),

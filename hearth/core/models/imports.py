@@ -87,6 +87,8 @@ class ImportObject(Struct, kw_only=True):
     """The steps that are possible now."""
     kind: str
     path: str
+    address: str | None
+    """The other Hearth that a bot reads, in place of Discord."""
     guild_id: str | None
     name: str
     owner_id: str | None

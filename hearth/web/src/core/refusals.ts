@@ -6,6 +6,11 @@ export function wordsOf(code: number, message: string): string {
   return (refusals.code as Record<number, string>)[code] ?? message;
 }
 
+/** Add sentences for error codes, which only a later part of the client needs. */
+export function addCodeWords(words: Record<number, string>): void {
+  Object.assign(refusals.code, words);
+}
+
 /** Add sentences for errors of form fields, which only a later part of the client needs. */
 export function addFieldWords(words: Record<string, string>): void {
   Object.assign(refusals.field, words);

@@ -10,6 +10,7 @@ export const consoleFrame = texts("consoleFrame", {
     people: "People",
     bots: "Bots",
     communities: "Communities",
+    imports: "Imports",
     storage: "Storage",
     reports: "Reports and appeals",
     invites: "Invites",

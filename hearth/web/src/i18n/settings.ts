@@ -24,6 +24,7 @@ export const settings = texts("settings", {
   communityGroups: { general: "General", newcomers: "Newcomers", expressions: "Emoji and sounds", apps: "Apps", sharing: "Sharing" },
   communityTabs: {
     transfer: "Transfer ownership",
+    export: "Export",
     rules: "Rules",
     onboarding: "Onboarding",
     welcome: "Welcome",

@@ -37,6 +37,7 @@ const WebhookList = lazy(() => import("../parts/webhooks/WebhookList.tsx"));
 const OUTSIDE = new Map<string, Component<{ guildId: Id }>>([
   ["discovery", lazy(() => import("./outside/Listing.tsx"))],
   ["template", lazy(() => import("./outside/OwnTemplate.tsx"))],
+  ["export", lazy(() => import("./imports/GuildExport.tsx"))],
   ["widget", lazy(() => import("./outside/Widget.tsx"))],
 ]);
 

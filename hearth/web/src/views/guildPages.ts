@@ -23,7 +23,7 @@ export function guildPages(guildId: Id): [heading: string, pages: PageLink[]][] 
   const managed = (tab: keyof typeof names, icon: IconName) => page(tab, icon, "MANAGE_GUILD");
   const owned = (tab: keyof typeof names, icon: IconName) => (guilds[guildId]?.owner_id === myId() ? page(tab, icon) : []);
   const groups: [string, PageLink[][]][] = [
-    [headings.general, [page("overview", "home"), page("roles", "shield"), owned("transfer", "crown")]],
+    [headings.general, [page("overview", "home"), page("roles", "shield"), owned("export", "download"), owned("transfer", "crown")]],
     [headings.newcomers, [managed("invites", "mail"), managed("rules", "check"), managed("onboarding", "hand"), managed("welcome", "compass")]],
     [settings.moderation, [deskPages(guildId)]],
     [headings.expressions, [page("emoji", "smile"), page("stickers", "sticker"), page("soundboard", "note")]],

@@ -29,6 +29,7 @@ export const PAGES: ConsolePage[] = [
 
   // Communities
   { name: "communities", group: "communities", title: names.communities, icon: "home", view: lazy(() => import("./Communities.tsx")) },
+  { name: "imports", group: "communities", title: names.imports, icon: "download", view: lazy(() => import("../imports/Imports.tsx")) },
   { name: "storage", group: "communities", title: names.storage, icon: "folder", view: lazy(() => import("./Storage.tsx")) },
 
   // Server

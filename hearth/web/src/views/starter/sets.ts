@@ -1,5 +1,5 @@
 // The starter sets: channels and roles for four kinds of community.
-import type { Starter, StarterChannel, StarterRole } from "../../core/starter.ts";
+import type { Named, Starter, StarterChannel, StarterRole } from "../../core/starter.ts";
 import { welcome } from "../../i18n/starter.ts";
 
 export type SetName = keyof typeof welcome.sets;
@@ -20,7 +20,9 @@ const SETS: Record<SetName, [channels: { [name in Name]?: StarterChannel["kind"]
 
 export const SET_NAMES = Object.keys(SETS) as SetName[];
 
-const named = <Kind>(kinds: { [name in Name]?: Kind }) => Object.entries(kinds).map(([name, kind]) => ({ name: welcome.names[name as Name], kind }));
+function named<Kind>(kinds: { [name in Name]?: Kind }): Named<Kind>[] {
+  return Object.entries(kinds).map(([name, kind]) => ({ name: welcome.names[name as Name], kind }));
+}
 
 /** Return a set in the reader's language. */
 export const starterOf = (name: SetName): Starter => ({ channels: named(SETS[name][0]), roles: named(SETS[name][1]) });

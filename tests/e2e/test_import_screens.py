@@ -1,0 +1,157 @@
+"""The screens that bring a community over, and the page that exports one."""
+
+from pathlib import Path
+from shutil import copytree
+
+import pytest
+from playwright.async_api import Browser, Page, expect
+
+from tests.dce_export import write_export
+from tests.discord_sample import sample
+from tests.discord_stand_in import stand_in_thread
+from tests.e2e.people import CHROMIUM, Reader
+from tests.e2e.test_screens import Inspector
+from tests.harness import PASSWORD, Server
+
+pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
+
+
+async def _press(page: Page, name: str, *, in_dialog: bool = False) -> None:
+    within = page.get_by_role("dialog") if in_dialog else page
+    await within.get_by_role("button", name=name).press("Enter")
+
+
+async def _prove(page: Page) -> None:
+    await page.get_by_role("dialog").get_by_label("Password").fill(PASSWORD)
+    await page.keyboard.press("Enter")
+
+
+async def _shows(page: Page, heading: str) -> None:
+    await expect(page.get_by_role("heading", name=heading)).to_be_visible()
+
+
+def _faults(reader: Reader) -> list[str]:
+    """Return the page's errors, without refusals such as the one that asks for a proof."""
+    return [each for each in reader.faults if "status of 4" not in each]
+
+
+async def test_an_uploaded_export_becomes_a_community(
+    server: Server, browser: Browser, tmp_path: Path
+) -> None:
+    write_export(tmp_path / "old", messages=4, channels=2, people=2)
+    server.operate("add_operator", {"user": "ann"})
+    ann = await Reader.open(browser, server, "ann")
+    page = ann.page
+    await _press(page, "Add a community")
+    await _press(page, "Bring a community over")
+    await _press(page, "DiscordChatExporter")
+    await page.get_by_label("Choose a folder").set_input_files(tmp_path / "old")
+    await _prove(page)
+    await page.get_by_role("switch", name="Open 2 channels to all members").check()
+    await _press(page, "Start import")
+    await _shows(page, "The import is done")
+    await _press(page, "Open Old Home")
+    await expect(page.locator("article").filter(has_text="User ").first).to_be_visible()
+    assert _faults(ann) == []
+
+
+@pytest.mark.soak
+async def test_an_import_by_bot_pauses_follows_and_is_undone(
+    browser: Browser, den: Path, tmp_path: Path
+) -> None:
+    """Each screen is also checked at the width of a phone."""
+    eye = Inspector()
+    with stand_in_thread(sample(messages=100)) as discord:
+        server = Server(Path(copytree(den, tmp_path / "data")), **discord.settings()).start()
+        try:
+            server.operate("add_operator", {"user": "ann"})
+            ann = await Reader.open(browser, server, "ann", viewport={"width": 390, "height": 800})
+            page = ann.page
+            await page.goto(f"{server.url}/console/imports")
+            await _press(page, "Discord, with a bot")
+            old, _ = discord.token, discord.revoke()
+            await page.get_by_label("Bot token").fill(old)
+            await _press(page, "Connect")
+            await expect(page.get_by_role("alert")).to_contain_text("token was refused")
+            await page.get_by_label("Bot token").fill(discord.token)
+            await _press(page, "Connect")
+            await _shows(page, "Choose the community")
+            await eye.look(page, "bot")
+            await _press(page, discord.community.guild["name"])
+            await _prove(page)
+            await page.get_by_role("switch", name="Follow new messages").check()
+            await eye.look(page, "check")
+
+            # A revoked token stops the import, and a new one lets it go on.
+            discord.revoke()
+            await _press(page, "Start import")
+            await page.get_by_label("New bot token").fill(discord.token)
+            await eye.look(page, "stopped")
+            await _press(page, "Resume")
+            await _shows(page, "New messages are following")
+            await _press(page, "Pause")
+            await _shows(page, "The import is paused")
+            await expect(page.get_by_role("button", name="Resume")).to_be_focused()
+            await page.goto(f"{server.url}/console/imports")
+            await expect(page.get_by_role("table")).to_contain_text("Paused")
+            await eye.look(page, "list")
+            await page.get_by_role("table").get_by_role("link").press("Enter")
+            await _press(page, "Finish import")
+            await _press(page, "Finish import", in_dialog=True)
+            await _prove(page)
+            await _shows(page, "The import is done")
+            await eye.look(page, "done")
+            async with page.expect_download() as report:
+                await _press(page, "Download report")
+            assert "Messages: " in (await (await report.value).path()).read_text()
+            await _press(page, "Undo import")
+            await _press(page, "Delete community")
+            await _shows(page, "The import was undone")
+            assert _faults(ann) == eye.faults == []
+        finally:
+            assert server.stop() == 0
+
+
+@pytest.mark.soak
+async def test_an_owner_exports_a_community_and_another_server_imports_it(
+    server: Server, browser: Browser, tmp_path: Path
+) -> None:
+    server.operate("add_operator", {"user": "ann"})
+    ann = await Reader.open(browser, server, "ann")
+    page, eye = ann.page, Inspector()
+    await ann.go("Den")
+    await ann.say("Remember this")
+    await expect(page.locator("article").filter(has_text="Remember this")).to_be_visible()
+    guild = page.url.split("/")[4]
+    await page.goto(f"{server.url}/settings/guild/{guild}")
+    await page.get_by_role("link", name="Export").click()
+    await _press(page, "Create export")
+    await _prove(page)
+    async with page.expect_download() as download:
+        await _press(page, "Download")
+    await (await download.value).save_as(tmp_path / "den.zip")
+    await eye.look(page, "export")
+
+    # The check fails while the community exists, and the upload stays for the next one.
+    await page.goto(f"{server.url}/console/imports/new/hearth")
+    await page.get_by_label("Choose files").set_input_files(tmp_path / "den.zip")
+    await _prove(page)
+    await _shows(page, "This source can't be imported")
+    await eye.look(page, "failed")
+    await _press(page, "Back to the source")
+    await expect(page.get_by_role("table")).to_contain_text("den.zip")
+    await eye.look(page, "files")
+    other = Server(tmp_path / "other").start()
+    try:
+        other.operate("create_user", {"username": "ann", "password": PASSWORD})
+        other.operate("add_operator", {"user": "ann"})
+        page = (await Reader.open(browser, other, "ann")).page
+        await page.goto(f"{other.url}/console/imports/new/hearth")
+        await page.get_by_label("Choose files").set_input_files(tmp_path / "den.zip")
+        await _prove(page)
+        await _press(page, "Start import")
+        await _press(page, "Open Den")
+        await expect(page.locator("article").filter(has_text="Remember this")).to_be_visible()
+    finally:
+        assert other.stop() == 0
+    assert _faults(ann) == eye.faults == []
