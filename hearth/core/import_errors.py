@@ -9,7 +9,7 @@ UNKNOWN_IMPORT_FILE = Error(0, 404, "Unknown Export", "List the import folder ag
 UNKNOWN_IMPORT_UPLOAD = Error(
     0,
     404,
-    "Unknown Upload",
+    "Unknown Import Upload",
     "Begin the upload again. It was deleted, or another node of the cluster has become the owner.",
 )
 NO_ROOM_FOR_UPLOAD = Error(

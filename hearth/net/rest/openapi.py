@@ -91,7 +91,7 @@ def document() -> Json:
         paths.setdefault(each.path, {})[each.method.lower()] = _operation(each, schemas)
     for row in DEFERRED:
         _say_waits(schemas, row)
-    used = {resource(each) for each in operations}
+    used = {each.verb.__module__ for each in operations}
     return {
         "openapi": "3.1.1",
         "info": {
@@ -104,9 +104,12 @@ def document() -> Json:
         "jsonSchemaDialect": "https://spec.openapis.org/oas/3.1/dialect/base",
         "servers": [{"url": "/api/v10"}],
         "tags": [
-            {"name": name, "description": cleandoc(module.__doc__ or "").partition("\n")[0]}
+            {
+                "name": module.__name__.rpartition(".")[2],
+                "description": cleandoc(module.__doc__ or "").partition("\n")[0],
+            }
             for module in MODULES
-            if (name := module.__name__.rpartition(".")[2]) in used
+            if module.__name__ in used
         ],
         "paths": {path: paths[path] for path in sorted(paths)},
         "components": {
