@@ -15,7 +15,7 @@ import harness
 import peers
 import seed
 from harness import Failed, Server, median, say, spread
-from rows import Figure, Scale, Values, loaded, ratios, row
+from rows import Figure, Scale, Values, loaded, row
 
 from hearth.core.ids import created_ms, first_id
 from hearth.core.wire import timestamp
@@ -96,9 +96,9 @@ def _watch_memory(server: Server, sizes_mb: Values, over: threading.Event) -> No
 
 @row("import", "import.memory", "import.posting")
 def imports(scale: Scale) -> list[Figure]:
-    """Post all the time. The import runs in every second turn, until search finds all of it."""
+    """Post in turns: before, during and after an import. It ends once search finds all of it."""
     messages = int(os.environ.get("IMPORT_MESSAGES") or scale.of(1_000_000, 4_000))
-    folder, turn_s = _export(messages), scale.of(20, 1)
+    folder, turn_s = _export(messages), scale.of(10, 3)
     made = seed.make(harness.BUILD / "world" / "data", SESSIONS)
     data, over = made.data, threading.Event()
     p99: dict[str, Values] = {"quiet": [], "import": []}
@@ -109,34 +109,32 @@ def imports(scale: Scale) -> list[Figure]:
             run = {"requests": made.posts, "conns": 4, "expect": SESSIONS}
             return load.run(rate=POSTS_PER_S, seconds=turn_s, **run)["ack"]["p99"]
 
+        def post_until(state: str) -> dict[str, Any]:
+            while True:
+                p99["import"].append(post())
+                run = _call(data, "show_import", id=import_id)
+                say(f"  {run['state']}, {run['done']['messages']}: {p99['import'][-1]:.1f} ms")
+                if run["state"] == state:
+                    return run
+
         load.open(SESSIONS, made.tokens)
+        post()  # A warm-up.
+        p99["quiet"] += [post() for _ in range(scale.rounds)]
         threading.Thread(target=_watch_memory, args=(server, sizes_mb, over), daemon=True).start()
         try:
             began = time.monotonic()
-            run = _call(data, "check_import", kind="dce", path=str(folder))
-            while run["state"] == "checking":
-                load.ask("idle", seconds=1)
-                run = _call(data, "show_import", id=run["id"])
+            import_id = _call(data, "check_import", kind="dce", path=str(folder))["id"]
+            post_until("checked")
+            _call(data, "steer_import", id=import_id, step="start", owner=str(made.users[0]))
+            run = post_until("done")
             taken_s = time.monotonic() - began
-            say(f"  check: {taken_s:.0f} s")
-            step: dict[str, object] = {"step": "start", "owner": str(made.users[0])}
-            while run["state"] != "done":
-                p99["quiet"].append(post())
-                began = time.monotonic()
-                _call(data, "steer_import", id=run["id"], **step)
-                p99["import"].append(post())
-                step = {"step": "resume"}
-                ask(data / "admin.sock", _pause(run["id"]))  # Refused once the import is done.
-                taken_s += time.monotonic() - began
-                run = _call(data, "show_import", id=run["id"])
-                said = ", ".join(f"{kind} {each[-1]:.1f} ms" for kind, each in p99.items())
-                say(f"  {run['done']['messages']} messages: {said}")
-                load.ask("idle", seconds=scale.of(3, 1))  # The search index catches up.
         finally:
             over.set()
+        p99["quiet"] += [post() for _ in range(scale.rounds)]
+        say(f"  without the import: {spread(p99['quiet'], 1)} ms")
     if run["done"]["messages"] != messages:
         raise Failed(f"{run['done']['messages']} messages came over, not {messages}")
-    against, most_mb = ratios(p99["import"], p99["quiet"]), max(sizes_mb)
+    against, most_mb = [each / median(p99["quiet"]) for each in p99["import"]], max(sizes_mb)
     return [
         Figure("import", f"{taken_s:.0f}", f"≤ {MOST_S}", taken_s <= MOST_S),
         Figure("import.memory", f"{most_mb:.0f}", f"< {MOST_MB}", most_mb < MOST_MB),
@@ -144,7 +142,3 @@ def imports(scale: Scale) -> list[Figure]:
             "import.posting", spread(against), f"≤ {MOST_RATIO}", median(against) <= MOST_RATIO, p99
         ),
     ]
-
-
-def _pause(import_id: str) -> dict[str, Any]:
-    return {"operation": "steer_import", "body": {"id": import_id, "step": "pause"}}
