@@ -5,7 +5,7 @@ from functools import partial
 from hearth.config import Config
 from hearth.core.imports.state import SourceWish
 from hearth.core.ports.discord import source_by_bot
-from hearth.core.ports.imports import Source, SourceFailed
+from hearth.core.ports.imports import Source
 from hearth.server.discord import open_discord
 from hearth.store.imports.import_folder import DiskImportFolder
 from hearth.world.world import World
@@ -30,23 +30,15 @@ async def open_source(
     if wish.kind == "discord":
         return await source_by_bot(world.discord(), wish)
 
-    # Files of DiscordChatExporter and Slack
+    from hearth.server.import_reader import Reading, open_export
+
     archive, kind = await files.open(wish.path)
-    if kind == "dce":
-        from hearth.store.imports.dce.source import DceSource
-
-        return DceSource(archive, wish.guild_id)
-    if kind == "slack":
-        from hearth.net.outside.slack_files import SlackFiles
-        from hearth.store.imports.slack.source import SlackSource
-
-        host = SlackFiles(config.imports.slack_files_url, proxy=config.outside.proxy)
-        return SlackSource(archive, host if config.imports.slack_files else None)
-
-    if kind == "hearth":
-        from hearth.store.imports.hearth_export import HearthExport
-
-        return HearthExport(archive)
-
-    archive.close()
-    raise SourceFailed("source_unknown")
+    reading = Reading(
+        path=archive.path,
+        kind=kind,
+        guild_id=wish.guild_id,
+        slack_files_url=config.imports.slack_files_url,
+        slack_files=config.imports.slack_files,
+        proxy=config.outside.proxy,
+    )
+    return await open_export(archive, reading)

@@ -4,6 +4,8 @@ import asyncio
 import os
 import time
 from collections import deque
+from collections.abc import AsyncIterator, Sequence
+from typing import TypeVar
 
 from hearth.core.disk_space import low_bytes
 from hearth.core.ports.failures import StorageFull
@@ -26,6 +28,8 @@ BACKLOG = 8_000
 
 INDEX_S, LONGEST_INDEX_S = 0.05, 30.0
 """Time between two looks at the search index, and after which an import goes on without it."""
+
+T = TypeVar("T")
 
 
 def room_bytes(world: World) -> int | None:
@@ -76,6 +80,14 @@ class Pace:
             self._due = begin + messages / BUSY_MESSAGES_PER_S
             await asyncio.sleep(begin - now)
         await calls.let_pass()
+
+    async def steps(self, items: Sequence[T], cost: int) -> AsyncIterator[Sequence[T]]:
+        """Yield a few items at a time, each time after a rest. One item costs `cost` messages."""
+        start = 0
+        while some := items[start : start + self.step // cost]:
+            await self.rest(len(some) * cost)
+            yield some
+            start += len(some)
 
     async def written(self, messages: int) -> None:
         """Note that messages are in the log, and wait if the search index is too far behind."""

@@ -40,7 +40,7 @@ async def _round(course: Course, source: Source, pace: Pace) -> None:
     places = await structure.bring_parts()
     if course.run.state == State.RUNNING:
         await course.save(phase="members")
-        members = await structure.bring_people()
+        members = await structure.bring_people(pace)
         await course.save(done=Counts(members=max(members - course.run.done.members, 0)))
     await course.save(phase="threads")
     places += await structure.bring_threads()

@@ -10,6 +10,7 @@ from hearth.actions.imports import convert_structure, ledger
 from hearth.actions.imports.authors import Authors
 from hearth.actions.imports.converting import Converter
 from hearth.actions.imports.course import Course, can_own, token_of
+from hearth.actions.imports.pace import Pace
 from hearth.core.imports.foreign import ForeignChannel, ForeignGuild, Loss
 from hearth.core.imports.progress import with_losses
 from hearth.core.imports.state import Counts
@@ -19,6 +20,9 @@ from hearth.core.models.roles import Role
 from hearth.core.models.stickers import Sticker
 from hearth.core.ports.imports import Source, SourceFailed
 from hearth.world.home import Home
+
+MEMBER_COST = 4
+"""The work for one member or ban, as a number of messages."""
 
 THREADS_AT_ONCE = 100
 """Maximum threads of one commit."""
@@ -119,14 +123,16 @@ class Structure:
         channels = {each.id: each for each in self.foreign.channels if each.id in had}
         return [Place(each.id, each.name) for each in channels.values()]
 
-    async def bring_people(self) -> int:
+    async def bring_people(self, pace: Pace) -> int:
         """Remember the members and the bans. Return the number of members."""
         members = 0
         async for page in self.source.members():
-            await self.authors.remember_members(page)
+            async for some in pace.steps(page, MEMBER_COST):
+                await self.authors.remember_members(some)
             members += len(page)
         async for bans in self.source.bans():
-            await self.authors.remember_bans(bans)
+            async for banned in pace.steps(bans, MEMBER_COST):
+                await self.authors.remember_bans(banned)
         return members
 
     async def bring_threads(self) -> list[Place]:

@@ -8,6 +8,8 @@ REASONS: dict[str, str] = {
     "disk_full": "The disk is full. Free some space, then resume the import.",
     "token_missing": "The bot token is no longer stored. Resume the import with a new token.",
     "source_unknown": "This server cannot read this kind of source.",
+    "reader_ended": "The process that reads the export has ended. Resume the import, and read the"
+    " server's log if it happens again.",
     "fault": "The import met an unexpected error. The server's log has the details.",
     "message_id_taken": "Messages were left out, because their IDs belong to other messages here.",
     "message_from_future": "Messages were left out, because their time lies in the future.",

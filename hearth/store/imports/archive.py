@@ -40,7 +40,7 @@ class Archive:
 
     def __init__(self, path: Path) -> None:
         """List the files at `path`. Raises `SourceFailed`."""
-        self.name = printable(path.name)
+        self.path, self.name = path, printable(path.name)
         self.entries: list[Entry] = []
         """All plain files, in the order of their names."""
         self.losses: list[Loss] = []

@@ -1,0 +1,235 @@
+"""Reads a large export in a process of its own, at low priority.
+
+Parsing in a thread would hold the interpreter lock, and every post would wait for it. The server
+asks for one thing at a time, and the process answers each question with a few frames.
+"""
+
+import asyncio
+import os
+import pickle
+import signal
+import sys
+from asyncio.subprocess import PIPE, Process
+from collections.abc import AsyncIterator
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, BinaryIO
+
+from msgspec import Struct
+
+from hearth.core.imports.foreign import (
+    ForeignBan,
+    ForeignChannel,
+    ForeignGuild,
+    ForeignMember,
+    ForeignMessage,
+    Loss,
+    Survey,
+)
+from hearth.core.ports.imports import Source, SourceFailed
+from hearth.edge.parent import end_with
+from hearth.store.imports.archive import Archive
+
+LARGE_BYTES = 2 << 20
+"""Size of an export's JSON files from which on a process of its own reads them."""
+
+NICENESS = 10
+
+PIECE = 25
+"""Items of a page in one frame. The event loop gets a turn after each frame."""
+
+_SIZE_BYTES = 4
+
+
+class Reading(Struct, frozen=True, kw_only=True):
+    """An export, and the settings that its source needs."""
+
+    path: Path
+    kind: str
+    guild_id: int | None
+    slack_files_url: str
+    slack_files: bool
+    proxy: str | None
+
+
+def source_of(archive: Archive, reading: Reading) -> Source:
+    """Return the source of an export, which reads in this process."""
+    if reading.kind == "dce":
+        from hearth.store.imports.dce.source import DceSource
+
+        return DceSource(archive, reading.guild_id)
+    if reading.kind == "slack":
+        from hearth.net.outside.slack_files import SlackFiles
+        from hearth.store.imports.slack.source import SlackSource
+
+        host = SlackFiles(reading.slack_files_url, proxy=reading.proxy)
+        return SlackSource(archive, host if reading.slack_files else None)
+    from hearth.store.imports.hearth_export import HearthExport
+
+    return HearthExport(archive)
+
+
+async def open_export(archive: Archive, reading: Reading) -> Source:
+    """Return the source of an export. A large one is read by another process."""
+    here = source_of(archive, reading)
+    if await asyncio.to_thread(_json_bytes, archive) < LARGE_BYTES:
+        return here
+    return Apart(here, reading)
+
+
+def _json_bytes(archive: Archive) -> int:
+    return sum(each.size for each in archive.entries if ".json" in each.name[-6:].lower())
+
+
+class Apart:
+    """A `Source` in another process. It gives one list of pages at a time.
+
+    Files need no parsing, so they come from `here`, a source of the same export in this process.
+    """
+
+    def __init__(self, here: Source, reading: Reading) -> None:
+        self._here, self._reading = here, reading
+        self._process: Process | None = None
+        self._losses: list[Loss] = []
+
+    async def survey(self) -> Survey:
+        """See the port."""
+        return (await self._ask("survey"))[0]
+
+    async def guild(self) -> ForeignGuild:
+        """See the port."""
+        return (await self._ask("guild"))[0]
+
+    def threads(self) -> AsyncIterator[list[ForeignChannel]]:
+        """See the port."""
+        return self._pages("threads")
+
+    def members(self) -> AsyncIterator[list[ForeignMember]]:
+        """See the port."""
+        return self._pages("members")
+
+    def bans(self) -> AsyncIterator[list[ForeignBan]]:
+        """See the port."""
+        return self._pages("bans")
+
+    def messages(self, channel_id: int, after: int) -> AsyncIterator[list[ForeignMessage]]:
+        """See the port."""
+        return self._pages("messages", channel_id, after)
+
+    def file(self, url: str, most_bytes: int) -> AsyncIterator[bytes]:
+        """See the port."""
+        return self._here.file(url, most_bytes)
+
+    def take_losses(self) -> list[Loss]:
+        """See the port."""
+        losses, self._losses = self._losses, []
+        return losses
+
+    async def close(self) -> None:
+        """End the process. It writes nothing, so it may end at any moment."""
+        await self._here.close()
+        if (process := self._process) is not None:
+            with suppress(ProcessLookupError):
+                process.kill()
+            await process.communicate()
+
+    async def _pages(self, *question: object) -> AsyncIterator[list[Any]]:
+        page = await self._ask(*question)
+        while page:
+            yield page
+            page = await self._ask("next")
+
+    async def _ask(self, *question: object) -> list[Any]:
+        """Return the items of an answer. After a cancellation, only `close` works."""
+        frames = [_frame(question)]
+        if self._process is None:
+            words = [sys.executable, "-m", __name__, str(os.getpid())]
+            self._process = await asyncio.create_subprocess_exec(*words, stdin=PIPE, stdout=PIPE)
+            frames.insert(0, _frame(self._reading))
+        asked, answers = self._process.stdin, self._process.stdout
+        assert asked is not None
+        assert answers is not None
+        asked.write(b"".join(frames))
+        items: list[Any] = []
+        while True:
+            try:
+                size = int.from_bytes(await answers.readexactly(_SIZE_BYTES))
+                said = _unpickled(await answers.readexactly(size))
+            except asyncio.IncompleteReadError:
+                raise SourceFailed("reader_ended") from None
+            if isinstance(said, SourceFailed):
+                raise said
+            if isinstance(said, _End):
+                self._losses += said.losses
+                return items
+            items += said
+            await asyncio.sleep(0)
+
+
+class _End(Struct):
+    """The last frame of an answer."""
+
+    losses: list[Loss]
+
+
+def _frame(value: object) -> bytes:
+    # Unlike MessagePack, this keeps the broken texts and the huge numbers that exports can have.
+    data = pickle.dumps(value)
+    return len(data).to_bytes(_SIZE_BYTES) + data
+
+
+def _unpickled(data: bytes) -> Any:
+    return pickle.loads(data)  # noqa: S301 - both ends of the pipe are this module
+
+
+# The other process
+
+
+def main() -> None:
+    """Answer the server's questions until it ends this process."""
+    for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
+        signal.signal(number, signal.SIG_IGN)
+    if end_with(int(sys.argv[1])):
+        with suppress(OSError):  # Some containers forbid it.
+            os.nice(NICENESS)
+        with suppress(EOFError, BrokenPipeError):
+            asyncio.run(_serve(sys.stdin.buffer, sys.stdout.buffer))
+
+
+async def _serve(asked: BinaryIO, answers: BinaryIO) -> None:
+    def heard() -> Any:
+        return _unpickled(asked.read(int.from_bytes(asked.read(_SIZE_BYTES))))
+
+    reading: Reading = heard()
+    source: Source | None = None
+    pages: AsyncIterator[list[Any]] | None = None
+    while True:
+        name, *arguments = heard()
+        try:
+            source = source or source_of(Archive(reading.path), reading)
+            if name in ("survey", "guild"):
+                items = [await getattr(source, name)()]
+            else:
+                pages = pages if name == "next" else getattr(source, name)(*arguments)
+                assert pages is not None
+                items = await _next_page(pages)
+        except SourceFailed as failure:
+            answers.write(_frame(failure))
+        else:
+            answers.writelines(_frame(items[i : i + PIECE]) for i in range(0, len(items), PIECE))
+            answers.write(_frame(_End(source.take_losses())))
+        answers.flush()
+
+
+async def _next_page(pages: AsyncIterator[list[Any]]) -> list[Any]:
+    """Return the next page with items, or an empty list at the end."""
+    async for page in pages:
+        if page:
+            return page
+    return []
+
+
+if __name__ == "__main__":
+    from hearth.server import import_reader
+
+    import_reader.main()  # Frames name their types by this module's real name.
