@@ -46,10 +46,10 @@ class Reading(Struct, frozen=True, kw_only=True):
 
     path: Path
     kind: str
-    guild_id: int | None
-    slack_files_url: str
-    slack_files: bool
-    proxy: str | None
+    guild_id: int | None = None
+    slack_files_url: str | None = None
+    slack_files: bool = False
+    proxy: str | None = None
 
 
 def source_of(archive: Archive, reading: Reading) -> Source:
@@ -90,6 +90,8 @@ class Apart:
     def __init__(self, here: Source, reading: Reading) -> None:
         self._here, self._reading = here, reading
         self._process: Process | None = None
+        self._is_asked = False
+        """Whether an answer is still to be read."""
         self._losses: list[Loss] = []
 
     async def survey(self) -> Survey:
@@ -136,20 +138,32 @@ class Apart:
     async def _pages(self, *question: object) -> AsyncIterator[list[Any]]:
         page = await self._ask(*question)
         while page:
+            self._say(("next",))  # The process reads on while the server writes this page.
             yield page
-            page = await self._ask("next")
+            page = await self._answer()
 
     async def _ask(self, *question: object) -> list[Any]:
         """Return the items of an answer. After a cancellation, only `close` works."""
-        frames = [_frame(question)]
         if self._process is None:
             words = [sys.executable, "-m", __name__, str(os.getpid())]
             self._process = await asyncio.create_subprocess_exec(*words, stdin=PIPE, stdout=PIPE)
-            frames.insert(0, _frame(self._reading))
-        asked, answers = self._process.stdin, self._process.stdout
-        assert asked is not None
-        assert answers is not None
-        asked.write(b"".join(frames))
+            self._say(self._reading)
+        elif self._is_asked:  # The caller has left the last list before its end.
+            await self._answer()
+        self._say(question)
+        return await self._answer()
+
+    def _say(self, value: object) -> None:
+        assert self._process is not None
+        assert self._process.stdin is not None
+        self._is_asked = True
+        if not self._process.stdin.is_closing():
+            self._process.stdin.write(_frame(value))
+
+    async def _answer(self) -> list[Any]:
+        assert self._process is not None
+        assert self._process.stdout is not None
+        answers, self._is_asked = self._process.stdout, False
         items: list[Any] = []
         while True:
             try:

@@ -44,7 +44,7 @@ stopped_import = Import(
     fetched_at_ms=1 << 42,
 )
 cursor = ImportCursor(import_id=841, channel_id=CHANNEL, last_id=1 << 62)
-thing = ImportedThing(guild_id=GUILD, kind="channel", foreign_id=1 << 61, local_id=CHANNEL)
+thing = ImportedThing(guild_id=GUILD, kind="part", id=CHANNEL)
 page = ImportedPage(channel_id=CHANNEL, first_id=1, last_id=1 << 62, ids=bytes(16))
 
 IMPORTS: list[Struct] = [page, thing, cursor, stopped_import]
@@ -52,7 +52,7 @@ IMPORTS: list[Struct] = [page, thing, cursor, stopped_import]
 CHANGED_IMPORTS: list[Struct] = [
     replace(stopped_import, token=None, checked=None),
     replace(cursor, last_id=5),
-    replace(thing, local_id=5),
+    thing,
     replace(page, ids=bytes(8)),
 ]
 

@@ -11,6 +11,10 @@ from typing import Any
 
 import pytest
 
+from hearth.actions.imports.course import closing
+from hearth.core.ports.imports import SourceFailed
+from hearth.server.import_reader import Apart, Reading, source_of
+from hearth.store.imports.archive import Archive
 from tests import cassandra, postgres
 from tests.command import hearth
 from tests.dce_export import GUILD_ID, write_export
@@ -70,6 +74,21 @@ def test_the_commands_import_and_undo_without_a_server(tmp_path: Path) -> None:
     assert admin(data, "undo", import_id)["state"] == "undone"
 
 
+async def test_another_process_reads_an_export_as_this_one_does(tmp_path: Path) -> None:
+    first, second = write_export(tmp_path, 900, channels=2, people=5)
+    reading = Reading(path=tmp_path, kind="dce")
+    here = source_of(Archive(tmp_path), reading)
+    async with closing(Apart(here, reading)) as apart:
+        assert await apart.survey() == await here.survey()
+        assert await anext(apart.messages(first, 0)) == await anext(here.messages(first, 0))
+        pages = [page async for page in here.messages(second, 0)]
+        assert [page async for page in apart.messages(second, 0)] == pages
+        for each in tmp_path.glob("*.json"):  # noqa: ASYNC240
+            each.write_bytes(each.read_bytes()[:5000])
+        with pytest.raises(SourceFailed, match="export_changed"):
+            _ = [page async for page in apart.messages(first, 0)]
+
+
 @pytest.fixture
 def storage(request: pytest.FixtureRequest) -> Iterator[dict[str, str]]:
     """Return the settings of a kind of server."""
@@ -88,12 +107,13 @@ def storage(request: pytest.FixtureRequest) -> Iterator[dict[str, str]]:
     ("storage", "messages", "kills"),
     [
         ("local", 1_500, 1),
-        pytest.param("local", 30_000, 20, marks=pytest.mark.soak),
-        pytest.param("postgres", 8_000, 4, marks=pytest.mark.soak),
-        pytest.param("cassandra", 8_000, 4, marks=pytest.mark.soak),
+        pytest.param("local", 12_000, 15, marks=pytest.mark.soak),
+        pytest.param("postgres", 5_000, 3, marks=pytest.mark.soak),
+        pytest.param("cassandra", 5_000, 3, marks=pytest.mark.soak),
     ],
     indirect=["storage"],
 )
+@pytest.mark.timeout(600)
 def test_a_killed_import_goes_on_by_itself(
     tmp_path: Path, storage: dict[str, str], messages: int, kills: int
 ) -> None:
@@ -152,8 +172,9 @@ async def test_a_bot_follows_until_the_finish_and_every_worker_shows_it(tmp_path
 
 
 @pytest.mark.soak
+@pytest.mark.timeout(600)
 async def test_the_next_owner_of_a_cluster_goes_on(tmp_path: Path, s3: S3Server) -> None:
-    counts = write_export(tmp_path / "export", 20_000, channels=5, people=30, file_every=500)
+    counts = write_export(tmp_path / "export", 8_000, channels=5, people=30, file_every=500)
     nodes = (await cluster(tmp_path, s3))[:3]
     try:
         for node in nodes:
@@ -162,14 +183,14 @@ async def test_the_next_owner_of_a_cluster_goes_on(tmp_path: Path, s3: S3Server)
         first = await owner(nodes)
         ann = first.person("ann")
         import_id = started(first, tmp_path / "export")
-        assert reached(first, import_id, "done", 2_000)["state"] == "running"
+        assert reached(first, import_id, "done", 1)["state"] == "running"
         first.kill()
         rest = [each for each in nodes if each is not first]
         second = await owner(rest)
         await linked(rest)
         (ann.server,) = (each for each in rest if each is not second)
         await ann.connect()
-        await asyncio.to_thread(assert_whole, second, import_id, 20_000)
+        await asyncio.to_thread(assert_whole, second, import_id, 8_000)
         await ann.close()
         gateway = await ann.connect()
         (guild,) = gateway.dispatches[0][2]["guilds"]

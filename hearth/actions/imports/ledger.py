@@ -12,14 +12,14 @@ GUILD, PART, THREAD = "guild", "part", "thread"
 
 def things(guild_id: int, kind: str, ids: Iterable[int]) -> list[ImportedThing]:
     """Return the ledger's entries for things that come over."""
-    return [ImportedThing(guild_id=guild_id, kind=kind, foreign_id=id, local_id=id) for id in ids]
+    return [ImportedThing(guild_id=guild_id, kind=kind, id=id) for id in ids]
 
 
 async def imported_ids(world: World, guild_id: int) -> dict[str, set[int]]:
     """Return the IDs of the things that have come over, by their kind."""
     found: dict[str, set[int]] = {GUILD: set(), PART: set(), THREAD: set()}
     for each in await world.directory.imported_things(guild_id):
-        found.setdefault(each.kind, set()).add(each.local_id)
+        found.setdefault(each.kind, set()).add(each.id)
     return found
 
 

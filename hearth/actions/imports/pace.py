@@ -17,7 +17,7 @@ QUIET_STEP, BUSY_STEP = 200, 25
 BUSY_CALLS_PER_S = 3.0
 """Calls from which on a server is in use. A page that watches the import makes fewer."""
 
-BUSY_MESSAGES_PER_S = 2_500
+BUSY_MESSAGES_PER_S = 3_000
 """Maximum speed while people use the server."""
 
 LOOK_S = 1.0

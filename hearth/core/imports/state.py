@@ -134,12 +134,14 @@ class ImportCursor(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class ImportedThing(Struct, frozen=True, gc=False, kw_only=True):
-    """A role, channel, thread, emoji, sticker or ban that has come over, with its ID here."""
+    """Something that has come over.
+
+    `kind` is "guild", "thread", or "part" for a role, channel, emoji or sticker.
+    """
 
     guild_id: int
     kind: str
-    foreign_id: int
-    local_id: int
+    id: int
 
 
 class ImportedPage(Struct, frozen=True, gc=False, kw_only=True):

@@ -11,7 +11,7 @@ _OF_CHANNEL = [("channels", "channel_id")]
 
 IMPORTS = Table(Import, "imports", ids=["id"])
 CURSORS = Table(ImportCursor, "import_cursors", ["import_id", "channel_id"], follows=_OF_CHANNEL)
-THINGS = Table(ImportedThing, "imported_things", ["guild_id", "kind", "foreign_id"])
+THINGS = Table(ImportedThing, "imported_things", ["guild_id", "kind", "id"])
 PAGES = Table(ImportedPage, "imported_pages", ["channel_id", "first_id"], follows=_OF_CHANNEL)
 
 IMPORT_TABLES = (IMPORTS, CURSORS, THINGS, PAGES)
@@ -30,7 +30,7 @@ class ImportQueries(Queries):
         return await self._many(CURSORS, "WHERE import_id = ? ORDER BY channel_id", import_id)
 
     async def imported_things(self, guild_id: int) -> list[ImportedThing]:
-        return await self._many(THINGS, "WHERE guild_id = ? ORDER BY kind, foreign_id", guild_id)
+        return await self._many(THINGS, "WHERE guild_id = ? ORDER BY kind, id", guild_id)
 
     async def imported_pages(self, channel_id: int, first: int, last: int) -> list[ImportedPage]:
         rest = "WHERE channel_id = ? AND first_id <= ? AND last_id >= ? ORDER BY first_id"

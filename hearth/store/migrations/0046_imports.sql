@@ -40,9 +40,8 @@ CREATE INDEX import_cursors_channel ON import_cursors (channel_id);
 CREATE TABLE imported_things (
     guild_id ID NOT NULL REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
     kind TEXT NOT NULL,
-    foreign_id ID NOT NULL,
-    local_id ID NOT NULL,
-    PRIMARY KEY (guild_id, kind, foreign_id)
+    id ID NOT NULL,
+    PRIMARY KEY (guild_id, kind, id)
 ) STRICT;
 
 CREATE TABLE imported_pages (

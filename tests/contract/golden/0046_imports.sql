@@ -1,46 +1,50 @@
 BEGIN TRANSACTION;
 CREATE TABLE _sqlite_migrations (id INTEGER PRIMARY KEY, migration_set TEXT, name TEXT, applied_at TEXT);
-INSERT INTO "_sqlite_migrations" VALUES(1,'hearth','0001_metadata','2026-12-26 07:46:09.694254+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(2,'hearth','0002_operator_log','2026-12-26 07:46:09.694448+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(3,'hearth','0003_private_channels','2026-12-26 07:46:09.695258+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(4,'hearth','0004_bans_invites_emojis','2026-12-26 07:46:09.732154+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(5,'hearth','0006_accounts','2026-12-26 07:46:09.774807+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(6,'hearth','0008_social','2026-12-26 07:46:09.776701+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(7,'hearth','0010_mentions','2026-12-26 07:46:09.776811+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(8,'hearth','0011_people','2026-12-26 07:46:09.777164+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(9,'hearth','0012_assets','2026-12-26 07:46:09.856957+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(10,'hearth','0013_attachments','2026-12-26 07:46:09.878199+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(11,'hearth','0015_media','2026-12-26 07:46:09.881204+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(12,'hearth','0016_group_icons','2026-12-26 07:46:09.922192+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(13,'hearth','0017_application_keys','2026-12-26 07:46:09.923366+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(14,'hearth','0018_pin_and_slowmode','2026-12-26 07:46:09.944733+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(15,'hearth','0019_file_titles','2026-12-26 07:46:09.965981+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(16,'hearth','0020_notifications','2026-12-26 07:46:09.966246+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(17,'hearth','0021_devices','2026-12-26 07:46:09.966647+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(18,'hearth','0022_mail','2026-12-26 07:46:09.967256+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(19,'hearth','0024_saved_messages','2026-12-26 07:46:09.967679+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(20,'hearth','0025_scheduled_messages','2026-12-26 07:46:09.968026+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(21,'hearth','0026_pushes','2026-12-26 07:46:09.969040+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(22,'hearth','0027_scheduled_files','2026-12-26 07:46:09.990072+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(23,'hearth','0028_refusals','2026-12-26 07:46:09.990925+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(24,'hearth','0029_alerts','2026-12-26 07:46:09.991077+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(25,'hearth','0030_sign_in','2026-12-26 07:46:09.991968+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(26,'hearth','0031_applications','2026-12-26 07:46:10.090627+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(27,'hearth','0032_webhooks','2026-12-26 07:46:10.091078+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(28,'hearth','0033_commands','2026-12-26 07:46:10.091688+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(29,'hearth','0034_oauth','2026-12-26 07:46:10.113205+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(30,'hearth','0035_interactions','2026-12-26 07:46:10.132462+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(31,'hearth','0036_welcome','2026-12-26 07:46:10.303312+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(32,'hearth','0037_desk','2026-12-26 07:46:10.306675+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(33,'hearth','0038_forums','2026-12-26 07:46:10.489965+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(34,'hearth','0039_automod','2026-12-26 07:46:10.515077+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(35,'hearth','0040_threads','2026-12-26 07:46:10.616395+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(36,'hearth','0041_polls_and_sounds','2026-12-26 07:46:10.640536+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(37,'hearth','0042_events','2026-12-26 07:46:10.715187+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(38,'hearth','0043_undo','2026-12-26 07:46:10.749094+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(39,'hearth','0044_unarchived','2026-12-26 07:46:10.751663+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(40,'hearth','0045_ban_reasons','2026-12-26 07:46:10.753047+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(41,'hearth','0046_imports','2026-12-26 07:46:10.777880+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(1,'hearth','0001_metadata','2026-12-26 08:18:07.967627+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(2,'hearth','0002_operator_log','2026-12-26 08:18:07.967804+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(3,'hearth','0003_private_channels','2026-12-26 08:18:07.968473+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(4,'hearth','0004_bans_invites_emojis','2026-12-26 08:18:07.982965+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(5,'hearth','0006_accounts','2026-12-26 08:18:07.985010+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(6,'hearth','0008_social','2026-12-26 08:18:08.000489+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(7,'hearth','0010_mentions','2026-12-26 08:18:08.000639+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(8,'hearth','0011_people','2026-12-26 08:18:08.001057+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(9,'hearth','0012_assets','2026-12-26 08:18:08.019001+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(10,'hearth','0013_attachments','2026-12-26 08:18:08.019951+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(11,'hearth','0015_media','2026-12-26 08:18:08.032857+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(12,'hearth','0016_group_icons','2026-12-26 08:18:08.040820+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(13,'hearth','0017_application_keys','2026-12-26 08:18:08.042317+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(14,'hearth','0018_pin_and_slowmode','2026-12-26 08:18:08.043318+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(15,'hearth','0019_file_titles','2026-12-26 08:18:08.043873+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(16,'hearth','0020_notifications','2026-12-26 08:18:08.043999+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(17,'hearth','0021_devices','2026-12-26 08:18:08.044400+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(18,'hearth','0022_mail','2026-12-26 08:18:08.044995+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(19,'hearth','0024_saved_messages','2026-12-26 08:18:08.045238+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(20,'hearth','0025_scheduled_messages','2026-12-26 08:18:08.055075+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(21,'hearth','0026_pushes','2026-12-26 08:18:08.063630+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(22,'hearth','0027_scheduled_files','2026-12-26 08:18:08.072361+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(23,'hearth','0028_refusals','2026-12-26 08:18:08.073141+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(24,'hearth','0029_alerts','2026-12-26 08:18:08.079556+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(25,'hearth','0030_sign_in','2026-12-26 08:18:08.080498+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(26,'hearth','0031_applications','2026-12-26 08:18:08.111269+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(27,'hearth','0032_webhooks','2026-12-26 08:18:08.111845+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(28,'hearth','0033_commands','2026-12-26 08:18:08.112485+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(29,'hearth','0034_oauth','2026-12-26 08:18:08.123921+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(30,'hearth','0035_interactions','2026-12-26 08:18:08.142004+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(31,'hearth','0036_welcome','2026-12-26 08:18:08.198200+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(32,'hearth','0037_desk','2026-12-26 08:18:08.199488+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(33,'hearth','0038_forums','2026-12-26 08:18:08.230487+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(34,'hearth','0039_automod','2026-12-26 08:18:08.238765+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(35,'hearth','0040_threads','2026-12-26 08:18:08.293602+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(36,'hearth','0041_polls_and_sounds','2026-12-26 08:18:08.309965+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(37,'hearth','0042_events','2026-12-26 08:18:08.327111+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(38,'hearth','0043_undo','2026-12-26 08:18:08.347044+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(39,'hearth','0044_unarchived','2026-12-26 08:18:08.347480+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(40,'hearth','0045_ban_reasons','2026-12-26 08:18:08.358954+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(41,'hearth','0046_imports','2026-12-26 08:18:08.359906+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(42,'hearth','0047_guild_exports','2026-12-26 08:18:08.360061+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(43,'hearth','0048_authors','2026-12-26 08:18:08.380899+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(44,'hearth','0049_console','2026-12-26 08:18:08.408197+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(45,'hearth','0050_maintenance','2026-12-26 08:18:08.408571+00:00');
 CREATE TABLE access_tokens (
     hash BLOB PRIMARY KEY NOT NULL,
     user_id INTEGER NOT NULL,
@@ -166,6 +170,13 @@ CREATE TABLE audit_log (
 , private_parent_id INTEGER) STRICT;
 INSERT INTO "audit_log" VALUES(1010,1000,100,11,1002,'[{"key":"name","old_value":"ä"}]','{"count":"1"}','because',1002);
 INSERT INTO "audit_log" VALUES(1011,1000,NULL,20,NULL,NULL,NULL,NULL,NULL);
+CREATE TABLE author_sweeps (
+    id INTEGER PRIMARY KEY,
+    author_id INTEGER NOT NULL
+        REFERENCES imported_authors (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    guild_id INTEGER NOT NULL
+) STRICT;
+INSERT INTO "author_sweeps" VALUES(91,90,1000);
 CREATE TABLE authorization_codes (
     hash BLOB PRIMARY KEY NOT NULL,
     user_id INTEGER NOT NULL,
@@ -253,6 +264,39 @@ INSERT INTO "channels" VALUES(951,1000,0,'deleted',0,NULL,NULL,0,0,'[]',NULL,NUL
 INSERT INTO "channels" VALUES(1001,1000,4,'talk',0,NULL,NULL,0,0,'[]',NULL,NULL,NULL,NULL,NULL,NULL,0,NULL,NULL,NULL,1,'[]','[]',NULL,NULL,NULL,NULL,NULL,0,0,1,NULL,NULL,NULL,NULL,'[]');
 INSERT INTO "channels" VALUES(1002,1000,2,'general',7,1001,'',1,5,'[{"id":1000,"type":0,"allow":4503599627370497,"deny":1024},{"id":101,"type":1,"allow":0,"deny":2048}]',64000,3,'home',2,60,9,32768,100,NULL,NULL,0,'[[100,"Keeper"]]','[{"id":7,"name":"solved","moderated":true,"emoji_id":1152921504606846976,"emoji_name":"✅"}]',1152921504606846976,'👍',1,2,'match_all',0,0,1,NULL,NULL,NULL,NULL,'[]');
 INSERT INTO "channels" VALUES(1008,NULL,1,'',0,NULL,NULL,0,0,'[]',NULL,NULL,NULL,NULL,NULL,NULL,0,NULL,'100-101','i2',1,'[]','[]',NULL,NULL,NULL,NULL,NULL,0,0,1,NULL,NULL,NULL,NULL,'[]');
+CREATE TABLE claim_requests (
+    author_id INTEGER NOT NULL
+        REFERENCES imported_authors (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    user_id INTEGER NOT NULL REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    guild_id INTEGER NOT NULL,
+    at_ms INTEGER NOT NULL,
+    note TEXT NOT NULL,
+    proof TEXT,
+    PRIMARY KEY (author_id, user_id)
+) STRICT;
+INSERT INTO "claim_requests" VALUES(90,100,1000,2199023255552,'It is me','link');
+CREATE TABLE claim_secrets (
+    author_id INTEGER NOT NULL
+        REFERENCES imported_authors (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    kind TEXT NOT NULL,
+    hash BLOB NOT NULL,
+    expires_at_ms INTEGER NOT NULL,
+    made_at_ms INTEGER NOT NULL,
+    made INTEGER NOT NULL,
+    guesses INTEGER NOT NULL,
+    PRIMARY KEY (author_id, kind)
+) STRICT;
+INSERT INTO "claim_secrets" VALUES(90,'code',X'01FF',4398046511104,2199023255552,2,3);
+CREATE TABLE claims (
+    author_id INTEGER PRIMARY KEY
+        REFERENCES imported_authors (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    guild_id INTEGER NOT NULL,
+    user_id INTEGER NOT NULL,
+    proof TEXT NOT NULL,
+    at_ms INTEGER NOT NULL,
+    restored INTEGER NOT NULL
+) STRICT;
+INSERT INTO "claims" VALUES(90,1000,100,'code',2199023255552,1);
 CREATE TABLE command_permissions (
     guild_id INTEGER NOT NULL REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
     id INTEGER NOT NULL,
@@ -369,6 +413,31 @@ CREATE TABLE ephemeral_messages (
     record BLOB NOT NULL
 ) STRICT;
 INSERT INTO "ephemeral_messages" VALUES(982,103,1002,100,X'0100');
+CREATE TABLE figures (
+    step_s INTEGER NOT NULL,
+    slot INTEGER NOT NULL,
+    at_s INTEGER NOT NULL,
+    minutes INTEGER NOT NULL,
+    online INTEGER NOT NULL,
+    messages INTEGER NOT NULL,
+    in_voice INTEGER NOT NULL,
+    busy_permille INTEGER NOT NULL,
+    memory_bytes INTEGER NOT NULL,
+    free_bytes INTEGER NOT NULL,
+    lag_ms INTEGER NOT NULL,
+    PRIMARY KEY (step_s, slot)
+) STRICT;
+INSERT INTO "figures" VALUES(60,7,420,2,3,4,5,6,8589934592,4398046511104,9);
+CREATE TABLE former_access (
+    author_id INTEGER NOT NULL
+        REFERENCES imported_authors (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    channel_id INTEGER NOT NULL,
+    thread INTEGER NOT NULL,
+    allow INTEGER NOT NULL,
+    deny INTEGER NOT NULL,
+    PRIMARY KEY (author_id, channel_id)
+) STRICT;
+INSERT INTO "former_access" VALUES(90,1001,1,1125899906842624,2);
 CREATE TABLE former_names (
     guild_id INTEGER NOT NULL REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
     user_id INTEGER NOT NULL REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
@@ -378,6 +447,16 @@ CREATE TABLE former_names (
     PRIMARY KEY (guild_id, user_id, name)
 ) STRICT;
 INSERT INTO "former_names" VALUES(1000,101,'Röb','röb',2199023255552);
+CREATE TABLE guild_exports (
+    guild_id INTEGER PRIMARY KEY REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    id INTEGER NOT NULL,
+    created_at_ms INTEGER NOT NULL,
+    status INTEGER NOT NULL,
+    messages INTEGER NOT NULL,
+    files INTEGER NOT NULL,
+    size_bytes INTEGER
+) STRICT;
+INSERT INTO "guild_exports" VALUES(1000,998,1760000000008,3,2,1,8589934592);
 CREATE TABLE guilds (
     id INTEGER PRIMARY KEY,
     name TEXT NOT NULL,
@@ -422,6 +501,21 @@ CREATE TABLE import_cursors (
     PRIMARY KEY (import_id, channel_id)
 ) STRICT;
 INSERT INTO "import_cursors" VALUES(841,1002,4611686018427387904);
+CREATE TABLE imported_authors (
+    id INTEGER PRIMARY KEY REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    guild_id INTEGER NOT NULL REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    mark TEXT NOT NULL,
+    foreign_id INTEGER,
+    username TEXT NOT NULL,
+    folded TEXT NOT NULL,
+    nick TEXT,
+    roles TEXT NOT NULL,
+    banned INTEGER NOT NULL,
+    pictured INTEGER NOT NULL,
+    state INTEGER NOT NULL
+) STRICT;
+INSERT INTO "imported_authors" VALUES(90,1000,'ab12',2305843009213693952,'cy','cy
+cÿ','Cÿ','[1002]',1,1,1);
 CREATE TABLE imported_pages (
     channel_id INTEGER NOT NULL
         REFERENCES channels (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
@@ -434,11 +528,10 @@ INSERT INTO "imported_pages" VALUES(1002,1,4611686018427387904,X'000000000000000
 CREATE TABLE imported_things (
     guild_id INTEGER NOT NULL REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
     kind TEXT NOT NULL,
-    foreign_id INTEGER NOT NULL,
-    local_id INTEGER NOT NULL,
-    PRIMARY KEY (guild_id, kind, foreign_id)
+    id INTEGER NOT NULL,
+    PRIMARY KEY (guild_id, kind, id)
 ) STRICT;
-INSERT INTO "imported_things" VALUES(1000,'channel',2305843009213693952,1002);
+INSERT INTO "imported_things" VALUES(1000,'part',1002);
 CREATE TABLE imports (
     id INTEGER PRIMARY KEY,
     state TEXT NOT NULL,
@@ -671,6 +764,11 @@ CREATE TABLE notification_settings (
     PRIMARY KEY (user_id, guild_id)
 ) STRICT;
 INSERT INTO "notification_settings" VALUES(100,1000,1,1,1760000000003,900,1,1,0,1,1,1,2048,7,'[{"channel_id":1002,"message_notifications":2,"muted":true,"mute_until_ms":1760000000004,"mute_window_s":60,"collapsed":true,"flags":1}]');
+CREATE TABLE objections (
+    mark TEXT PRIMARY KEY NOT NULL,
+    state INTEGER NOT NULL
+) STRICT;
+INSERT INTO "objections" VALUES('cd34',1);
 CREATE TABLE onboarding_answers (
     guild_id INTEGER NOT NULL,
     user_id INTEGER NOT NULL,
@@ -692,8 +790,17 @@ CREATE TABLE operator_log (
     uid INTEGER NOT NULL,
     action TEXT NOT NULL,
     target_id INTEGER NOT NULL
+, person_id INTEGER NOT NULL DEFAULT 0, summary TEXT NOT NULL DEFAULT '', refused INTEGER NOT NULL DEFAULT 0) STRICT;
+INSERT INTO "operator_log" VALUES(1009,1420070400000,0,'read_messages',1002,0,'',0);
+CREATE TABLE origins (
+    guild_id INTEGER PRIMARY KEY REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    service TEXT NOT NULL,
+    foreign_id INTEGER NOT NULL,
+    bot_token BLOB,
+    bot_until_ms INTEGER NOT NULL,
+    invite_code TEXT
 ) STRICT;
-INSERT INTO "operator_log" VALUES(1009,1420070400000,0,'read_messages',1002);
+INSERT INTO "origins" VALUES(1000,'discord',1152921504606846976,X'007365616C6564',2199023255552,'aB3');
 CREATE TABLE passkeys (
     id INTEGER PRIMARY KEY,
     user_id INTEGER NOT NULL REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
@@ -877,6 +984,12 @@ CREATE TABLE stickers (
     available INTEGER NOT NULL DEFAULT 1
 ) STRICT;
 INSERT INTO "stickers" VALUES(1009,1000,'hello','a hand','👋',4,100,0);
+CREATE TABLE stored_settings (
+    id INTEGER PRIMARY KEY,
+    revision INTEGER NOT NULL,
+    content BLOB NOT NULL
+) STRICT;
+INSERT INTO "stored_settings" VALUES(1,3,X'7365616C6564');
 CREATE TABLE templates (
     code TEXT PRIMARY KEY NOT NULL,
     guild_id INTEGER NOT NULL REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
@@ -949,10 +1062,12 @@ CREATE TABLE users (
     avatar TEXT,
     bot INTEGER NOT NULL DEFAULT 0,
     flags INTEGER NOT NULL DEFAULT 0
-, skeleton TEXT) STRICT;
-INSERT INTO "users" VALUES(100,'ann','Ann','a1',1,1099511627776,'ann');
-INSERT INTO "users" VALUES(101,'bob',NULL,NULL,0,0,NULL);
-INSERT INTO "users" VALUES(102,'bot',NULL,NULL,1,0,NULL);
+, skeleton TEXT, imported_in INTEGER
+    REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED, imported_name TEXT) STRICT;
+INSERT INTO "users" VALUES(90,'Imported-5a',NULL,NULL,0,0,NULL,1000,'cy');
+INSERT INTO "users" VALUES(100,'ann','Ann','a1',1,1099511627776,'ann',NULL,NULL);
+INSERT INTO "users" VALUES(101,'bob',NULL,NULL,0,0,NULL,NULL,NULL);
+INSERT INTO "users" VALUES(102,'bot',NULL,NULL,1,0,NULL,NULL,NULL);
 CREATE TABLE vanity_addresses (
     guild_id INTEGER PRIMARY KEY REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
     code TEXT NOT NULL UNIQUE,
@@ -1112,4 +1227,14 @@ CREATE INDEX kept_blobs_message ON kept_blobs (action_id, message_id);
 CREATE INDEX kept_blobs_user ON kept_blobs (user_id);
 CREATE INDEX channels_unarchived ON channels ((id + 0)) WHERE archived = 0;
 CREATE INDEX import_cursors_channel ON import_cursors (channel_id);
+CREATE INDEX users_imported ON users (imported_in) WHERE imported_in IS NOT NULL;
+CREATE UNIQUE INDEX imported_authors_mark ON imported_authors (guild_id, mark);
+CREATE INDEX imported_authors_name ON imported_authors (guild_id, username);
+CREATE INDEX imported_authors_guild ON imported_authors (guild_id, id);
+CREATE INDEX claims_user ON claims (user_id);
+CREATE INDEX claims_guild ON claims (guild_id);
+CREATE INDEX claim_requests_user ON claim_requests (user_id);
+CREATE INDEX claim_requests_guild ON claim_requests (guild_id, at_ms);
+CREATE INDEX author_sweeps_author ON author_sweeps (author_id);
+CREATE INDEX operator_log_target ON operator_log (target_id, id);
 COMMIT;

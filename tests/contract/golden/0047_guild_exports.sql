@@ -1,49 +1,50 @@
 BEGIN TRANSACTION;
 CREATE TABLE _sqlite_migrations (id INTEGER PRIMARY KEY, migration_set TEXT, name TEXT, applied_at TEXT);
-INSERT INTO "_sqlite_migrations" VALUES(1,'hearth','0001_metadata','2026-12-26 07:58:04.666355+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(2,'hearth','0002_operator_log','2026-12-26 07:58:04.666640+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(3,'hearth','0003_private_channels','2026-12-26 07:58:04.667774+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(4,'hearth','0004_bans_invites_emojis','2026-12-26 07:58:04.672577+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(5,'hearth','0006_accounts','2026-12-26 07:58:04.685144+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(6,'hearth','0008_social','2026-12-26 07:58:04.698363+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(7,'hearth','0010_mentions','2026-12-26 07:58:04.698619+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(8,'hearth','0011_people','2026-12-26 07:58:04.699238+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(9,'hearth','0012_assets','2026-12-26 07:58:04.709107+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(10,'hearth','0013_attachments','2026-12-26 07:58:04.718722+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(11,'hearth','0015_media','2026-12-26 07:58:04.732659+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(12,'hearth','0016_group_icons','2026-12-26 07:58:04.733750+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(13,'hearth','0017_application_keys','2026-12-26 07:58:04.735624+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(14,'hearth','0018_pin_and_slowmode','2026-12-26 07:58:04.737068+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(15,'hearth','0019_file_titles','2026-12-26 07:58:04.738317+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(16,'hearth','0020_notifications','2026-12-26 07:58:04.738545+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(17,'hearth','0021_devices','2026-12-26 07:58:04.739265+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(18,'hearth','0022_mail','2026-12-26 07:58:04.747061+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(19,'hearth','0024_saved_messages','2026-12-26 07:58:04.747551+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(20,'hearth','0025_scheduled_messages','2026-12-26 07:58:04.748105+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(21,'hearth','0026_pushes','2026-12-26 07:58:04.749838+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(22,'hearth','0027_scheduled_files','2026-12-26 07:58:04.765577+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(23,'hearth','0028_refusals','2026-12-26 07:58:04.767203+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(24,'hearth','0029_alerts','2026-12-26 07:58:04.767507+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(25,'hearth','0030_sign_in','2026-12-26 07:58:04.775876+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(26,'hearth','0031_applications','2026-12-26 07:58:04.815021+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(27,'hearth','0032_webhooks','2026-12-26 07:58:04.815756+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(28,'hearth','0033_commands','2026-12-26 07:58:04.819841+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(29,'hearth','0034_oauth','2026-12-26 07:58:04.831256+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(30,'hearth','0035_interactions','2026-12-26 07:58:04.840679+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(31,'hearth','0036_welcome','2026-12-26 07:58:04.898236+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(32,'hearth','0037_desk','2026-12-26 07:58:04.900444+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(33,'hearth','0038_forums','2026-12-26 07:58:04.928823+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(34,'hearth','0039_automod','2026-12-26 07:58:04.937245+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(35,'hearth','0040_threads','2026-12-26 07:58:04.961140+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(36,'hearth','0041_polls_and_sounds','2026-12-26 07:58:04.967806+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(37,'hearth','0042_events','2026-12-26 07:58:04.985119+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(38,'hearth','0043_undo','2026-12-26 07:58:04.999179+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(39,'hearth','0044_unarchived','2026-12-26 07:58:04.999558+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(40,'hearth','0045_ban_reasons','2026-12-26 07:58:05.010276+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(41,'hearth','0046_imports','2026-12-26 07:58:05.011780+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(42,'hearth','0047_guild_exports','2026-12-26 07:58:05.012114+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(43,'hearth','0048_authors','2026-12-26 07:58:05.031667+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(44,'hearth','0049_console','2026-12-26 07:58:05.048238+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(1,'hearth','0001_metadata','2026-12-26 08:18:07.967627+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(2,'hearth','0002_operator_log','2026-12-26 08:18:07.967804+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(3,'hearth','0003_private_channels','2026-12-26 08:18:07.968473+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(4,'hearth','0004_bans_invites_emojis','2026-12-26 08:18:07.982965+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(5,'hearth','0006_accounts','2026-12-26 08:18:07.985010+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(6,'hearth','0008_social','2026-12-26 08:18:08.000489+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(7,'hearth','0010_mentions','2026-12-26 08:18:08.000639+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(8,'hearth','0011_people','2026-12-26 08:18:08.001057+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(9,'hearth','0012_assets','2026-12-26 08:18:08.019001+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(10,'hearth','0013_attachments','2026-12-26 08:18:08.019951+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(11,'hearth','0015_media','2026-12-26 08:18:08.032857+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(12,'hearth','0016_group_icons','2026-12-26 08:18:08.040820+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(13,'hearth','0017_application_keys','2026-12-26 08:18:08.042317+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(14,'hearth','0018_pin_and_slowmode','2026-12-26 08:18:08.043318+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(15,'hearth','0019_file_titles','2026-12-26 08:18:08.043873+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(16,'hearth','0020_notifications','2026-12-26 08:18:08.043999+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(17,'hearth','0021_devices','2026-12-26 08:18:08.044400+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(18,'hearth','0022_mail','2026-12-26 08:18:08.044995+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(19,'hearth','0024_saved_messages','2026-12-26 08:18:08.045238+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(20,'hearth','0025_scheduled_messages','2026-12-26 08:18:08.055075+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(21,'hearth','0026_pushes','2026-12-26 08:18:08.063630+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(22,'hearth','0027_scheduled_files','2026-12-26 08:18:08.072361+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(23,'hearth','0028_refusals','2026-12-26 08:18:08.073141+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(24,'hearth','0029_alerts','2026-12-26 08:18:08.079556+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(25,'hearth','0030_sign_in','2026-12-26 08:18:08.080498+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(26,'hearth','0031_applications','2026-12-26 08:18:08.111269+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(27,'hearth','0032_webhooks','2026-12-26 08:18:08.111845+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(28,'hearth','0033_commands','2026-12-26 08:18:08.112485+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(29,'hearth','0034_oauth','2026-12-26 08:18:08.123921+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(30,'hearth','0035_interactions','2026-12-26 08:18:08.142004+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(31,'hearth','0036_welcome','2026-12-26 08:18:08.198200+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(32,'hearth','0037_desk','2026-12-26 08:18:08.199488+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(33,'hearth','0038_forums','2026-12-26 08:18:08.230487+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(34,'hearth','0039_automod','2026-12-26 08:18:08.238765+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(35,'hearth','0040_threads','2026-12-26 08:18:08.293602+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(36,'hearth','0041_polls_and_sounds','2026-12-26 08:18:08.309965+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(37,'hearth','0042_events','2026-12-26 08:18:08.327111+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(38,'hearth','0043_undo','2026-12-26 08:18:08.347044+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(39,'hearth','0044_unarchived','2026-12-26 08:18:08.347480+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(40,'hearth','0045_ban_reasons','2026-12-26 08:18:08.358954+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(41,'hearth','0046_imports','2026-12-26 08:18:08.359906+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(42,'hearth','0047_guild_exports','2026-12-26 08:18:08.360061+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(43,'hearth','0048_authors','2026-12-26 08:18:08.380899+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(44,'hearth','0049_console','2026-12-26 08:18:08.408197+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(45,'hearth','0050_maintenance','2026-12-26 08:18:08.408571+00:00');
 CREATE TABLE access_tokens (
     hash BLOB PRIMARY KEY NOT NULL,
     user_id INTEGER NOT NULL,
@@ -412,6 +413,21 @@ CREATE TABLE ephemeral_messages (
     record BLOB NOT NULL
 ) STRICT;
 INSERT INTO "ephemeral_messages" VALUES(982,103,1002,100,X'0100');
+CREATE TABLE figures (
+    step_s INTEGER NOT NULL,
+    slot INTEGER NOT NULL,
+    at_s INTEGER NOT NULL,
+    minutes INTEGER NOT NULL,
+    online INTEGER NOT NULL,
+    messages INTEGER NOT NULL,
+    in_voice INTEGER NOT NULL,
+    busy_permille INTEGER NOT NULL,
+    memory_bytes INTEGER NOT NULL,
+    free_bytes INTEGER NOT NULL,
+    lag_ms INTEGER NOT NULL,
+    PRIMARY KEY (step_s, slot)
+) STRICT;
+INSERT INTO "figures" VALUES(60,7,420,2,3,4,5,6,8589934592,4398046511104,9);
 CREATE TABLE former_access (
     author_id INTEGER NOT NULL
         REFERENCES imported_authors (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
@@ -512,11 +528,10 @@ INSERT INTO "imported_pages" VALUES(1002,1,4611686018427387904,X'000000000000000
 CREATE TABLE imported_things (
     guild_id INTEGER NOT NULL REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
     kind TEXT NOT NULL,
-    foreign_id INTEGER NOT NULL,
-    local_id INTEGER NOT NULL,
-    PRIMARY KEY (guild_id, kind, foreign_id)
+    id INTEGER NOT NULL,
+    PRIMARY KEY (guild_id, kind, id)
 ) STRICT;
-INSERT INTO "imported_things" VALUES(1000,'channel',2305843009213693952,1002);
+INSERT INTO "imported_things" VALUES(1000,'part',1002);
 CREATE TABLE imports (
     id INTEGER PRIMARY KEY,
     state TEXT NOT NULL,
@@ -969,6 +984,12 @@ CREATE TABLE stickers (
     available INTEGER NOT NULL DEFAULT 1
 ) STRICT;
 INSERT INTO "stickers" VALUES(1009,1000,'hello','a hand','👋',4,100,0);
+CREATE TABLE stored_settings (
+    id INTEGER PRIMARY KEY,
+    revision INTEGER NOT NULL,
+    content BLOB NOT NULL
+) STRICT;
+INSERT INTO "stored_settings" VALUES(1,3,X'7365616C6564');
 CREATE TABLE templates (
     code TEXT PRIMARY KEY NOT NULL,
     guild_id INTEGER NOT NULL REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
@@ -1215,4 +1236,5 @@ CREATE INDEX claims_guild ON claims (guild_id);
 CREATE INDEX claim_requests_user ON claim_requests (user_id);
 CREATE INDEX claim_requests_guild ON claim_requests (guild_id, at_ms);
 CREATE INDEX author_sweeps_author ON author_sweeps (author_id);
+CREATE INDEX operator_log_target ON operator_log (target_id, id);
 COMMIT;
