@@ -142,6 +142,8 @@ export interface Emoji {
   id: Id | null;
   name: string | null;
   animated?: boolean;
+  /** False beyond the limit, after an import. Only old messages show such an emoji. */
+  available?: boolean;
   /** The creator, sent only to people who can manage it. */
   user?: User;
 }

@@ -34,7 +34,7 @@ export default function EmojiPicker(props: { asked: Asked; onClose: () => void }
   const own = createMemo(() =>
     emojiGuilds(props.asked.guildId).map((guild): Group => [
       guild.id === props.asked.guildId ? pickers.thisCommunity : guild.name,
-      guild.emojis.map(({ id, name, animated }) => tile({ id, name, animated }, name ?? "")),
+      guild.emojis.filter((one) => one.available !== false).map(({ id, name, animated }) => tile({ id, name, animated }, name ?? "")),
     ]),
   );
   const groups = createMemo((): Group[] => [

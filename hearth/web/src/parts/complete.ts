@@ -88,7 +88,7 @@ export function places(channel: Channel, query: string): Choice[] {
 /** Return the emoji whose names fit: those of this community first. */
 export async function emoji(guildId: Id | undefined, query: string): Promise<Choice[]> {
   const own = emojiGuilds(guildId).flatMap((guild) =>
-    best(guild.emojis, query, (one) => [one.name ?? ""]).map((one) => ({
+    best(guild.emojis.filter((one) => one.available !== false), query, (one) => [one.name ?? ""]).map((one) => ({
       text: `${emojiTag(one)} `,
       label: `:${one.name}:`,
       note: guild.id === guildId ? composer.notes.here : guild.name,
