@@ -6,6 +6,7 @@ from hearth import __version__
 from hearth.commands.admin import admin
 from hearth.commands.alerts import alert, operators
 from hearth.commands.appeal import appeal
+from hearth.commands.author import author
 from hearth.commands.backup import backup, restore
 from hearth.commands.backups import backups
 from hearth.commands.ban import ban
@@ -53,5 +54,6 @@ main.add_command(rollback)
 main.add_command(files)
 main.add_command(messages)
 admin.add_command(appeal)
+admin.add_command(author)
 for each in (user, guild, bot, invite, role, ban, emoji, sticker, message, cert, backup, restore):
     admin.add_command(each)

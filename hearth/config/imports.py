@@ -4,6 +4,7 @@ from typing import Annotated
 
 from msgspec import Meta, Struct
 
+from hearth.config.sso import ClientId, ClientSecret
 from hearth.config.values import Origin, Switch
 
 Pace = Annotated[int, Meta(ge=1, le=10_000, description="a number from 1 to 10000")]
@@ -11,6 +12,14 @@ Pace = Annotated[int, Meta(ge=1, le=10_000, description="a number from 1 to 1000
 
 class Imports(Struct, frozen=True, kw_only=True):
     """[Imports](import.md) of communities from other services."""
+
+    discord_client_id: ClientId | None = None
+    """The client ID of your application at Discord. With it and its secret, people can
+    [log in with Discord](import.md#authors-and-their-claims) to claim their messages."""
+
+    discord_client_secret: ClientSecret | None = None
+    """The client secret of that application. The environment variable keeps it out of the settings
+    file."""
 
     discord_url: Origin = "https://discord.com"
     """The address of Discord's API and login page. Bot tokens are sent there. Change it only to try

@@ -218,6 +218,7 @@ SECRET = {
     ("metrics", "token"),
     ("voice", "turn_secret"),
     ("mail", "password"),
+    ("imports", "discord_client_secret"),
     ("storage", "s3_secret"),
     ("storage", "metadata"),
     ("storage", "messages"),

@@ -2,6 +2,12 @@
 
 from hearth.core.refused import Error
 
+NOT_IMPORTED = Error(
+    0, 404, "This community was not imported", "Only imported communities have authors to claim."
+)
+UNKNOWN_AUTHOR = Error(
+    0, 404, "Unknown Author", "List the imported authors of the community again."
+)
 UNKNOWN_IMPORT = Error(
     0, 404, "Unknown Import", "List the imports again. A check expires after a day."
 )

@@ -8,6 +8,7 @@ from hearth.actions.bots.ephemeral import trim_interactions
 from hearth.actions.community.event_clock import run_events
 from hearth.actions.guilds.bans import resume_sweeps
 from hearth.actions.imports.guild_exports import finish_guild_exports
+from hearth.actions.imports.moving import run_sweeps
 from hearth.actions.imports.runs import keep_importing
 from hearth.actions.messages.channel_settings import forget_all_settings
 from hearth.actions.messages.collection import collect_blobs, collect_files
@@ -61,6 +62,7 @@ def start_consumers(world: World) -> list[asyncio.Task[None]]:
         *(start(each.run(world), name=each.__name__) for each in consumers),
         start(keep_archiving(world), name="threads"),
         start(end_polls(world), name="polls"),
+        start(run_sweeps(world), name="claims"),
         start(run_expiry(world), name="expiry"),
         start(keep_importing(world), name="imports"),
     ]

@@ -16,6 +16,7 @@ def settings_of(config: Config, key: bytes) -> Settings:
         application_creators=config.applications.creators,
         applications_per_person=config.applications.per_person,
         sticker_packs=tuple(map(int, config.media.sticker_packs)),
+        discord_login=_discord_login(config),
         discovery=config.discovery.enabled,
         console=config.console.enabled,
         data=config.server.data,
@@ -47,3 +48,8 @@ def _media_limits(config: Config) -> MediaLimits:
         allowed=media.allowed_types,
         denied=media.denied_types,
     )
+
+
+def _discord_login(config: Config) -> tuple[str, str] | None:
+    client_id, secret = config.imports.discord_client_id, config.imports.discord_client_secret
+    return (client_id, secret) if client_id and secret else None

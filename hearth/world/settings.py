@@ -29,6 +29,8 @@ class Settings(Struct, kw_only=True):
     """Whether people can find and join the guilds that want to be listed."""
     console: bool = True
     """Whether operators can use the console."""
+    discord_login: tuple[str, str] | None = None
+    """The client ID and secret with which people log in with Discord to claim their messages."""
     origin: str = "http://localhost"
     """Address of the server, used in links and file addresses."""
     listening: list[str] = []

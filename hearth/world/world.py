@@ -335,6 +335,11 @@ class World:
         user = self.users.get(user_id)
         return user if user is not None and user.imported_in is None else None
 
+    def known_in(self, key: int, user_id: int) -> User | None:
+        """Return a user like `known_user`, but an imported author only in their own guild."""
+        user = self.users.get(user_id)
+        return user if user is not None and user.imported_in in (None, key) else None
+
     async def load_users(self, ids: Iterable[int]) -> None:
         """Read the users among `ids` that are not in memory yet."""
         await self.users.load(ids)

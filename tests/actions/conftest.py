@@ -25,6 +25,7 @@ def _cheap_hashes() -> Iterator[None]:
 ON_POSTGRES = frozenset(
     f"test_{name}"
     for name in (
+        "authors",
         "bans",
         "commands",
         "console_pages",

@@ -54,7 +54,7 @@ secret = ClaimSecret(
     made=2,
     guesses=3,
 )
-sweep = AuthorSweep(id=91, author_id=CY, guild_id=GUILD)
+sweep = AuthorSweep(id=91, author_id=CY, guild_id=GUILD, user_id=ANN)
 objection = Objection(mark="cd34", state=1)
 
 AUTHORS: list[Struct] = [user, origin, author, access, claim, request, secret, sweep, objection]

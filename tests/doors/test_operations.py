@@ -480,6 +480,11 @@ async def a_report(house: House) -> dict[str, Any]:
     return {"report_id": made.body["id"]}
 
 
+async def no_author(house: House) -> dict[str, Any]:
+    """Return a member in the place of an imported author."""
+    return {"author_id": house.victim.id}
+
+
 async def an_appeal(house: House) -> dict[str, Any]:
     """Return an open appeal of a banned person."""
     await house.do("PUT", f"/guilds/{house.guild}/bans/{house.bad.id}")
@@ -1048,6 +1053,13 @@ REST: dict[str, Row] = {
     ),
     "get_my_cases": Row(people(200)),
     "ack_my_cases": Row(PEOPLE),
+    # This guild was not imported. `test_claims.py` has one that was.
+    "list_my_claims": Row(in_guild(404, 404) | {"bot": 20001}),
+    "claim_imported_author": Row(in_guild(404, 404) | {"bot": 20001}, 0, {"step": "request"}),
+    "list_imported_authors": Row(in_guild(404), P.ADMINISTRATOR),
+    "steer_imported_author": Row(in_guild(404), P.ADMINISTRATOR, {"step": "erase"}, no_author),
+    "steer_invitation": Row(in_guild(404), P.ADMINISTRATOR, {"step": "create"}),
+    "greet_imported_author": Row(dict.fromkeys(ROLES, 404), 0, {}, an_invite),
     "appeal_ban": Row(people(10026), 0, {"text": "Sorry"}),
     "list_appeals": Row(in_guild(200), P.BAN_MEMBERS, prepare=an_appeal),
     "decide_appeal": Row(in_guild(200), P.BAN_MEMBERS, {"state": "accepted"}, an_appeal),
@@ -1097,6 +1109,7 @@ SOCKET: dict[str, dict[str, Any]] = {
     "create_token": {"user": "victim"},
     "create_claim_link": {},
     "list_appeals_as_operator": {},
+    "record_objection": {"id": 5},
     "decide_appeal_as_operator": {"appeal": "{appeal}", "state": "accepted"},
     "report_push": {"user": "victim"},
     "create_reset_link": {"user": "victim"},
@@ -1187,6 +1200,10 @@ INTERNAL = {
     "open_webhook_post",
     "start_interaction",
     "announce_commands",
+    "change_imported_author",
+    "settle_claim",
+    "sweep_authors",
+    "withdraw_claimed",
     "confirm_address",
     "announce_presence",
     "find_presence",

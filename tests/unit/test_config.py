@@ -52,6 +52,8 @@ def test_the_command_line_overrides_environment_and_file(tmp_path: Path):
 
 
 TEXTS = {
+    "discord_client_id": "123456789012345678",
+    "discord_client_secret": "a-long-random-text",
     "discord_url": "http://127.0.0.1:9000",
     "discord_files_url": "http://127.0.0.1:9001",
     "requests_per_second": "20",

@@ -98,7 +98,7 @@ def _target_problems(
     if kind != CommandType.SLASH and target_id is None:
         yield path, "BASE_TYPE_REQUIRED", "This field is required"
     elif kind == CommandType.USER and target_id is not None:
-        if here.world.known_user(target_id) is None:
+        if here.world.known_in(here.home.key, target_id) is None:
             yield path, "APPLICATION_COMMAND_OPTION_INVALID", "Unknown user."
         invocation.users.add(target_id)
 
@@ -117,7 +117,7 @@ def _resolve(here: InChannel, invocation: Invocation, named: Named) -> str | Non
         invocation.channels.add(id)
     elif kind != OptionType.USER and id in here.snapshot.roles:
         invocation.roles.add(id)
-    elif kind != OptionType.ROLE and here.world.known_user(id) is not None:
+    elif kind != OptionType.ROLE and here.world.known_in(here.home.key, id) is not None:
         invocation.users.add(id)
     else:
         return "Unknown role." if kind == OptionType.ROLE else "Unknown user."

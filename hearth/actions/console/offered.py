@@ -110,6 +110,11 @@ OFFERED: dict[str, Offer] = {
     "change_server_settings": changes(change_summary),
     "create_backup_key": changes("Create a key for backups"),
     "start_task": changes(task_summary),
+    # Imported authors
+    "list_authors_as_operator": READS,
+    "record_objection": changes(
+        lambda body: "Lift an objection to imports" if body.lift else "Keep a person out of imports"
+    ),
     # Imports
     "describe_import_bot": READS,
     "list_imports": READS,
@@ -134,6 +139,7 @@ LEFT_OUT: dict[str, str] = {
     "show_message": "reads private channels too; `read_guild_messages` does not",
     "join_guild": "needs the guild in its path; `add_member` runs it",
     "join_bot": "needs the guild in its path; `add_member` runs it",
+    "steer_author_as_operator": "can make a personal link; a community's settings have all steps",
     "create_backup": "writes all data to any directory; the console makes scheduled backups",
 }
 """Why the other operations of the operator are not in the console."""

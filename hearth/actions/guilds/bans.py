@@ -152,7 +152,7 @@ async def _ban(here: InGuild, user_id: int) -> Ban:
 async def _known(here: InGuild, user_ids: list[int]) -> set[int]:
     """Load users, and return the IDs that belong to one."""
     await here.world.load_users(user_ids)
-    return {user_id for user_id in user_ids if here.world.known_user(user_id) is not None}
+    return {each for each in user_ids if here.world.known_in(here.home.key, each) is not None}
 
 
 def _may_ban(here: InGuild, user_id: int) -> bool:

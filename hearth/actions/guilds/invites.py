@@ -180,7 +180,7 @@ async def invite_resolve(here: Open, code: str, query: InviteQuery) -> InviteObj
 
     The reply has the scheduled event of the query if members without roles see it.
     """
-    invite, snapshot, _ = await _find(here.world, code)
+    invite, snapshot, _ = await find_invite(here.world, code)
     counts = len(snapshot.members), len(snapshot.presences)
     world = here.world
     shown = await _object(world, invite, snapshot, counts=counts if query.with_counts else None)
@@ -199,7 +199,7 @@ async def accept_invite(here: AsGuest, code: str) -> InviteObject:
     """
     world, me = here.world, here.who.user_id
     # The guild's lock is held, so of two people at once the second sees the first one's use.
-    invite, snapshot, vanity = await _find(world, code)
+    invite, snapshot, vanity = await find_invite(world, code)
     if invite.guild_id != here.guild.id or "INVITES_DISABLED" in here.guild.features:
         raise Refused(UNKNOWN_INVITE)
     counts = len(snapshot.members), len(snapshot.presences)
@@ -213,7 +213,7 @@ async def accept_invite(here: AsGuest, code: str) -> InviteObject:
 
 async def check_new_account(world: World, code: str, *, needed: bool) -> None:
     """Refuse an invite that a new account could not accept. `needed`: accounts need an invite."""
-    invite, snapshot, vanity = await _find(world, code)
+    invite, snapshot, vanity = await find_invite(world, code)
     if "INVITES_DISABLED" in snapshot.the_guild.features:
         raise Refused(UNKNOWN_INVITE)
     if invite.targeted:
@@ -223,7 +223,7 @@ async def check_new_account(world: World, code: str, *, needed: bool) -> None:
     check_open(snapshot, world.wall_ms())
 
 
-async def _find(world: World, code: str) -> tuple[Invite, Snapshot, VanityAddress | None]:
+async def find_invite(world: World, code: str) -> tuple[Invite, Snapshot, VanityAddress | None]:
     """Return a valid invite with its guild. A vanity address is returned as an invite too."""
     invite = await world.directory.invite(code)
     vanity = None if invite else await world.directory.vanity_address(code.lower())
@@ -234,7 +234,7 @@ async def _find(world: World, code: str) -> tuple[Invite, Snapshot, VanityAddres
         landing = Invite(
             code=vanity.code,
             guild_id=vanity.guild_id,
-            channel_id=_first_open_channel(snapshot),
+            channel_id=first_open_channel(snapshot),
             inviter_id=None,
             created_at_ms=0,
         )
@@ -246,7 +246,7 @@ async def _find(world: World, code: str) -> tuple[Invite, Snapshot, VanityAddres
     return invite, snapshot, None
 
 
-def _first_open_channel(snapshot: Snapshot) -> int:
+def first_open_channel(snapshot: Snapshot) -> int:
     """Return the ID of the first channel that a member without roles sees, or 0."""
     guild = snapshot.the_guild
     nobody = Member(guild_id=guild.id, user_id=0, joined_at_ms=0)

@@ -17,7 +17,14 @@ from hearth.core.images import sniff
 from hearth.core.imports import people
 from hearth.core.imports.foreign import ForeignBan, ForeignChannel, ForeignMember, ForeignUser
 from hearth.core.models.assets import Asset
-from hearth.core.models.authors import ERASED, PRESENT, FormerAccess, ImportedAuthor, Origin
+from hearth.core.models.authors import (
+    DISCORD,
+    ERASED,
+    PRESENT,
+    FormerAccess,
+    ImportedAuthor,
+    Origin,
+)
 from hearth.core.models.bans import Ban
 from hearth.core.models.channels import ChannelType
 from hearth.core.models.messages import Message
@@ -91,7 +98,7 @@ class Authors:
             origin = before or Origin(
                 guild_id=guild_id, service=service, foreign_id=foreign_guild_id
             )
-            if bot_token:
+            if bot_token and origin.service == DISCORD:
                 origin = with_bot(world, origin, bot_token)
             if origin != before:
                 await world.write([origin])

@@ -574,6 +574,5 @@ async def _mentions(
     if not mentions.users:
         return mentions
     await here.world.load_users(mentions.users)
-    users = map(here.world.known_user, mentions.users)
-    known = tuple(u.id for u in users if u is not None and u.imported_in in (None, here.home.key))
+    known = tuple(i for i in mentions.users if here.world.known_in(here.home.key, i) is not None)
     return Mentions(mentions.everyone, known, mentions.roles)

@@ -148,7 +148,7 @@ async def _notes(here: InGuild, user_id: int) -> list[ModeratorNote]:
 async def known_user(here: InGuild, user_id: int) -> User:
     """Return a user, member or not, or raise 10013."""
     await here.world.load_users([user_id])
-    user = here.world.known_user(user_id)
+    user = here.world.known_in(here.home.key, user_id)
     if user is None:
         raise Refused(UNKNOWN_USER)
     return user

@@ -115,6 +115,7 @@ async def delete_user(here: AsOperator, body: UserDelete) -> None:
     if not body.purge or user.username != _nameless(user.id):
         await call(world, OPERATIONS["erase_user"], SYSTEM, {"user_id": user.id})
     if body.purge:
+        await call(world, OPERATIONS["withdraw_claimed"], SYSTEM, {"user_id": user.id, "purge": 1})
         while kept := await world.directory.kept_messages_by(user.id, 0, PAGE):
             await world.write([], kept)
         for channel_id in await world.log.channels():
@@ -234,6 +235,7 @@ async def _forget(world: World, home: Home, user_id: int) -> None:
     Friends are notified. DMs stay in the list of the other person, so the membership is kept.
     """
     await forget_export(world, user_id)
+    await call(world, OPERATIONS["withdraw_claimed"], SYSTEM, {"user_id": user_id})
     before = world.user(user_id)
     after = User(id=user_id, username=_nameless(user_id), bot=before.bot)
     kept: list[Noun] = [Account(user_id=user_id, disabled=DELETED)]

@@ -26,6 +26,7 @@ from hearth.core.file_names import download_name
 from hearth.core.ids import created_ms
 from hearth.core.models.applications import application_object
 from hearth.core.models.attachments import Attachment
+from hearth.core.models.authors import Claim
 from hearth.core.models.commands import command_object
 from hearth.core.models.devices import device_object
 from hearth.core.models.event_objects import attendance_object
@@ -38,7 +39,7 @@ from hearth.core.models.scheduled import NONCES
 from hearth.core.models.settings import LEGACY
 from hearth.core.models.social import note_object, relationship_object
 from hearth.core.models.threads import thread_member_object
-from hearth.core.models.users import Application, User
+from hearth.core.models.users import Application, User, user_object
 from hearth.core.models.webhooks import webhook_object
 from hearth.core.permissions import P, resolve
 from hearth.core.ports.blobs import NoBlob
@@ -67,6 +68,7 @@ saved.json          the messages that you saved, and their reminders
 scheduled.json      the messages that wait to be sent at a later time
 cases.json          your reports, your bans and your appeals
 join_requests.json  your requests to join communities, with your answers
+claims.json         the imported authors whom you have claimed or asked for
 threads.json        the threads that you have joined
 guilds.json         your communities, and your profile, roles and events there
 dms.json            your DMs and group DMs, and who is in them
@@ -171,9 +173,32 @@ async def _kept(world: World, user_id: int) -> dict[str, Any]:
         "threads": [
             thread_member_object(each) for each in await directory.thread_memberships(user_id)
         ],
+        "claims": await _claims(world, user_id),
         "dms": await _dms(world, user_id),
         "deleted": await _deleted(world, user_id),
     }
+
+
+async def _claims(world: World, user_id: int) -> list[dict[str, Any]]:
+    """Return the imported authors whom a person has claimed or asked for."""
+    directory = world.directory
+    found: list[dict[str, Any]] = []
+    for row in [*await directory.claims_of(user_id), *await directory.claim_requests_of(user_id)]:
+        await world.load_users([row.author_id])
+        found += [
+            {
+                "guild_id": str(row.guild_id),
+                "author": user_object(world.user(row.author_id)),
+                "nick": author.nick,
+                "roles": [str(each) for each in author.roles],
+                "claimed": isinstance(row, Claim),
+                "proof": row.proof,
+                "note": None if isinstance(row, Claim) else row.note,
+                "created_at": timestamp(row.at_ms),
+            }
+            for author in await directory.authors(row.guild_id, [row.author_id])
+        ]
+    return found
 
 
 async def _deleted(world: World, user_id: int) -> list[dict[str, str]]:

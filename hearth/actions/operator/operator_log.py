@@ -14,6 +14,7 @@ from hearth.core.ids import MAX_ID, created_ms
 from hearth.core.letters import one_line
 from hearth.core.models.messages import author_of
 from hearth.core.models.operators import OperatorEntry
+from hearth.core.models.users import user_object
 from hearth.core.names import normal
 from hearth.core.operations import operation
 from hearth.core.wire import Snowflake, timestamp
@@ -129,7 +130,7 @@ async def read_messages(here: AsOperator, body: MessagesAsked) -> MessagesRead:
         [
             MessageRead(
                 str(message.id),
-                author_of(message, world.user(message.author_id)).username,
+                user_object(author_of(message, world.user(message.author_id))).username,
                 timestamp(created_ms(message.id)),
                 message.text,
                 [each.title or each.filename for each in message.attachments],

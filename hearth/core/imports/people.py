@@ -16,22 +16,26 @@ from hearth.core.seal import keyed
 NAME_LENGTH = 32
 """Maximum characters of a name."""
 
+EVERYWHERE = -1
+"""Stands for all foreign communities. None of them has this ID."""
+
 _MENTION = re.compile(r"<@(!?)([0-9]{1,19})>")
 
 _OTHER_IDS = 1 << 56
 """IDs that replace foreign ones lie between this and its double: in 2015 and early 2016."""
 
 
-def mark_of(key: bytes, service: str, community_id: int, foreign_id: int) -> str:
-    """Return the keyed hash of a person in one foreign community; 0 stands for all of them."""
-    text = f"{service}/{community_id}/{foreign_id}"
-    return keyed(key, "imported author", text.encode())[:16].hex()
+def mark_of(key: bytes, community_id: int, foreign_id: int) -> str:
+    """Return the keyed hash of a person in one foreign community, or in `EVERYWHERE`.
+
+    The service is no part of it: an export of Hearth has the IDs that an earlier import brought.
+    """
+    return keyed(key, "imported author", f"{community_id}/{foreign_id}".encode())[:16].hex()
 
 
 def marks_of(key: bytes, origin: Origin, foreign_id: int) -> tuple[str, str]:
-    """Return the marks of a person for this origin's community, and for its whole service."""
-    here = mark_of(key, origin.service, origin.foreign_id, foreign_id)
-    return here, mark_of(key, origin.service, 0, foreign_id)
+    """Return the marks of a person for this origin's community, and for all communities."""
+    return mark_of(key, origin.foreign_id, foreign_id), mark_of(key, EVERYWHERE, foreign_id)
 
 
 def other_id(guild_id: int, mark: str, attempt: int) -> int:
@@ -64,10 +68,11 @@ def nameless_user(id: int, guild_id: int) -> User:
 def imported_user(id: int, guild_id: int, foreign: ForeignUser, nick: str | None) -> User:
     """Return an imported author under the name that their messages had."""
     name = shown_name(foreign.global_name)
+    username = shown_name(foreign.username) or name or "unknown"
     return replace(
         nameless_user(id, guild_id),
-        imported_name=shown_name(foreign.username) or name or "unknown",
-        global_name=nick or name,
+        imported_name=username,
+        global_name=nick or name or username,
         bot=foreign.bot,
     )
 

@@ -104,11 +104,15 @@ class ClaimSecret(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class AuthorSweep(Struct, frozen=True, gc=False, kw_only=True):
-    """A change of an author's claim or state that the messages do not show yet."""
+    """A change of an author's claim or state that the messages do not show yet.
+
+    `user_id` is the account that gets or loses the messages.
+    """
 
     id: int
     author_id: int
     guild_id: int
+    user_id: int | None = None
 
 
 class Objection(Struct, frozen=True, gc=False, kw_only=True):

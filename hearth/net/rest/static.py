@@ -16,7 +16,7 @@ DIST = Path(__file__).resolve().parent.parent.parent / "web" / "dist"
 """The folder of the built client."""
 
 VIEWS = re.compile(
-    r"^/(?:$|(?:channels|claim|console|invite|reset|settings|friends|events|template|login/sso)(?:/|$)|(?:login|register|forgot|voice-check)$"
+    r"^/(?:$|(?:channels|claim|console|invite|move|reset|settings|friends|events|template|login/sso)(?:/|$)|(?:login|register|forgot|voice-check)$"
     r"|oauth2/authorize/?$"
     r"|(?:setup|trust|welcome|discover)$)"
 )

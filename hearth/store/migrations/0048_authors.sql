@@ -86,7 +86,8 @@ CREATE TABLE author_sweeps (
     id ID PRIMARY KEY,
     author_id ID NOT NULL
         REFERENCES imported_authors (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
-    guild_id ID NOT NULL
+    guild_id ID NOT NULL,
+    user_id ID
 ) STRICT;
 
 CREATE INDEX author_sweeps_author ON author_sweeps (author_id);

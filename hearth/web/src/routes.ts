@@ -9,6 +9,7 @@ export const Entry = lazy(() => import("./views/Entry.tsx"));
 export const MailPage = lazy(() => import("./views/MailPage.tsx"));
 export const Sso = lazy(() => import("./views/Sso.tsx"));
 export const Invite = lazy(() => import("./views/Invite.tsx"));
+export const Move = lazy(() => import("./views/imports/Move.tsx"));
 export const Authorize = lazy(() => import("./views/Authorize.tsx"));
 export const Shell = lazy(() => import("./views/Shell.tsx"));
 export const VoiceCheck = lazy(() => import("./views/VoiceCheck.tsx"));
@@ -21,7 +22,7 @@ export const Settings = lazy(() => import("./views/Settings.tsx"));
 
 /** Return whether everyone can open a page, logged in or not. */
 export function isOpen(path: string): boolean {
-  return /^\/(voice-check|setup|trust)\/?$/.test(path);
+  return /^\/(voice-check|setup|trust|move\/[\w-]+)\/?$/.test(path);
 }
 
 /**

@@ -1,50 +1,50 @@
 BEGIN TRANSACTION;
 CREATE TABLE _sqlite_migrations (id INTEGER PRIMARY KEY, migration_set TEXT, name TEXT, applied_at TEXT);
-INSERT INTO "_sqlite_migrations" VALUES(1,'hearth','0001_metadata','2026-12-26 08:19:24.043240+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(2,'hearth','0002_operator_log','2026-12-26 08:19:24.043413+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(3,'hearth','0003_private_channels','2026-12-26 08:19:24.044079+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(4,'hearth','0004_bans_invites_emojis','2026-12-26 08:19:24.054960+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(5,'hearth','0006_accounts','2026-12-26 08:19:24.056986+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(6,'hearth','0008_social','2026-12-26 08:19:24.067016+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(7,'hearth','0010_mentions','2026-12-26 08:19:24.067146+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(8,'hearth','0011_people','2026-12-26 08:19:24.067462+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(9,'hearth','0012_assets','2026-12-26 08:19:24.082895+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(10,'hearth','0013_attachments','2026-12-26 08:19:24.083712+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(11,'hearth','0015_media','2026-12-26 08:19:24.091059+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(12,'hearth','0016_group_icons','2026-12-26 08:19:24.091623+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(13,'hearth','0017_application_keys','2026-12-26 08:19:24.092758+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(14,'hearth','0018_pin_and_slowmode','2026-12-26 08:19:24.104993+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(15,'hearth','0019_file_titles','2026-12-26 08:19:24.105895+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(16,'hearth','0020_notifications','2026-12-26 08:19:24.106066+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(17,'hearth','0021_devices','2026-12-26 08:19:24.106683+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(18,'hearth','0022_mail','2026-12-26 08:19:24.107330+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(19,'hearth','0024_saved_messages','2026-12-26 08:19:24.107581+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(20,'hearth','0025_scheduled_messages','2026-12-26 08:19:24.107942+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(21,'hearth','0026_pushes','2026-12-26 08:19:24.108865+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(22,'hearth','0027_scheduled_files','2026-12-26 08:19:24.119855+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(23,'hearth','0028_refusals','2026-12-26 08:19:24.120614+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(24,'hearth','0029_alerts','2026-12-26 08:19:24.120802+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(25,'hearth','0030_sign_in','2026-12-26 08:19:24.134278+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(26,'hearth','0031_applications','2026-12-26 08:19:24.165790+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(27,'hearth','0032_webhooks','2026-12-26 08:19:24.166311+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(28,'hearth','0033_commands','2026-12-26 08:19:24.167002+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(29,'hearth','0034_oauth','2026-12-26 08:19:24.178340+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(30,'hearth','0035_interactions','2026-12-26 08:19:24.180345+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(31,'hearth','0036_welcome','2026-12-26 08:19:24.226843+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(32,'hearth','0037_desk','2026-12-26 08:19:24.236230+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(33,'hearth','0038_forums','2026-12-26 08:19:24.263602+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(34,'hearth','0039_automod','2026-12-26 08:19:24.270840+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(35,'hearth','0040_threads','2026-12-26 08:19:24.314564+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(36,'hearth','0041_polls_and_sounds','2026-12-26 08:19:24.322887+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(37,'hearth','0042_events','2026-12-26 08:19:24.340457+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(38,'hearth','0043_undo','2026-12-26 08:19:24.351176+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(39,'hearth','0044_unarchived','2026-12-26 08:19:24.351390+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(40,'hearth','0045_ban_reasons','2026-12-26 08:19:24.352665+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(41,'hearth','0046_imports','2026-12-26 08:19:24.361670+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(42,'hearth','0047_guild_exports','2026-12-26 08:19:24.361971+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(43,'hearth','0048_authors','2026-12-26 08:19:24.378516+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(44,'hearth','0049_console','2026-12-26 08:19:24.391036+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(45,'hearth','0050_maintenance','2026-12-26 08:19:24.391382+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(1,'hearth','0001_metadata','2026-12-26 08:20:00.689015+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(2,'hearth','0002_operator_log','2026-12-26 08:20:00.689189+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(3,'hearth','0003_private_channels','2026-12-26 08:20:00.696959+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(4,'hearth','0004_bans_invites_emojis','2026-12-26 08:20:00.707560+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(5,'hearth','0006_accounts','2026-12-26 08:20:00.715940+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(6,'hearth','0008_social','2026-12-26 08:20:00.721386+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(7,'hearth','0010_mentions','2026-12-26 08:20:00.721557+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(8,'hearth','0011_people','2026-12-26 08:20:00.721864+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(9,'hearth','0012_assets','2026-12-26 08:20:00.728625+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(10,'hearth','0013_attachments','2026-12-26 08:20:00.731682+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(11,'hearth','0015_media','2026-12-26 08:20:00.739169+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(12,'hearth','0016_group_icons','2026-12-26 08:20:00.739752+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(13,'hearth','0017_application_keys','2026-12-26 08:20:00.740751+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(14,'hearth','0018_pin_and_slowmode','2026-12-26 08:20:00.751297+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(15,'hearth','0019_file_titles','2026-12-26 08:20:00.751988+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(16,'hearth','0020_notifications','2026-12-26 08:20:00.752129+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(17,'hearth','0021_devices','2026-12-26 08:20:00.752571+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(18,'hearth','0022_mail','2026-12-26 08:20:00.753190+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(19,'hearth','0024_saved_messages','2026-12-26 08:20:00.757334+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(20,'hearth','0025_scheduled_messages','2026-12-26 08:20:00.757745+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(21,'hearth','0026_pushes','2026-12-26 08:20:00.758709+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(22,'hearth','0027_scheduled_files','2026-12-26 08:20:00.763165+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(23,'hearth','0028_refusals','2026-12-26 08:20:00.763951+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(24,'hearth','0029_alerts','2026-12-26 08:20:00.764099+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(25,'hearth','0030_sign_in','2026-12-26 08:20:00.764753+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(26,'hearth','0031_applications','2026-12-26 08:20:00.788587+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(27,'hearth','0032_webhooks','2026-12-26 08:20:00.789017+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(28,'hearth','0033_commands','2026-12-26 08:20:00.797131+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(29,'hearth','0034_oauth','2026-12-26 08:20:00.810910+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(30,'hearth','0035_interactions','2026-12-26 08:20:00.812753+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(31,'hearth','0036_welcome','2026-12-26 08:20:00.857368+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(32,'hearth','0037_desk','2026-12-26 08:20:00.858616+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(33,'hearth','0038_forums','2026-12-26 08:20:00.889829+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(34,'hearth','0039_automod','2026-12-26 08:20:00.895251+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(35,'hearth','0040_threads','2026-12-26 08:20:00.927731+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(36,'hearth','0041_polls_and_sounds','2026-12-26 08:20:00.939232+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(37,'hearth','0042_events','2026-12-26 08:20:00.958275+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(38,'hearth','0043_undo','2026-12-26 08:20:00.968922+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(39,'hearth','0044_unarchived','2026-12-26 08:20:00.969097+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(40,'hearth','0045_ban_reasons','2026-12-26 08:20:00.973234+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(41,'hearth','0046_imports','2026-12-26 08:20:00.974137+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(42,'hearth','0047_guild_exports','2026-12-26 08:20:00.974295+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(43,'hearth','0048_authors','2026-12-26 08:20:00.988773+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(44,'hearth','0049_console','2026-12-26 08:20:01.003876+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(45,'hearth','0050_maintenance','2026-12-26 08:20:01.004225+00:00');
 CREATE TABLE access_tokens (
     hash BLOB PRIMARY KEY NOT NULL,
     user_id INTEGER NOT NULL,
@@ -174,9 +174,10 @@ CREATE TABLE author_sweeps (
     id INTEGER PRIMARY KEY,
     author_id INTEGER NOT NULL
         REFERENCES imported_authors (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
-    guild_id INTEGER NOT NULL
+    guild_id INTEGER NOT NULL,
+    user_id INTEGER
 ) STRICT;
-INSERT INTO "author_sweeps" VALUES(91,90,1000);
+INSERT INTO "author_sweeps" VALUES(91,90,1000,100);
 CREATE TABLE authorization_codes (
     hash BLOB PRIMARY KEY NOT NULL,
     user_id INTEGER NOT NULL,

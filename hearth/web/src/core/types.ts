@@ -11,6 +11,8 @@ export interface User {
   global_name: string | null;
   avatar: string | null;
   bot?: boolean;
+  /** An author from an imported community, who has no account here. */
+  imported?: boolean;
   /** "0000" marks a webhook as the author of a message. */
   discriminator?: string;
 }

@@ -4,6 +4,7 @@ import { texts } from "./index.ts";
 export const guildMenu = texts("guildMenu", {
   events: "Events",
   createEvent: "Create event",
+  claim: "Your old messages",
   viewAs: "View as…",
   welcome: "Welcome",
   roles: "Choose roles",

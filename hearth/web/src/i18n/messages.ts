@@ -33,6 +33,7 @@ export const messages = texts("messages", {
   undo: "Undo",
   more: "More",
   bot: "Bot",
+  imported: "Imported",
   app: "APP",
   webhook: "About this webhook",
   edited: "edited",

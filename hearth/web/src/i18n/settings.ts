@@ -23,6 +23,7 @@ export const settings = texts("settings", {
   moderation: "Moderation",
   communityGroups: { general: "General", newcomers: "Newcomers", expressions: "Emoji and sounds", apps: "Apps", sharing: "Sharing" },
   communityTabs: {
+    imported: "Imported people",
     transfer: "Transfer ownership",
     export: "Export",
     rules: "Rules",

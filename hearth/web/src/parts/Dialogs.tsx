@@ -20,6 +20,7 @@ const Act = lazy(() => import("./desk/Act.tsx"));
 const Person = lazy(() => import("./desk/Person.tsx"));
 const Access = lazy(() => import("./desk/Access.tsx"));
 const ViewAs = lazy(() => import("./desk/ViewAs.tsx"));
+const OldMessages = lazy(() => import("./claims/OldMessages.tsx"));
 const StageTopic = lazy(() => import("./dialogs/StageTopic.tsx"));
 const NewThread = lazy(() => import("./dialogs/NewThread.tsx"));
 const EditThread = lazy(() => import("./dialogs/EditThread.tsx"));
@@ -79,6 +80,7 @@ export function Dialogs(): JSX.Element {
         <Match when={of("person")} keyed>{(asked) => <Person {...asked} onClose={closeDialog} />}</Match>
         <Match when={of("access")} keyed>{(asked) => <Access {...asked} onClose={closeDialog} />}</Match>
         <Match when={of("viewAs")} keyed>{(asked) => <ViewAs {...asked} onClose={closeDialog} />}</Match>
+        <Match when={of("claim")} keyed>{(asked) => <OldMessages {...asked} onClose={closeDialog} />}</Match>
         <Match when={of("stage")}>{(asked) => <StageTopic channelId={asked().channelId} onClose={closeDialog} />}</Match>
         <Match when={channels[of("thread")?.channelId ?? ""]}>{(channel) => <NewThread channel={channel()} message={of("thread")?.message} onClose={closeDialog} />}</Match>
         <Match when={channels[of("editThread")?.channelId ?? ""]}>{(thread) => <EditThread thread={thread()} onClose={closeDialog} />}</Match>

@@ -33,9 +33,9 @@ export function AuthorFace(props: { author: User; guildId?: string; size?: numbe
   );
 }
 
-/** Tells a webhook from a member with the same name. */
+/** Tells a webhook or an imported author from a member with the same name. */
 export function AppMark(props: { author: User }): JSX.Element {
-  return <>{isWebhook(props.author) && <span class={styles.bot}>{words.app}</span>}</>;
+  return <>{(isWebhook(props.author) || props.author.imported) && <span class={styles.bot}>{props.author.imported ? words.imported : words.app}</span>}</>;
 }
 
 export function PrivateFace(props: { channel: Channel; size: number }): JSX.Element {

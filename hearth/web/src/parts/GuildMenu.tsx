@@ -33,6 +33,7 @@ export default function GuildMenu(props: { guild: Guild; at: Spot; onClose: () =
     const has = (feature: RegExp) => props.guild.features?.some((one) => feature.test(one));
     if (has(/WELCOME|GUIDE/)) list.push({ text: guildMenu.welcome, icon: "compass", run: () => openDialog({ kind: "welcome", guildId: id(), step: "guide" }) });
     if (has(/ONBOARDING/)) list.push({ text: guildMenu.roles, icon: "shield", run: () => openDialog({ kind: "welcome", guildId: id(), step: "roles" }) });
+    if (has(/^IMPORTED$/)) list.push({ text: guildMenu.claim, icon: "archive", run: () => openDialog({ kind: "claim", guildId: id() }) });
     if (mayIn(id(), "CHANGE_NICKNAME")) list.push({ text: guildMenu.nickname, icon: "pencil", run: () => openDialog({ kind: "moderate", guildId: id(), userId: myId(), what: "rename" }) });
     if (mayIn(id(), "MANAGE_CHANNELS")) list.push({ text: shell.channels.add, icon: "plus", apart: true, run: () => openDialog({ kind: "channel", guildId: id() }) });
     if (mayIn(id(), "CREATE_EVENTS") || mayIn(id(), "MANAGE_EVENTS")) {

@@ -158,6 +158,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
           <bdi>{name()}</bdi>
         </button>{" "}
         {botMark}
+        {author().imported && <span class={styles.bot}>{words.imported}</span>}
         <time class={styles.time} datetime={message().timestamp} title={over() ? full(at) : undefined}>
           {stamp(at, Date.now())}
         </time>

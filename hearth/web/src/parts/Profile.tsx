@@ -33,14 +33,17 @@ import { hideProfile, type Shown } from "./profile.ts";
 import { ProfileNote } from "./ProfileNote.tsx";
 
 const BotCard = lazy(() => import("./bots/BotCard.tsx"));
+const ImportedCard = lazy(() => import("./claims/ImportedCard.tsx"));
 const VoiceCard = lazy(() => import("./VoiceCard.tsx"));
 
 export default function Profile(props: { shown: Shown }): JSX.Element {
   const { id, guildId, beside } = props.shown;
   const [menu, setMenu] = createSignal<Spot | null>(null);
+  /** An imported author has a name and a picture, and nothing else. */
+  const imported = users[id]?.imported;
   const [profile] = createResource(async () => {
     try {
-      return await profileOf(id);
+      return imported ? null : await profileOf(id);
     } catch {
       return null;
     }
@@ -88,6 +91,7 @@ export default function Profile(props: { shown: Shown }): JSX.Element {
   };
   const items = (): MenuItem[] => {
     const list: MenuItem[] = [];
+    if (imported) return list;
     // The profile would cover the answer.
     list.push(...(commandHooks()?.menu(2, id, hideProfile) ?? []));
     const type = relation();
@@ -156,7 +160,7 @@ export default function Profile(props: { shown: Shown }): JSX.Element {
       }}
     >
       <div class={styles.head}>
-        <Face id={id} guildId={guildId} size={72} status />
+        <Face id={id} guildId={guildId} size={72} status={!imported} />
         <div class={styles.buttons}>
           <Show when={items().length}>
             <IconButton icon="dots" label={text.more} aria-haspopup="menu" aria-expanded={menu() !== null} onClick={(event) => setMenu(below(event.currentTarget, true))} />
@@ -177,7 +181,12 @@ export default function Profile(props: { shown: Shown }): JSX.Element {
         </div>
         <Show when={timedOut()}>{(until) => <p class={styles.warn}>{text.timedOut({ date: until().toLocaleString(locale, { dateStyle: "medium", timeStyle: "short" }) })}</p>}</Show>
         <Show when={profile()?.user_profile?.bio || profile()?.user.bio}>{(bio) => <Markdown text={bio()} guildId={guildId} />}</Show>
-        <Show when={guildId && (rolesHeld().length || givable().length)}>
+        <Show when={imported}>
+          <Suspense>
+            <ImportedCard id={id} guildId={guildId} />
+          </Suspense>
+        </Show>
+        <Show when={guildId && !imported && (rolesHeld().length || givable().length)}>
           <section>
             <h3>{text.roles}</h3>
             <ul class={styles.roles}>
@@ -204,7 +213,7 @@ export default function Profile(props: { shown: Shown }): JSX.Element {
             <VoiceCard id={id} guildId={guildId} />
           </Suspense>
         </Show>
-        <section>
+        <section hidden={imported}>
           <h3>{text.since}</h3>
           <p>
             {text.onServer({ date: longDate(createdMs(id)), place: <span class="soft">{text.thisServer}</span> })}
@@ -217,7 +226,7 @@ export default function Profile(props: { shown: Shown }): JSX.Element {
             )}
           </Show>
         </section>
-        <Show when={guildId}>
+        <Show when={guildId && !imported}>
           <div class={styles.desk}>
             {/* The client knows only some members of a large community. */}
             <Show when={member() || guilds[guildId as Id]?.large}>
@@ -232,10 +241,10 @@ export default function Profile(props: { shown: Shown }): JSX.Element {
             </Show>
           </div>
         </Show>
-        <Show when={!own}>
+        <Show when={!own && !imported}>
           <ProfileNote id={id} />
         </Show>
-        <Show when={!own && !user()?.bot && relation() !== RelationshipType.BLOCKED}>
+        <Show when={!own && !imported && !user()?.bot && relation() !== RelationshipType.BLOCKED}>
           <Button kind="primary" wide icon="mail" onClick={() => void message()}>
             {text.message}
           </Button>

@@ -21,7 +21,7 @@ export const ACTIONS: [value: string, text: string][] = ORDER.map((type) => [Str
 const NOTHING = new Set<string>([text.no, text.noColour, text.off, text.unlimited]);
 /** Whole settings for newcomers, and changes that the sentence says already. */
 const WHOLE = /^(member_verification|welcome_(screen|message)|prompts|default_channel_ids|new_member_actions|resource_channels|target_user_ids|in_raid_queue|application_status)$/;
-const SILENT = new Set(["type", "uses", "inviter_id", "flags", "code", "id", "format_type", "entity_type", "privacy_level", "token_replaced", "application_id", "flagged", "note_id", "restored", "event_type", "trigger_type", "report", "appeal", "export"]);
+const SILENT = new Set(["type", "uses", "inviter_id", "flags", "code", "id", "format_type", "entity_type", "privacy_level", "token_replaced", "application_id", "flagged", "note_id", "restored", "event_type", "trigger_type", "report", "appeal", "imported_author", "banned_author", "proof", "personal_link", "imported_messages", "export"]);
 
 function value(entry: AuditEntry, key: string, pick: "old_value" | "new_value"): unknown {
   return entry.changes?.find((one) => one.key === key)?.[pick];
@@ -98,6 +98,10 @@ export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(entry
       return deeds.unbanned({ by, name });
     case 24:
       for (const key of ["report", "appeal"] as const) if (value(entry, key, "new_value")) return text.automod[key]({ by, name });
+      if (entry.changes?.[0]?.key === "imported_author") return (value(entry, "imported_author", "new_value") ? deeds.claimed : deeds.released)({ by, name });
+      if (entry.changes?.[0]?.key === "banned_author") return deeds.bannedAuthor({ by, name });
+      if (entry.changes?.[0]?.key === "personal_link") return deeds.personalLink({ by, name });
+      if (entry.changes?.[0]?.key === "imported_messages") return deeds.erased({ by });
       if (entry.changes?.[0]?.key === "flagged") return (value(entry, "flagged", "new_value") ? deeds.flagged : deeds.unflagged)({ by, name });
       if (entry.changes?.[0]?.key === "note_id") return (value(entry, "note_id", "new_value") ? deeds.noted : deeds.noteDeleted)({ by, name });
       if (value(entry, "in_raid_queue", "old_value")) return deeds.admitted({ by, name });

@@ -14,6 +14,7 @@ export type Asked =
   | { kind: "moderate"; guildId: Id; userId: Id; what: "kick" | "ban" | "timeout" | "rename" }
   | { kind: "person"; guildId: Id; userId: Id }
   | { kind: "access"; guildId: Id; userId: Id }
+  | { kind: "claim"; guildId: Id; authorId?: Id }
   | { kind: "viewAs"; guildId: Id }
   | { kind: "stage"; channelId: Id }
   | { kind: "thread"; channelId: Id; message?: Message }

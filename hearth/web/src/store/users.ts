@@ -14,8 +14,8 @@ export function learn(user: User | undefined | null): void {
   if (!user) return;
   const was = users[user.id];
   if (was && was.global_name === user.global_name && was.username === user.username && was.avatar === user.avatar) return;
-  const { id, username, global_name, avatar, bot } = user;
-  setUsers(id, { id, username, global_name: global_name ?? null, avatar: avatar ?? null, bot });
+  const { id, username, global_name, avatar, bot, imported } = user;
+  setUsers(id, { id, username, global_name: global_name ?? null, avatar: avatar ?? null, bot, imported });
 }
 
 export function statusOf(id: Id): Status {

@@ -7,6 +7,7 @@ import { passkeysWork } from "../core/passkeys.ts";
 import { Refusal } from "../core/refusal.ts";
 import { entry as text } from "../i18n/entry.ts";
 import { awaited } from "../store/awaited.ts";
+import { movingBy } from "../store/moving.ts";
 import { session } from "../store/session.ts";
 import { Button } from "../ui/Button.tsx";
 import { TextField } from "../ui/Field.tsx";
@@ -24,7 +25,7 @@ type Step = "log" | "create" | "claim" | "reset" | "second" | "closed";
 export default function Entry(props: { kind: Kind; code: string }): JSX.Element {
   const [ticket, setTicket] = createSignal<Ticket | null>(null);
   const [known, setKnown] = createSignal(props.kind === "login");
-  const [username, setUsername] = createSignal("");
+  const [username, setUsername] = createSignal(movingBy(props.code)?.username ?? "");
   const [password, setPassword] = createSignal("");
   const [code, setCode] = createSignal("");
   const [errors, setErrors] = createSignal<Record<string, string>>({});

@@ -35,6 +35,7 @@ const Vanity = lazy(() => import("./welcome/Vanity.tsx"));
 const Sounds = lazy(() => import("./Sounds.tsx"));
 const WebhookList = lazy(() => import("../parts/webhooks/WebhookList.tsx"));
 const OUTSIDE = new Map<string, Component<{ guildId: Id }>>([
+  ["imported", lazy(() => import("./imports/Authors.tsx"))],
   ["discovery", lazy(() => import("./outside/Listing.tsx"))],
   ["template", lazy(() => import("./outside/OwnTemplate.tsx"))],
   ["export", lazy(() => import("./imports/GuildExport.tsx"))],

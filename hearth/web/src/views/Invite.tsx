@@ -8,6 +8,7 @@ import { common } from "../i18n/common.ts";
 import { entry } from "../i18n/entry.ts";
 import { enter } from "../parts/joined.ts";
 import { guilds } from "../store/guilds.ts";
+import { movingBy, setMoving } from "../store/moving.ts";
 import { userName } from "../store/users.ts";
 import { Avatar } from "../ui/Avatar.tsx";
 import { Button } from "../ui/Button.tsx";
@@ -49,7 +50,11 @@ export async function arrive(invite?: string): Promise<void> {
   if (invite) {
     try {
       const joined = await acceptInvite(invite);
-      return enter(joined, { replace: true });
+      const moving = movingBy(invite);
+      if (!moving || joined.applying) return enter(joined, { replace: true });
+      // People from an imported community go on to claim their messages.
+      setMoving(null);
+      return navigate(`/move/${invite}${moving.link && `#as=${moving.link}`}`, { replace: true });
     } catch (failure) {
       say(reasonOf(failure), true);
     }

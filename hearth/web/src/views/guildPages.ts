@@ -22,9 +22,10 @@ export function guildPages(guildId: Id): [heading: string, pages: PageLink[]][] 
   const page = (tab: keyof typeof names, icon: IconName, needs?: Permission): PageLink[] => (!needs || mayIn(guildId, needs) ? [{ tab, name: names[tab], icon }] : []);
   const managed = (tab: keyof typeof names, icon: IconName) => page(tab, icon, "MANAGE_GUILD");
   const owned = (tab: keyof typeof names, icon: IconName) => (guilds[guildId]?.owner_id === myId() ? page(tab, icon) : []);
+  const imported = guilds[guildId]?.features?.includes("IMPORTED") ? page("imported", "archive", "ADMINISTRATOR") : [];
   const groups: [string, PageLink[][]][] = [
     [headings.general, [page("overview", "home"), page("roles", "shield"), owned("export", "download"), owned("transfer", "crown")]],
-    [headings.newcomers, [managed("invites", "mail"), managed("rules", "check"), managed("onboarding", "hand"), managed("welcome", "compass")]],
+    [headings.newcomers, [imported, managed("invites", "mail"), managed("rules", "check"), managed("onboarding", "hand"), managed("welcome", "compass")]],
     [settings.moderation, [deskPages(guildId)]],
     [headings.expressions, [page("emoji", "smile"), page("stickers", "sticker"), page("soundboard", "note")]],
     [headings.apps, [managed("bots", "bot"), page("webhooks", "link", "MANAGE_WEBHOOKS")]],

@@ -1,0 +1,96 @@
+"""The operator's operations on imported authors: those of administrators, and objections."""
+
+from typing import Annotated, Literal
+
+from msgspec import Meta, Struct
+
+from hearth.actions.imports.erasure import object_everywhere
+from hearth.actions.imports.proofs import author_named
+from hearth.actions.operator.admin import find_guild_id, find_user
+from hearth.actions.operator.operator_log import write_down
+from hearth.core.errors import Refused
+from hearth.core.ids import MAX_ID
+from hearth.core.import_errors import UNKNOWN_AUTHOR
+from hearth.core.imports.people import EVERYWHERE, mark_of
+from hearth.core.models.authors import ERASED, Objection
+from hearth.core.models.claims import AuthorsObject, AuthorsQuery, AuthorStep, AuthorStepped, Name
+from hearth.core.operations import OPERATIONS, OPERATOR, operation
+from hearth.core.wire import Snowflake
+from hearth.world.gate import call
+from hearth.world.scopes import AsOperator
+from hearth.world.world import World
+
+
+class AuthorsAsked(Struct, kw_only=True):
+    """A guild by name or ID, and the page of its authors."""
+
+    guild: str
+    query: Name = ""
+    after: Snowflake = 0
+    limit: Annotated[int, Meta(ge=1, le=200)] = 50
+
+
+class AuthorNamed(Struct, kw_only=True):
+    """A step for an author, who is named by ID or old username. `user` is a person here."""
+
+    guild: str
+    author: Name
+    step: Literal["assign", "decline", "release", "restore", "link", "erase"]
+    user: str | None = None
+
+
+class ObjectionAsked(Struct, kw_only=True):
+    """The ID of a person at the old service. `lift` takes the objection back."""
+
+    id: Snowflake
+    lift: bool = False
+
+
+class Objected(Struct):
+    """The number of guilds from which the person's messages are being deleted."""
+
+    guilds: int
+
+
+@operation()
+async def list_authors_as_operator(here: AsOperator, body: AuthorsAsked) -> AuthorsObject:
+    """List the imported authors of a guild, and the open requests."""
+    at = {"guild_id": await find_guild_id(here.world, body.guild)}
+    query = AuthorsQuery(query=body.query, after=body.after, limit=body.limit)
+    listing = OPERATIONS["list_imported_authors"]
+    return (await call(here.world, listing, OPERATOR, at, None, query)).value
+
+
+@operation()
+async def steer_author_as_operator(here: AsOperator, body: AuthorNamed) -> AuthorStepped:
+    """Do for an imported author what an administrator can do."""
+    world = here.world
+    guild_id = await find_guild_id(world, body.guild)
+    at = {"guild_id": guild_id, "author_id": await _author_id(world, guild_id, body.author)}
+    user_id = None if body.user is None else (await find_user(world, body.user)).id
+    await write_down(here, f"{body.step}_author", at["author_id"])
+    step = AuthorStep(step=body.step, user_id=user_id)
+    return (await call(world, OPERATIONS["steer_imported_author"], OPERATOR, at, step)).value
+
+
+async def _author_id(world: World, guild_id: int, text: str) -> int:
+    is_id = text.isascii() and text.isdecimal() and int(text) <= MAX_ID
+    if is_id and await world.directory.authors(guild_id, [int(text)]):
+        return int(text)
+    author = await author_named(world, guild_id, text)
+    if author is None:
+        raise Refused(UNKNOWN_AUTHOR)
+    return author.id
+
+
+@operation()
+async def record_objection(here: AsOperator, body: ObjectionAsked) -> Objected:
+    """Keep a person out of every import, and delete what earlier imports have brought of them."""
+    world = here.world
+    # The log gets no target: the objection exists so that the ID need not be kept.
+    await write_down(here, "lift_objection" if body.lift else "record_objection")
+    if not body.lift:
+        return Objected(await object_everywhere(world, body.id))
+    mark = mark_of(world.settings.key, EVERYWHERE, body.id)
+    await world.write([], [Objection(mark=mark, state=ERASED)])
+    return Objected(0)

@@ -1,0 +1,67 @@
+"""People who asked for deletion: their removal from imported guilds, and from later imports."""
+
+from hearth.actions.imports.claims import claim_on, open_ends, sweep_of
+from hearth.core.commits import Noun
+from hearth.core.imports.people import EVERYWHERE, mark_of, nameless_user
+from hearth.core.models.authors import ERASED, NAMELESS, ImportedAuthor, Objection
+from hearth.core.operations import operation
+from hearth.world.scopes import OfUser
+from hearth.world.world import World
+
+
+async def withdraw(world: World, author: ImportedAuthor, state: int) -> None:
+    """Delete an author's name, picture and foreign ID; with ERASED also their messages.
+
+    The objection holds for imports of this foreign community only, because anybody can write any
+    ID into an export. The caller holds `world.claiming.rows`.
+    """
+    if state <= author.state:
+        return
+    directory = world.directory
+    blank = ImportedAuthor(id=author.id, guild_id=author.guild_id, mark=author.mark, state=state)
+    save: list[Noun] = [
+        blank,
+        nameless_user(author.id, author.guild_id),
+        Objection(mark=author.mark, state=state),
+    ]
+    if state == ERASED:
+        claim = await claim_on(world, author)
+        save.append(sweep_of(world, author, claim and claim.user_id))
+    picture = await directory.asset(f"avatars/{author.id}")
+    delete: list[Noun] = [
+        *([picture] if picture else []),
+        *await open_ends(world, author),
+        *await directory.former_access(author.id),
+        *await directory.bans_among(author.guild_id, [author.id]),
+    ]
+    await world.save(save, delete=delete)
+    world.claiming.waiting.set()
+
+
+async def object_everywhere(world: World, foreign_id: int) -> int:
+    """Keep a person out of all imports, and erase them. Return the number of their guilds."""
+    key, count = world.settings.key, 0
+    async with world.claiming.rows:
+        await world.write([Objection(mark=mark_of(key, EVERYWHERE, foreign_id), state=ERASED)])
+        for origin in await world.directory.origins():
+            mark = mark_of(key, origin.foreign_id, foreign_id)
+            for author in await world.directory.authors_marked(origin.guild_id, [mark]):
+                count += author.state != ERASED
+                await withdraw(world, author, ERASED)
+    return count
+
+
+@operation()
+async def withdraw_claimed(here: OfUser) -> None:
+    """Treat the authors of a deleted account like the account: nameless, or with `purge` erased.
+
+    An older export of this server has the account's own ID, so that ID gets an objection too.
+    """
+    world, user_id = here.world, int(here.params["user_id"])
+    state = ERASED if here.params.get("purge") else NAMELESS
+    async with world.claiming.rows:
+        mark = mark_of(world.settings.key, EVERYWHERE, user_id)
+        await world.write([Objection(mark=mark, state=state)])
+        for claim in await world.directory.claims_of(user_id):
+            for author in await world.directory.authors(claim.guild_id, [claim.author_id]):
+                await withdraw(world, author, state)

@@ -1,0 +1,118 @@
+"""`hearth admin author`: the authors of imported guilds, and people who object to an import."""
+
+from collections.abc import Iterator
+from typing import Any
+
+import click
+
+from hearth.commands.operator import Operator, be_sure, by_operator, irrevocable
+
+
+@click.group()
+def author() -> None:
+    """Authors of imported guilds. AUTHOR is an ID or an old username."""
+
+
+@author.command("list")
+@click.argument("guild")
+@click.option("--search", default="", help="Only authors with this text in an old name.")
+@click.option("--after", type=int, default=0, help="Only IDs above this one.")
+@click.option("--limit", type=int, default=50, help="Maximum number, up to 200.")
+@by_operator
+def list_authors(operator: Operator, guild: str, search: str, after: int, limit: int) -> None:
+    """List the authors of a guild with their claims, then the open requests."""
+    wish = {"guild": guild, "query": search, "after": after, "limit": limit}
+    value = operator.call("list_authors_as_operator", wish)
+    operator.lines(value, _lines(value))
+
+
+def _lines(value: dict[str, Any]) -> Iterator[str]:
+    for each in value["authors"]:
+        claimer = each["claimed_by"]
+        state = f"claimed by {claimer['username']} ({each['proof']})" if claimer else "unclaimed"
+        yield f"{each['id']} {each['user']['username']}: {state}{', banned' * each['banned']}"
+    for each in value["requests"]:
+        asked = each["author"]
+        name = f"{asked['user']['username']}{' (banned)' * asked['banned']}"
+        yield f"request: {each['user']['username']} asks for {name}"
+
+
+def _step(operator: Operator, step: str, guild: str, name: str, user: str | None = None) -> Any:
+    wish = {"guild": guild, "author": name, "step": step, "user": user}
+    return operator.call("steer_author_as_operator", wish)
+
+
+@author.command("assign")
+@click.argument("guild")
+@click.argument("name", metavar="AUTHOR")
+@click.argument("user")
+@by_operator
+def assign_author(operator: Operator, guild: str, name: str, user: str) -> None:
+    """Give an author's messages to a member. This also approves the member's request."""
+    value = _step(operator, "assign", guild, name, user)
+    operator.show(value, f"The messages of {name} are moving to {user}.")
+
+
+@author.command("decline")
+@click.argument("guild")
+@click.argument("name", metavar="AUTHOR")
+@click.argument("user")
+@by_operator
+def decline_request(operator: Operator, guild: str, name: str, user: str) -> None:
+    """Decline a member's request for an author."""
+    operator.show(_step(operator, "decline", guild, name, user), "The request is declined.")
+
+
+@author.command("release")
+@click.argument("guild")
+@click.argument("name", metavar="AUTHOR")
+@by_operator
+def release_author(operator: Operator, guild: str, name: str) -> None:
+    """Undo a claim. The member keeps their roles."""
+    value = _step(operator, "release", guild, name)
+    operator.show(value, f"The messages are moving back to {name}.")
+
+
+@author.command("restore")
+@click.argument("guild")
+@click.argument("name", metavar="AUTHOR")
+@by_operator
+def restore_rights(operator: Operator, guild: str, name: str) -> None:
+    """Give the member who claimed an author the old roles, overwrites and private threads."""
+    value = _step(operator, "restore", guild, name)
+    lines = [f"{kind}: {each}" for kind in ("given", "skipped") for each in value[kind]]
+    operator.lines(value, lines or ["Nothing was left to give."])
+
+
+@author.command("link")
+@click.argument("guild")
+@click.argument("name", metavar="AUTHOR")
+@by_operator
+def link_author(operator: Operator, guild: str, name: str) -> None:
+    """Print a personal link, with which its holder joins and claims the author."""
+    value = _step(operator, "link", guild, name)
+    operator.show(value, value["url"])
+
+
+@author.command("erase")
+@click.argument("guild")
+@click.argument("name", metavar="AUTHOR")
+@irrevocable
+@by_operator
+def erase_author(operator: Operator, guild: str, name: str, yes: bool) -> None:
+    """Delete an author's name and messages, and keep them out of later imports of this guild."""
+    be_sure(f"Delete all imported messages of {name} for good?", yes)
+    operator.show(_step(operator, "erase", guild, name), "The messages are being deleted.")
+
+
+@author.command("object")
+@click.argument("foreign_id", metavar="ID", type=int)
+@click.option("--lift", is_flag=True, help="Take the objection back. Nothing is restored.")
+@irrevocable
+@by_operator
+def object_to_imports(operator: Operator, foreign_id: int, lift: bool, yes: bool) -> None:
+    """Keep the person with this ID at the old service out of all imports, also earlier ones."""
+    be_sure(f"Delete all imported messages of {foreign_id} for good?", yes or lift)
+    value = operator.call("record_objection", {"id": foreign_id, "lift": lift})
+    done = f"Imports leave this person out. Guilds that had the person: {value['guilds']}."
+    operator.show(value, "The objection is lifted." if lift else done)

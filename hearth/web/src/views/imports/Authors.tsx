@@ -1,0 +1,130 @@
+// The page for administrators of an imported community: requests, the invitation, and all authors.
+import { createEffect, createSignal, For, type JSX, on, Show } from "solid-js";
+import { createStore, reconcile } from "solid-js/store";
+import { type Author, type AuthorPage, type ClaimRequest, listAuthors, steerAuthor } from "../../actions/claims.ts";
+import { reasonOf } from "../../core/refusal.ts";
+import type { Id } from "../../core/types.ts";
+import { claims } from "../../i18n/claims.ts";
+import { common } from "../../i18n/common.ts";
+import styles from "../../parts/claims/claims.module.css";
+import { OldSelf } from "../../parts/claims/OldSelf.tsx";
+import { PersonName } from "../../parts/desk/PersonName.tsx";
+import { Button } from "../../ui/Button.tsx";
+import { SelectField, TextField } from "../../ui/Field.tsx";
+import { calm } from "../../ui/loaded.ts";
+import { hash } from "../../ui/router.ts";
+import { attempt } from "../../ui/toast.tsx";
+import page from "../Settings.module.css";
+import { AuthorRow } from "./AuthorRow.tsx";
+import { Invitation } from "./Invitation.tsx";
+
+const text = claims.authors;
+const PAGE = 50;
+
+/** Return the name behind the "#", with which a profile opens this page. */
+const nameInAddress = () => new URLSearchParams(`name=${hash()}`).get("name") ?? "";
+
+export default function Authors(props: { guildId: Id }): JSX.Element {
+  const [typed, setTyped] = createSignal(nameInAddress());
+  const [filter, setFilter] = createSignal("");
+  const [first, setFirst] = createSignal<AuthorPage>();
+  const [authors, setAuthors] = createStore<Author[]>([]);
+  const [more, setMore] = createSignal(false);
+  const [error, setError] = createSignal("");
+  const query = calm(typed, 250);
+  let round = 0;
+
+  /** Load the list from its start, with at least `count` authors if there are so many. */
+  const load = async (count: number) => {
+    const mine = ++round;
+    const wish = { query: query().trim(), claimed: filter() ? filter() === "claimed" : undefined, limit: Math.min(count, 4 * PAGE) };
+    try {
+      const head = await listAuthors(props.guildId, wish);
+      let [found, last] = [head.authors, head];
+      while (last.authors.length === wish.limit && found.length < count && mine === round) {
+        last = await listAuthors(props.guildId, { ...wish, after: found.at(-1)?.id });
+        found = [...found, ...last.authors];
+      }
+      if (mine !== round) return;
+      setError("");
+      setFirst(head);
+      setAuthors(reconcile(found, { key: "id" }));
+      setMore(last.authors.length === wish.limit);
+    } catch (failure) {
+      if (mine === round) setError(reasonOf(failure));
+    }
+  };
+  const again = () => void load(Math.max(PAGE, authors.length));
+  createEffect(on([query, filter, () => props.guildId], () => void load(PAGE)));
+
+  return (
+    <div class={page.section}>
+      <div>
+        <h1>{text.title}</h1>
+        <p class="soft">{text.intro}</p>
+      </div>
+      <Show when={error()}>
+        <p class="bad" role="alert">
+          {error()}
+        </p>
+      </Show>
+      <Show when={first()} fallback={error() ? <Button onClick={again}>{common.tryAgain}</Button> : <p class="soft">{common.loading}</p>}>
+        {(head) => (
+          <>
+            <Show when={head().requests.length}>
+              <section class={styles.stack}>
+                <h2>{claims.requests.title}</h2>
+                <For each={head().requests}>{(one) => <Request guildId={props.guildId} request={one} onChange={again} />}</For>
+              </section>
+            </Show>
+            <Invitation guildId={props.guildId} service={head().service} state={head().invitation} onChange={again} />
+            <section class={styles.stack}>
+              <div>
+                <h2>{text.list}</h2>
+                <p class="soft">{text.count({ claimed: head().claimed, count: head().total })}</p>
+              </div>
+              <div class={styles.line}>
+                <TextField label={text.search} type="search" maxLength={100} ref={(field) => typed() && queueMicrotask(() => field.focus())} value={typed()} onInput={(event) => setTyped(event.currentTarget.value)} />
+                <SelectField label={text.show} value={filter()} options={[["", text.all], ["claimed", text.onlyClaimed], ["unclaimed", text.onlyUnclaimed]]} onChange={(event) => setFilter(event.currentTarget.value)} />
+              </div>
+              <ul class={styles.authors}>
+                <For each={authors} fallback={<li class="soft">{text.none}</li>}>
+                  {(one) => <AuthorRow guildId={props.guildId} author={one} onChange={again} />}
+                </For>
+              </ul>
+              <Show when={more()}>
+                <Button onClick={() => void load(authors.length + PAGE)}>{text.showMore}</Button>
+              </Show>
+            </section>
+          </>
+        )}
+      </Show>
+    </div>
+  );
+}
+
+function Request(props: { guildId: Id; request: ClaimRequest; onChange: () => void }): JSX.Element {
+  const { author, user, note, proof } = props.request;
+  const words = claims.requests;
+  const answer = (step: "assign" | "decline") => void attempt(() => steerAuthor(props.guildId, author.id, step, user.id)).then(props.onChange);
+  return (
+    <div class={styles.card}>
+      <p>{words.asks({ name: <PersonName guildId={props.guildId} id={user.id} />, username: user.username })}</p>
+      <OldSelf user={author.user}>{proof ? words.proven : words.unproven}</OldSelf>
+      <Show when={note}>
+        <p class={styles.note} dir="auto">
+          {note}
+        </p>
+      </Show>
+      <Show when={author.banned}>
+        <p class={styles.warn}>{words.banned}</p>
+      </Show>
+      <div class={styles.buttons}>
+        <Button onClick={() => answer("assign")}>{words.approve}</Button>
+        <Button kind="quiet" onClick={() => answer("decline")}>
+          {words.decline}
+        </Button>
+      </div>
+    </div>
+  );
+}

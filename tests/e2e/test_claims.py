@@ -1,0 +1,189 @@
+"""People of an imported community: the greeting page, the proofs, and the settings."""
+
+import re
+from collections.abc import Iterator
+from pathlib import Path
+from shutil import copytree
+
+import pytest
+from playwright.async_api import Browser, Page, expect
+
+from tests.discord_sample import sample
+from tests.discord_stand_in import StandIn, stand_in_thread
+from tests.e2e.people import CHROMIUM, Reader
+from tests.e2e.test_screens import AXE, violations
+from tests.harness import PASSWORD, Server, until_yes
+
+pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
+
+
+@pytest.fixture
+def discord() -> Iterator[StandIn]:
+    with stand_in_thread(sample(messages=0)) as running:
+        running.say("general", "Tea at five", "dan")
+        running.say("general", "With cake", "cat")
+        yield running
+
+
+@pytest.fixture
+def server(tmp_path: Path, den: Path, discord: StandIn) -> Iterator[Server]:
+    """A server with two workers, on which people can log in with the stand-in."""
+    settings = discord.settings() | {
+        "HEARTH_SERVER_WORKERS": "2",
+        "HEARTH_IMPORTS_DISCORD_CLIENT_ID": discord.client_id,
+        "HEARTH_IMPORTS_DISCORD_CLIENT_SECRET": discord.client_secret,
+    }
+    running = Server(Path(copytree(den, tmp_path / "data")), **settings).start()
+    yield running
+    assert running.stop() == 0
+    log = running.log.read_text()
+    assert "Traceback" not in log, log
+    assert discord.token not in log
+
+
+async def move(server: Server, discord: StandIn) -> None:
+    """Import the stand-in's community for ann."""
+    at = {"id": server.operate("check_import", {"kind": "discord", "token": discord.token})["id"]}
+
+    async def state_is(state: str) -> bool:
+        return server.operate("show_import", at)["state"] == state
+
+    await until_yes(lambda: state_is("checked"))
+    server.operate("steer_import", {**at, "step": "start", "owner": "ann"})
+    await until_yes(lambda: state_is("done"))
+
+
+async def visitor(browser: Browser, url: str) -> Reader:
+    made = Reader(await (await browser.new_context(service_workers="block")).new_page())
+    await made.page.goto(url)
+    return made
+
+
+async def click(page: Page, name: str, role: str = "button") -> None:
+    await page.get_by_role(role, name=name, exact=True).last.click()  # type: ignore[arg-type]
+
+
+async def look(page: Page, heading: str) -> None:
+    """Wait for a screen, and check it with axe."""
+    await expect(page.get_by_role("heading", name=heading).first).to_be_visible()
+    assert await violations(page, AXE.read_text()) == [], heading
+
+
+async def test_a_personal_link_leads_through_account_and_claim(
+    server: Server, browser: Browser, discord: StandIn
+) -> None:
+    await move(server, discord)
+    wish = {"guild": "Tea Garden", "author": "dan", "step": "link"}
+    dan = await visitor(browser, server.operate("steer_author_as_operator", wish)["url"])
+    page = dan.page
+    await expect(page.get_by_role("heading", name="Welcome back, Dan")).to_be_visible()
+    await click(page, "Continue")
+    await expect(page.get_by_label("Username", exact=True)).to_have_value("dan")
+    await page.get_by_label("Password", exact=True).fill(PASSWORD)
+    await page.keyboard.press("Enter")
+    await click(page, "Claim my messages")
+    await click(page, "Open the community")
+    await page.get_by_role("link", name="general").click()
+    mine = page.locator("article", has_text="Tea at five")
+    await expect(mine.get_by_role("button", name="dan", exact=True)).to_be_visible()
+    await expect(mine).not_to_contain_text("Imported")
+    await expect(page.locator("article", has_text="With cake")).to_contain_text("Imported")
+    assert dan.faults == []
+
+
+@pytest.mark.soak
+async def test_every_proof_and_the_page_of_administrators(
+    server: Server, browser: Browser, discord: StandIn
+) -> None:
+    await move(server, discord)
+    ann = await Reader.open(browser, server, "ann")
+    admin, settings = ann.page, f"{server.url}/settings/guild/{discord.guild_id}/imported"
+    await admin.goto(settings)
+    await look(admin, "Invite everyone")
+    await click(admin, "Create invitation")
+    await click(admin, "Post")
+    await look(admin, "Post in #")
+    await click(admin, "Post")
+    await expect(admin.get_by_text("The bot has posted")).to_be_visible()
+    (url,) = re.findall(r"http\S+", discord.posted[0][1]["content"])
+
+    # A stranger gets a link, which a member could follow too.
+    page = (await visitor(browser, url)).page
+    await page.get_by_label("Your old username").fill("gus")
+    await click(page, "Send my link")
+    await expect(page.get_by_role("status").filter(has_text="If you were")).to_be_visible()
+    await look(page, "Tea Garden has moved here")
+    await until_yes(lambda: has_direct(discord))
+    await page.goto(re.findall(r"<(\S+)>", discord.direct.pop()[1])[0])
+    await look(page, "Welcome back, Gus")
+
+    # bob joins and logs in with the stand-in, then enters a code for a second account.
+    bob = await Reader.open(browser, server, "bob")
+    page = bob.page
+    await page.goto(url)
+    await click(page, "Join")
+    await expect(page.get_by_label("Your old username")).to_be_visible()
+    await look(page, "Claim your old messages")
+    await click(page, "Log in with Discord")
+    await click(page, "bob", "link")
+    await look(page, "Welcome back, Bobby")
+    await click(page, "Open the community")
+    await page.get_by_role("link", name="general").click()
+    cake = page.locator("article", has_text="With cake")
+    await cake.get_by_role("button", name="Cat").click()
+    await expect(page.get_by_role("button", name="This is me")).to_be_visible()
+    await look(page, "Cat")
+    await click(page, "This is me")
+    await click(page, "Send me a code on Discord")
+    await expect(page.get_by_label("8-digit code")).to_be_focused()
+    await look(page, "Your old messages")
+    await page.keyboard.type(re.findall(r"\d{8}", discord.direct.pop()[1])[0])
+    await page.keyboard.press("Enter")
+    await expect(cake).not_to_contain_text("Imported")
+
+    # He asks for the banned ivy, and ann declines.
+    await page.get_by_role("button", name="Tea Garden").click()
+    await click(page, "Your old messages", "menuitem")
+    await click(page, "I had another account too")
+    await page.get_by_label("Your old username").fill("ivy")
+    await click(page, "Ask an administrator")
+    await page.keyboard.type("It was long ago")
+    await page.keyboard.press("Enter")
+    await expect(page.get_by_text("An administrator will look")).to_be_visible()
+    await admin.reload()
+    await expect(admin.get_by_text("This author is banned")).to_be_visible()
+    await look(admin, "Requests")
+    await click(admin, "Decline")
+    await expect(admin.get_by_role("heading", name="Requests")).to_have_count(0)
+
+    await admin.get_by_label("Search by old name").fill("cat")
+    await expect(admin.get_by_role("button", name="Actions for")).to_have_count(1)
+    await click(admin, "Give old roles")
+    await expect(page.get_by_role("link", name="admins")).to_be_visible()
+    await click(admin, "Actions for Cat")
+    await click(admin, "Undo claim", "menuitem")
+    await click(admin, "Undo claim")
+    await expect(cake).to_contain_text("Imported")
+    await click(admin, "Actions for Cat")
+    await click(admin, "Assign to a member", "menuitem")
+    await admin.get_by_label("Member", exact=True).fill("bob")
+    await admin.keyboard.press("Enter")
+    await look(admin, "Assign the messages of Cat?")
+    await click(admin, "Assign")
+    await expect(admin.get_by_text("Assigned to bob")).to_be_visible()
+
+    await page.get_by_role("button", name="Tea Garden").click()
+    await click(page, "Your old messages", "menuitem")
+    await expect(page.get_by_text("Linked to your account")).to_have_count(2)
+    await look(page, "Your old messages")
+    await click(page, "Delete all old messages")
+    await page.get_by_role("textbox").last.fill("cat")
+    await click(page, "Delete messages")
+    await expect(cake).to_have_count(0)
+    await admin.goto(settings.replace("imported", "audit"))
+    await expect(admin.get_by_text("deleted the messages of an imported author")).to_be_visible()
+    assert ann.faults + bob.faults == []
+
+
+async def has_direct(discord: StandIn) -> bool:
+    return bool(discord.direct)
