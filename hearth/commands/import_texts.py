@@ -117,9 +117,14 @@ def _losses(losses: list[dict[str, Any]], heading: str, none: str) -> list[str]:
     """Return each reason once, with its subjects below it."""
     lines = [f"{heading}:" if losses else f"{none}."]
     for text, same in groupby(sorted(losses, key=lambda e: e["text"]), lambda e: e["text"]):
-        subjects = (f"{each['count']} {each['subject']}".rstrip() for each in same)
-        lines.append("\n".join([f"- {text}", *subjects]))
+        lines.append("\n".join([f"- {text}", *filter(None, map(_subject, same))]))
     return lines
+
+
+def _subject(loss: dict[str, Any]) -> str:
+    if loss["count"] == 1:
+        return loss["subject"]
+    return f"{loss['subject']}: {loss['count']}" if loss["subject"] else f"{loss['count']} times"
 
 
 def _time(seconds: int) -> str:

@@ -168,7 +168,8 @@ async def _owner_id(world: World, run: Import, name: str | None) -> int:
     if snapshot is not None and snapshot.guild is not None:
         return snapshot.guild.owner_id
     if name is None:
-        raise invalid_form((("owner",), "BASE_TYPE_REQUIRED", "This field is required"))
+        text = "Name the person who will own the new community."
+        raise invalid_form((("owner",), "BASE_TYPE_REQUIRED", text))
     owner = await find_user(world, name)
     if not await can_own(world, owner.id):
         text = "Only a person with an active account can own a community."
