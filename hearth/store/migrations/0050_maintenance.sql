@@ -2,7 +2,7 @@
 CREATE TABLE stored_settings (
     id INTEGER PRIMARY KEY,
     revision ID NOT NULL,
-    content BLOB NOT NULL
+    content BYTES NOT NULL
 ) STRICT;
 
 -- The figures behind the graphs of the console. Slots are used again, so the table does not grow.
