@@ -1401,6 +1401,21 @@ async def test_operations_of_the_operator(house: House, tmp_path: Path) -> None:
             house.server.operate(name, {}, guild_id=house.guild)
 
 
+async def test_a_proof_of_the_console_works_at_every_worker(house: House) -> None:
+    keeper = house.server.person("keeper", PASSWORD)
+    house.clients.append(keeper)
+    house.server.operate("add_operator", {"user": "keeper"})
+    path, body = "/console/calls/restore_user", {"arguments": {"user": "victim"}}
+    assert (await keeper.post(path, body)).code == 990003
+    proof = (await keeper.post("/console/proof", {"password": PASSWORD})).body["proof"]
+    headers = {"X-Hearth-Proof": proof, "Connection": "close"}
+    for _ in range(4):
+        answer = await keeper.call("POST", path, json=body, headers=headers)
+        assert answer.body == {"value": None}
+    entries = house.server.operate("read_operator_log", {"limit": 4})["entries"]
+    assert {(each["person"], each["summary"]) for each in entries} == {("keeper", "Enable victim")}
+
+
 def test_errors_of_the_socket_name_missing_fields(house: House) -> None:
     with pytest.raises(Refusal, match="guild_id"):
         house.server.operate("join_guild", {"user": "victim"})

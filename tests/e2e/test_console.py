@@ -2,11 +2,14 @@
 
 import os
 import re
+import time
 from collections.abc import Callable
 
 import pytest
 from playwright.async_api import Browser, Locator, Page, expect
 
+from hearth.core.totp import PERIOD_S, code_at
+from tests.actions.accounts import BASE32, SECRET
 from tests.e2e.people import CHROMIUM, Reader, settled
 from tests.e2e.test_screens import AXE, Inspector
 from tests.harness import PASSWORD, Client, Server
@@ -220,6 +223,7 @@ async def test_an_operator_manages_people_and_communities(
     await tour.answer("Create")
     await tour.shows("#general")
     await tour.open("Emoji and stickers")
+    await expect(tour.main.locator("img")).not_to_have_js_property("naturalWidth", 0)
     await tour.press("Delete")
     await tour.answer("Delete")
     await tour.shows("This community has no emoji.")
@@ -239,3 +243,53 @@ async def test_an_operator_manages_people_and_communities(
     await tour.check("closed")
     # The browser logs the refusals that ask for the proof, and the wrong password.
     assert tour.faults + [each for each in ann.faults if "status of 40" not in each] == []
+
+
+@pytest.mark.soak
+async def test_long_lists_appeals_and_a_second_factor(
+    browser: Browser, server: Server, clients: Callable[[str], Client]
+) -> None:
+    for number in range(60):
+        server.operate("create_person", {"username": f"potter{number}"})
+    guild = server.operate("find_guild", {"guild": "Den"})["id"]
+    server.operate("add_ban", {"guild": guild, "user": "bob"})
+    await clients("bob").post(f"/guilds/{guild}/appeals", {"text": "Sorry"})
+    factor = {"secret": BASE32, "code": code_at(SECRET, int(time.time()) // PERIOD_S)}
+    enabled = await clients("ann").post(
+        "/users/@me/mfa/totp/enable", factor | {"password": PASSWORD}
+    )
+    ann = await Reader.open(browser, server, "ann", locale="en-GB")
+    page, tour = ann.page, Tour(ann.page)
+
+    # The menu gets its entry without a reload.
+    await page.get_by_role("region", name="You").get_by_role("button").first.click()
+    await expect(page.get_by_role("menuitem", name="Settings")).to_be_visible()
+    await expect(page.get_by_role("menuitem", name="Server console")).to_have_count(0)
+    server.operate("add_operator", {"user": "ann"})
+    await page.get_by_role("menuitem", name="Server console").click()
+
+    await tour.go("Reports and appeals")
+    await tour.main.get_by_role("radio", name="Appeals").check(force=True)
+    await tour.shows("Sorry")
+    await tour.check("appeals")
+    await tour.press("Deny")
+    await tour.answer("Cancel")
+    await expect(page.get_by_text("Nothing was changed.")).to_be_visible()
+    await tour.press("Deny")
+    await tour.answer("Confirm", {"Code": enabled.body["backup_codes"][0]["code"]})
+    await tour.shows("No appeals are waiting.")
+    await tour.main.get_by_role("radio", name="Decided").check(force=True)
+    await tour.press("Accept and unban")
+    await tour.shows("Accepted")
+
+    await tour.go("People")
+    await expect(tour.main.get_by_role("row")).to_have_count(51)
+    await tour.press("Show more")
+    await expect(tour.main.get_by_role("row")).to_have_count(63)
+    await tour.open("ann")
+    await tour.press("Create a password link")
+    await tour.answer("Create link")
+    await page.goto(f"{server.url}/settings/security")
+    await tour.shows("Created by ann on")
+    await tour.check("security")
+    assert tour.faults == []

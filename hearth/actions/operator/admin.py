@@ -155,13 +155,16 @@ class WhyAsked(Struct):
     permission: str
 
 
+def _is_id(text: str) -> bool:
+    return text.isdecimal() and len(text) < 20 and int(text) <= MAX_ID
+
+
 async def find_user(world: World, text: str) -> User:
     """Return the user with an ID or name, or refuse.
 
     The ID goes first, because anybody can take the digits of another account's ID as their name.
     """
-    is_id = text.isdecimal() and len(text) < 20 and int(text) <= MAX_ID
-    found = await world.directory.users([int(text)]) if is_id else []
+    found = await world.directory.users([int(text)]) if _is_id(text) else []
     user = found[0] if found else await world.directory.user_named(names.normal(text))
     if user is None or user.imported_in is not None:
         raise Refused(UNKNOWN_USER)
@@ -192,7 +195,7 @@ async def tell_of_reset(here: AsOperator, user: User) -> None:
 async def find_guild_id(world: World, text: str) -> int:
     """Return the ID of the guild with a name or ID, or refuse."""
     directory = world.directory
-    if text.isdecimal() and len(text) < 20:
+    if _is_id(text):
         guild_id = int(text)
         if guild_id in await directory.guild_ids():
             return guild_id
@@ -358,14 +361,14 @@ async def explain_permission(here: AsOperator, body: WhyAsked) -> Why:
 
 async def _find_channel(world: World, user: User, text: str) -> tuple[Snapshot, Channel]:
     """Return the channel with an ID, or with a name in one of the user's guilds."""
-    if text.isdecimal() and len(text) < 20:
+    if _is_id(text):
         key = await world.home_of(int(text))
         keys = [] if key is None else [key]
     else:
         keys = await world.directory.guilds_of(user.id)
     wanted = text.removeprefix("#")
     homes = [await world.home(key) for key in keys]
-    ids = [int(text)] if text.isdecimal() and len(text) < 20 else []
+    ids = [int(text)] if _is_id(text) else []
     snapshots = [await world.threads.including(h.snapshot, ids) for h in homes if h.snapshot]
     found = [
         (snapshot, channel)
