@@ -103,7 +103,16 @@ export const imports = texts("imports", {
     question: "Delete {name}?",
     warning: "The file is removed from the server. Imported messages stay.",
   },
-  counts: { messages: "Messages", files: "Files", channels: "Channels", threads: "Threads", members: "People", roles: "Roles", emojis: "Emoji", stickers: "Stickers" },
+  counts: {
+    messages: { one: "Message", other: "Messages" },
+    files: { one: "File", other: "Files" },
+    channels: { one: "Channel", other: "Channels" },
+    threads: { one: "Thread", other: "Threads" },
+    members: { one: "Person", other: "People" },
+    roles: { one: "Role", other: "Roles" },
+    emojis: { one: "Emoji", other: "Emoji" },
+    stickers: { one: "Sticker", other: "Stickers" },
+  },
   check: {
     running: "Checking the source",
     runningIntro: "A large community takes a few minutes. You can leave this page and come back.",

@@ -14,7 +14,7 @@ import { ask, Buttons, Part } from "../console/pieces.tsx";
 import { TokenField } from "./FromBot.tsx";
 import styles from "./Imports.module.css";
 import type { Steer } from "./One.tsx";
-import { Amounts, amountsOf, Bar, Failure, Losses, nameOf, number, percentage, Problem, sentenceOf, sourceOf, sourcePath, subjectOf } from "./pieces.tsx";
+import { Amounts, amountsOf, Bar, counted, Failure, Losses, nameOf, percentage, Problem, sentenceOf, sourceOf, sourcePath } from "./pieces.tsx";
 
 interface Props {
   one: Import;
@@ -106,7 +106,7 @@ function Progress(props: Props): JSX.Element {
 }
 
 function Next(props: { guildId: string }): JSX.Element {
-  const manages = () => guilds[props.guildId] && mayIn(props.guildId, "MANAGE_GUILD");
+  const manages = () => guilds[props.guildId] && mayIn(props.guildId, "ADMINISTRATOR");
   return (
     <Part title={text.next.title} intro={manages() ? text.next.intro : text.next.foreign}>
       <Show when={guilds[props.guildId]}>
@@ -149,7 +149,7 @@ function Undo(props: Props): JSX.Element {
 
 /** Save the report as plain text. */
 function download(one: Import): void {
-  const losses = byReason(one.losses).flatMap((sum) => [`${number(sum.count)}: ${sentenceOf(sum)}`, ...sum.named.map((each) => `    ${subjectOf(each)}`)]);
+  const losses = byReason(one.losses).flatMap((sum) => [counted(sentenceOf(sum), sum.count), ...sum.named.map((each) => `    ${counted(each.subject, each.count)}`)]);
   const lines = [
     text.report.heading({ name: nameOf(one), source: sourceOf(one) }),
     `${full(Date.parse(one.started_at ?? one.created_at))} · ${text.states[one.state]}`,

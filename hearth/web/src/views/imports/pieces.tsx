@@ -11,7 +11,7 @@ import styles from "./Imports.module.css";
 
 export const BACK: [string, string] = ["/console/imports", text.all];
 
-export const number = (count: number): string => new Intl.NumberFormat(language).format(count);
+const number = (count: number): string => new Intl.NumberFormat(language).format(count);
 export const percentage = (percent: number): string => new Intl.NumberFormat(language, { style: "percent" }).format(percent / 100);
 export const nameOf = (one: Import): string => one.name || one.path || text.list.unnamed;
 export const sourceOf = (one: Import): string => one.address || text.kinds[one.kind];
@@ -63,7 +63,7 @@ export function Stages(props: { at: (typeof STAGES)[number] }): JSX.Element {
 /** Return the name and the amount of each kind of thing. Kinds of which there is nothing are left out, except messages. */
 export function amountsOf(counts: Partial<Counts>, exact = true): [name: string, amount: string, note?: string][] {
   return COUNTED.filter((kind) => kind === "messages" || counts[kind]).map((kind) => [
-    text.counts[kind],
+    text.counts[kind]({ count: counts[kind] ?? 0 }),
     (!exact && (kind === "messages" || kind === "files") ? "≈ " : "") + number(counts[kind] ?? 0),
     kind === "files" && counts.file_bytes ? bytes(counts.file_bytes) : undefined,
   ]);
@@ -137,7 +137,7 @@ export function Losses(props: { losses: Reason[] }): JSX.Element {
                         <Icon name="chevron" size={16} />
                       </summary>
                       <ul class={styles.names}>
-                        <Index each={sum().named}>{(one) => <li>{subjectOf(one())}</li>}</Index>
+                        <Index each={sum().named}>{(one) => <li>{counted(one().subject, one().count)}</li>}</Index>
                       </ul>
                     </details>
                   </Show>
@@ -151,4 +151,5 @@ export function Losses(props: { losses: Reason[] }): JSX.Element {
   );
 }
 
-export const subjectOf = (one: Reason): string => (one.count > 1 ? `${one.subject} (${number(one.count)})` : one.subject);
+/** Return words, followed by their count if it is above one. */
+export const counted = (words: string, count: number): string => (count > 1 ? `${words} (${number(count)})` : words);
