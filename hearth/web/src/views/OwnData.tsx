@@ -10,7 +10,6 @@ import { guilds } from "../store/guilds.ts";
 import { me, myId } from "../store/session.ts";
 import { Button } from "../ui/Button.tsx";
 import { TextField } from "../ui/Field.tsx";
-import { save } from "../ui/save.ts";
 import { sending } from "../ui/sending.ts";
 import { saveFile } from "../ui/saveFile.ts";
 import { say } from "../ui/toast.tsx";

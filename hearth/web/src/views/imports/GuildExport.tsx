@@ -10,7 +10,7 @@ import { ProofDialog } from "../../parts/Proof.tsx";
 import { guilds } from "../../store/guilds.ts";
 import { myId } from "../../store/session.ts";
 import { Button } from "../../ui/Button.tsx";
-import { saveFrom } from "../../ui/save.ts";
+import { saveFrom } from "../../ui/saveFile.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { createLoad, Loaded } from "../console/pieces.tsx";
 import styles from "../Settings.module.css";

@@ -36,7 +36,7 @@ export function One(props: { id: Id }): JSX.Element {
   const title = () => (call.value() ? nameOf(call.value() as Import) : text.all);
   return (
     <div ref={top} class={styles.narrow}>
-      <Page title={title()} back={BACK} actions={<span role="status">{call.value() && <StateTag of={call.value() as Import} plain />}</span>} intro={call.value() && [sourceOf(call.value() as Import), call.value()?.path].filter(Boolean).join(" · ")}>
+      <Page title={title()} back={BACK} actions={<span role="status">{call.value() && <StateTag of={call.value() as Import} plain />}</span>} intro={call.value() && [sourceOf(call.value() as Import), call.value()?.name && call.value()?.path].filter(Boolean).join(" · ")}>
         <Loaded call={call}>
           {(one) => (
             <>

@@ -8,7 +8,7 @@ import { mayIn } from "../../store/channels.ts";
 import { guilds } from "../../store/guilds.ts";
 import { Button } from "../../ui/Button.tsx";
 import { navigate } from "../../ui/router.ts";
-import { save } from "../../ui/save.ts";
+import { saveFile } from "../../ui/saveFile.ts";
 import { sending } from "../../ui/sending.ts";
 import { ask, Buttons, Part } from "../console/pieces.tsx";
 import { TokenField } from "./FromBot.tsx";
@@ -158,5 +158,5 @@ function download(one: Import): void {
     "",
     ...(losses.length ? [text.report.intro, ...losses] : [text.report.nothing]),
   ];
-  save(new Blob([`${lines.join("\n")}\n`], { type: "text/plain;charset=utf-8" }), `import-${one.id}.txt`);
+  saveFile(new Blob([`${lines.join("\n")}\n`], { type: "text/plain;charset=utf-8" }), `import-${one.id}.txt`);
 }
