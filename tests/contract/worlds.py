@@ -256,7 +256,16 @@ operator_entry = AuditEntry(id=1011, guild_id=GUILD, user_id=None, action_type=2
 dm = Channel(id=1008, guild_id=None, type=1, name="", pair=f"{ANN}-{BOB}", icon="i2")
 ann_recipient = Recipient(channel_id=1008, user_id=ANN, joined_at_ms=EPOCH_MS, open=True)
 bob_recipient = Recipient(channel_id=1008, user_id=BOB, joined_at_ms=EPOCH_MS)
-look = OperatorEntry(id=1009, at_ms=EPOCH_MS, uid=0, action="read_messages", target_id=CHANNEL)
+look = OperatorEntry(
+    id=1009,
+    at_ms=EPOCH_MS,
+    uid=0,
+    action="read_messages",
+    target_id=CHANNEL,
+    person_id=ANN,
+    summary="Read messages of #text in Den",
+    refused=True,
+)
 read_state = ReadState(user_id=ANN, channel_id=CHANNEL, last_message_id=500)
 mention = Mention(channel_id=CHANNEL, message_id=501, target_id=ANN, author_id=BOB)
 friend = Relationship(user_id=ANN, other_id=BOB, type=1, since_ms=EPOCH_MS, nickname="Bo")

@@ -100,7 +100,6 @@ OFFERED: dict[str, Offer] = {
     "report_health": READS,
     "report_voice": READS,
     "check_storage": READS,
-    "report_push": changes("Send a test notification to {user}"),
     "delete_alert": changes("Clear the alert {key}"),
     "rebuild_search": changes("Rebuild the search index"),
     "send_backup": changes("Make a backup"),
@@ -140,6 +139,7 @@ LEFT_OUT: dict[str, str] = {
     "join_guild": "needs the guild in its path; `add_member` runs it",
     "join_bot": "needs the guild in its path; `add_member` runs it",
     "steer_author_as_operator": "can make a personal link; a community's settings have all steps",
+    "report_push": "belongs to `hearth doctor`; people test their devices in their own settings",
     "create_backup": "writes all data to any directory; the console makes scheduled backups",
 }
 """Why the other operations of the operator are not in the console."""
