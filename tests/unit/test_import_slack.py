@@ -114,9 +114,10 @@ async def test_reactions_pins_edits_apps_and_notices(tmp_path: Path) -> None:
     ]
     app = {"user": None, "subtype": "bot_message", "bot_id": "B1", "username": "Builds"}
     blocks = [{"type": "section", "text": {"type": "mrkdwn", "text": "*passed*"}}, 5]
+    shown = {"title": "T", "color": "good", "image_url": f"{HOST}/a.png?t=xoxe-1-2"}
     messages = [
         said(1, "a", reactions=reactions, edited={"ts": ts(60)}),
-        said(2, "stand-in", blocks=blocks, attachments=[{"title": "T", "color": "good"}]) | app,
+        said(2, "stand-in", blocks=blocks, attachments=[shown]) | app,
         said(3, "guest", "UOTHER", user_profile={"name": "gus"}, pinned_to=["CGENERAL"]),
         said(4, "<@UBOB> has joined", subtype="channel_join"),
         said(5, "taken back", subtype="message_deleted"),
@@ -132,6 +133,7 @@ async def test_reactions_pins_edits_apps_and_notices(tmp_path: Path) -> None:
     assert [each.pinned for each in (first, built, guest)] == [True, False, True]
     assert (built.author.username, built.content) == ("Builds", "**passed**")
     assert (built.webhook_id, built.embeds[0]["title"]) == (built.author.id, "T")
+    assert built.embeds[0]["image"]["url"] == f"{HOST}/a.png?"
     assert guest.author.username == "gus"
     reasons = "custom_emojis", "notices_left_out", "versions_left_out", "messages_empty"
     assert found.losses == {"json_items_damaged": 1} | {f"slack_{each}": 1 for each in reasons}

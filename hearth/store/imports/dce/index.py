@@ -58,6 +58,8 @@ class Index:
         self.emoji_uses: Counter[int] = Counter()
         self.private_authors: dict[int, set[int]] = {}
         """The authors in each private thread."""
+        self._shared: dict[Role, Role] = {}
+        """One object for each role, in place of one for each of its members."""
         self._answering: set[int] = set()
         self._renamed: set[int] = set()
 
@@ -65,7 +67,7 @@ class Index:
         """Read the community `guild_id`, or else the largest one. Yield after each short step."""
         by_guild: dict[int, list[Part]] = {}
         for entry in self._archive.entries:
-            if _is_media(entry):
+            if _is_media(entry) and not entry.name.lower().endswith(".json"):
                 continue
             yield
             if not (part := self._part(entry)):
@@ -88,7 +90,10 @@ class Index:
     def _part(self, entry: Entry) -> Part | None:
         """Return a file if it holds a channel. Its name does not matter."""
         start = start_of(self._archive, entry)
-        if is_dce_but_not_json(start):
+        if _is_media(entry):
+            # It may be a channel under an odd name, or an export that a member has posted.
+            self._tally.add("json_unknown", entry.name, is_dce(start))
+        elif is_dce_but_not_json(start):
             self._tally.add("export_not_json", entry.name)
         elif is_dce(start):
             members = JsonList(self._archive.read(entry), Message).head("messages")
@@ -128,9 +133,12 @@ class Index:
                 part.last_id = max(part.last_id, message.id)
                 part.plainness += plainness(message)
                 author = message.author
+                before = authors.get(author.id)
                 if author.is_bot:
-                    self._note_bot(message, authors.get(author.id))
-                authors[author.id] = author
+                    self._note_bot(message, before)
+                if author != before:
+                    roles = tuple(self._shared.setdefault(each, each) for each in author.roles)
+                    authors[author.id] = msgspec.structs.replace(author, roles=roles)
                 for user in message.mentions:
                     self.roles.update((role.id, role) for role in user.roles)
                 if message.reactions or message.inline_emojis:
@@ -172,7 +180,7 @@ def _is_path(url: str | None) -> bool:
 
 
 def _is_media(entry: Entry) -> bool:
-    """Return whether a file belongs to a message. A member may have posted an export."""
+    """Return whether a file belongs to a message."""
     hashed = HASHED.search(entry.name)
     # A renamed channel file can end in a date, such as "general-20240131.json".
     return bool(hashed and (entry.folder.endswith("_Files") or len(hashed[1]) in (5, 16)))

@@ -28,6 +28,9 @@ from hearth.store.imports.slack.workspace import Conversation, Workspace
 _SAVED = re.compile(r"(?:^|/)(?:__uploads/(F[A-Z0-9]+)/|attachments/(F[A-Z0-9]+)-)[^/]*$")
 """The two places where other programs add the files to an export."""
 
+_TOKEN = re.compile(rb"(?<=[?&;])t(?:oken)?=xox[a-z]-[\w-]+")
+"""The export's token in the address of a picture. It opens the files of private channels too."""
+
 _MOST_TEXT_CHARS = 100_000
 """Maximum characters of a text that are converted. Slack allows 40,000."""
 
@@ -139,12 +142,12 @@ class Messages:
 
 
 def _listed(raw: msgspec.Raw, form: type[T]) -> list[T]:
-    """Return those items of a list that have the expected form."""
-    items = (_decoded(raw, list[msgspec.Raw]) if raw else None) or []
+    """Return those items of a list that have the expected form, without the export's token."""
+    items = (_decoded(_TOKEN.sub(b"", bytes(raw)), list[msgspec.Raw]) if raw else None) or []
     return [item for each in items[:MAX_BLOCKS] if (item := _decoded(each, form)) is not None]
 
 
-def _decoded(raw: msgspec.Raw, form: type[T]) -> T | None:
+def _decoded(raw: msgspec.Raw | bytes, form: type[T]) -> T | None:
     try:
         return msgspec.json.decode(raw, type=form, strict=False)
     except (msgspec.DecodeError, RecursionError):
