@@ -1,12 +1,16 @@
 """The screens that bring a community over, and the page that exports one."""
 
+import asyncio
+import random
+import zipfile
 from pathlib import Path
 from shutil import copytree
 
 import pytest
-from playwright.async_api import Browser, Page, expect
+from playwright.async_api import Browser, Page, Route, expect
+from yarl import URL
 
-from tests.dce_export import write_export
+from tests.dce_export import save_media, write_export
 from tests.discord_sample import sample
 from tests.discord_stand_in import stand_in_thread
 from tests.e2e.people import CHROMIUM, Reader
@@ -155,3 +159,43 @@ async def test_an_owner_exports_a_community_and_another_server_imports_it(
     finally:
         assert other.stop() == 0
     assert _faults(ann) == eye.faults == []
+
+
+@pytest.mark.soak
+async def test_an_upload_survives_a_lost_answer_and_a_closed_tab(
+    server: Server, browser: Browser, tmp_path: Path
+) -> None:
+    folder = tmp_path / "Café"
+    write_export(folder, messages=3000, channels=2, people=9)
+    save_media(folder, "noise.bin", random.Random(1).randbytes(5 << 20))
+    server.operate("add_operator", {"user": "ann"})
+    page = (await Reader.open(browser, server, "ann")).page
+    offsets: list[int] = []
+    third = asyncio.Event()
+
+    async def disturb(route: Route) -> None:
+        offsets.append(int(URL(route.request.url).query["offset"]) >> 20)
+        if len(offsets) == 1:
+            await route.fetch()
+        if len(offsets) == 4:
+            third.set()
+        await (route.abort() if len(offsets) in (1, 4) else route.continue_())
+
+    async def choose() -> None:
+        await page.goto(f"{server.url}/console/imports")
+        await _press(page, "DiscordChatExporter")
+        await page.get_by_label("Choose a folder").set_input_files(folder)
+        await _prove(page)
+
+    page.on("dialog", lambda dialog: dialog.accept())
+    await page.route("**/console/import-uploads/*", disturb)
+    await choose()
+    await third.wait()
+    await choose()
+    await expect(page.get_by_role("button", name="Start import")).to_be_visible(timeout=60_000)
+    assert offsets == [0, 0, 2, 4, 4, 6]
+    with zipfile.ZipFile(server.data / "imports/Café.zip") as packed:
+        files = {name: packed.read(name) for name in packed.namelist()}
+    assert files == {
+        str(p.relative_to(tmp_path)): p.read_bytes() for p in folder.rglob("*.*") if p.is_file()
+    }

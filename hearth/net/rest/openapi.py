@@ -171,12 +171,11 @@ def _operation(operation: Operation, schemas: Schemas) -> Json:
     if operation.body is not None:
         schema = schemas.form(operation.body)
         named = schemas.named.get(schema.get("$ref", "").rpartition("/")[2], {})
-        shown["requestBody"] = {
-            "required": not named or bool(named["required"]),
-            "content": {"application/json": {"schema": schema}},
-        }
+        content: dict[str, object] = {"application/json": {"schema": schema}}
         if operation.body in RawBody.__subclasses__():
-            shown["requestBody"]["content"]["application/octet-stream"] = {}
+            content["application/octet-stream"] = {}
+        required = not named or bool(named["required"])
+        shown["requestBody"] = {"required": required, "content": content}
     return shown
 
 
