@@ -8,6 +8,7 @@ import asyncio
 import os
 import unicodedata
 from collections.abc import AsyncIterator, Iterator
+from concurrent.futures import Executor
 from contextlib import suppress
 from pathlib import Path
 from typing import TypeVar
@@ -142,10 +143,10 @@ def spellings(name: str) -> Iterator[str]:
                 yield name.encode(page).decode("cp437")
 
 
-async def in_thread(items: Iterator[T]) -> AsyncIterator[T]:
+async def in_thread(items: Iterator[T], threads: Executor | None = None) -> AsyncIterator[T]:
     """Yield the items of a blocking iterator. Each step runs in a thread."""
-    boxed = ((item,) for item in items)
-    while box := await asyncio.to_thread(next, boxed, None):
+    boxed, loop = ((item,) for item in items), asyncio.get_running_loop()
+    while box := await loop.run_in_executor(threads, next, boxed, None):
         yield box[0]
 
 

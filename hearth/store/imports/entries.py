@@ -8,7 +8,7 @@ from msgspec import Struct
 
 from hearth.core.imports.foreign import Loss
 
-PIECE_BYTES = 128 << 10
+PIECE_BYTES = 64 << 10
 """Bytes that one read returns at most. Decoding them takes well under a millisecond."""
 
 MOST_FILES = 500_000

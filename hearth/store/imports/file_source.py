@@ -4,6 +4,7 @@ import asyncio
 from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import AsyncIterator, Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from itertools import islice
 from typing import Any, TypeVar
 
@@ -20,8 +21,8 @@ from hearth.store.imports.archive import MOST_NAMED, Archive, in_thread
 from hearth.store.imports.entries import Entry, printable
 from hearth.store.imports.json_lists import JsonList
 
-PAGE = 200
-"""Messages, threads or members per page. One step in a thread takes about a millisecond."""
+PAGE = 100
+"""Messages, threads or members per page. One step in a thread takes a few milliseconds."""
 
 T = TypeVar("T")
 
@@ -61,7 +62,7 @@ class FileSource(ABC):
     """A `Source` that first reads all files once, to learn what is where.
 
     The survey converts every message, so its numbers and losses are exact. All reading happens in
-    threads, in short steps that can be cancelled.
+    a thread, in short steps that can be cancelled.
     """
 
     def __init__(self, archive: Archive) -> None:
@@ -72,6 +73,8 @@ class FileSource(ABC):
         self._threads: list[ForeignChannel] = []
         self._members: list[ForeignMember] = []
         self._untold: list[Loss] = []
+        self._thread = ThreadPoolExecutor(1, "import")
+        """Each further thread would compete with the event loop, and keep a heap of its own."""
         self._indexing = asyncio.Lock()
 
     @abstractmethod
@@ -86,7 +89,7 @@ class FileSource(ABC):
         """Return what an import would bring, and what it would leave out."""
         guild, tally = await self.guild(), Tally()
         survey = Survey(guild=guild, threads=len(self._threads), members=len(self._members))
-        async for _ in in_thread(self._count(survey, tally)):
+        async for _ in in_thread(self._count(survey, tally), self._thread):
             pass
         survey.losses = [*self._archive.losses, *self._tally.losses(), *tally.losses()]
         return survey
@@ -95,7 +98,7 @@ class FileSource(ABC):
         """Return the community."""
         async with self._indexing:
             if self._guild is None:
-                async for _ in in_thread(self._index()):
+                async for _ in in_thread(self._index(), self._thread):
                     pass
                 self._untold = [*self._archive.losses, *self._tally.losses()]
         assert self._guild
@@ -121,7 +124,8 @@ class FileSource(ABC):
     async def messages(self, channel_id: int, after: int) -> AsyncIterator[list[ForeignMessage]]:
         """Yield the messages of a channel or thread with IDs above `after`, in ascending pages."""
         await self.guild()
-        async for page in in_thread(_pages(self._read(channel_id, after, Tally()))):
+        pages = _pages(self._read(channel_id, after, Tally()))
+        async for page in in_thread(pages, self._thread):
             yield page
 
     def file(self, url: str, most_bytes: int) -> AsyncIterator[bytes]:
@@ -135,6 +139,7 @@ class FileSource(ABC):
 
     async def close(self) -> None:
         """Close the export."""
+        self._thread.shutdown(wait=False, cancel_futures=True)
         self._archive.close()
 
     def _count(self, survey: Survey, tally: Tally) -> Iterator[None]:

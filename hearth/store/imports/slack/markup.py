@@ -8,6 +8,7 @@ from hearth.core.webhooks.slack import SlackReader, plain_text, unescaped
 from hearth.store.imports.slack.emoji import emoji_named
 
 _NAME = r":[\w+'-]{1,80}(?:::skin-tone-[2-6](?:-[2-6])?)?:"
+_SIGN = re.compile(r"[<&:*~`\\|_#\]]")
 _CODE = re.compile(r"```(.+?)```|(`[^`\n]+`)", re.DOTALL)
 _LITERAL = re.compile(
     r"<[^<>]{1,2600}>|https?://\S+"
@@ -33,7 +34,9 @@ class Markup(SlackReader):
 
     def markdown(self, text: str | None) -> str:
         """Return a text in Markdown. Code keeps its content."""
-        parts = _CODE.split(text or "")
+        if not (text and _SIGN.search(text)):
+            return (text or "").strip()
+        parts = _CODE.split(text)
         for at in range(0, len(parts), 3):
             parts[at] = unescaped(self.marked(_LITERAL.sub(_literal, parts[at])))
         for at in range(1, len(parts), 3):
