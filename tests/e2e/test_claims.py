@@ -184,6 +184,17 @@ async def test_every_proof_and_the_page_of_administrators(
     await expect(admin.get_by_text("deleted the messages of an imported author")).to_be_visible()
     assert ann.faults + bob.faults == []
 
+    # The operator keeps dan out.
+    server.operate("add_operator", {"user": "ann"})
+    await admin.goto(f"{server.url}/console/imports")
+    await click(admin, "Keep a person out")
+    await admin.keyboard.type(str(discord.community.id("dan")))
+    await look(admin, "Keep a person out")
+    await admin.keyboard.press("Enter")
+    await admin.get_by_label("password").fill(PASSWORD)
+    await admin.keyboard.press("Enter")
+    await expect(page.locator("article", has_text="Tea at five")).to_have_count(0)
+
 
 async def has_direct(discord: StandIn) -> bool:
     return bool(discord.direct)

@@ -146,6 +146,24 @@ export const claims = texts("claims", {
     erase: "Delete all messages",
     eraseText: "They're deleted for good, with their files and the old name and picture. Another import of this community won't bring them back.",
   },
+  objection: {
+    title: "People who object",
+    intro: "If somebody doesn't want their messages on this server, you can keep them out, also before an import.",
+    id: "User ID at the old service",
+    idHint: "In Discord, turn on developer mode, right-click the person and copy their user ID.",
+    add: {
+      title: "Keep a person out",
+      intro: "Their imported messages are deleted for good in all communities, and later imports leave them out.",
+      action: "Delete and keep out",
+      done: "Imports leave this person out.",
+    },
+    lift: {
+      title: "Lift an objection",
+      intro: "Imports of other communities include the person again. Deleted messages don't come back.",
+      action: "Lift objection",
+      done: "The objection is lifted.",
+    },
+  },
   refusals: {
     AUTHOR_CLAIMED: "These messages were already claimed. If they're yours, tell an administrator.",
     AUTHOR_NOT_FOUND: "No one had exactly this username. Check the spelling, or click your name at one of your old messages.",

@@ -33,9 +33,9 @@ const DAY_MS = 86_400_000;
 
 const midday = (day: string) => new Date(`${day}T12:00`).getTime();
 
-/** Return the webhooks that wrote the loaded messages of a guild. */
-function webhooksIn(guildId: Id): Set<Id> {
-  const theirs = Object.values(messages).filter((one) => isWebhook(one.author) && channels[one.channel_id]?.guild_id === guildId);
+/** Return the webhooks and imported authors that wrote the loaded messages of a guild. */
+function othersIn(guildId: Id): Set<Id> {
+  const theirs = Object.values(messages).filter((one) => (isWebhook(one.author) || one.author.imported) && channels[one.channel_id]?.guild_id === guildId);
   return new Set(theirs.map((one) => one.author.id));
 }
 
@@ -77,7 +77,7 @@ function values(kind: Kind, typed: string, channel: Channel): Choice[] {
     case "from":
     case "mentions": {
       const ids = guildId ? Object.keys(members[guildId] ?? {}) : [...(channel.recipient_ids ?? []), myId()];
-      if (kind === "from" && guildId) ids.push(...webhooksIn(guildId));
+      if (kind === "from" && guildId) ids.push(...othersIn(guildId));
       const found = best(ids, typed, (id) => [nameIn(guildId, id), userName(users[id]), users[id]?.username ?? ""]);
       return found.map((id) => made(id, nameIn(guildId, id), users[id]?.username ?? "", id));
     }

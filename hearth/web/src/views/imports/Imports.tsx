@@ -9,6 +9,7 @@ import { navigate } from "../../ui/router.ts";
 import { Way } from "../../ui/Way.tsx";
 import { type Column, createCall, Link, Loaded, Page, Part, Table } from "../console/pieces.tsx";
 import styles from "./Imports.module.css";
+import { Objection } from "./Objection.tsx";
 import { One } from "./One.tsx";
 import { keepLooking, nameOf, sourceOf, StateTag } from "./pieces.tsx";
 import { isSource, Source, type SourceName } from "./Source.tsx";
@@ -57,6 +58,7 @@ function Start(): JSX.Element {
           </Show>
         )}
       </Loaded>
+      <Objection />
     </Page>
   );
 }
