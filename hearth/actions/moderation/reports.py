@@ -110,7 +110,7 @@ def _quote(here: InGuild, message: Message) -> Quote:
     return Quote(
         id=message.id,
         author_id=message.author_id,
-        author_name=(member and member.nick) or user.global_name or user.username,
+        author_name=(member and member.nick) or user.global_name or user_object(user).username,
         content=written_in(message),
         files=(
             *(each.filename for each in message.attachments),

@@ -31,7 +31,7 @@ def name_in(home: Home, user_id: int) -> str:
     snapshot = home.snapshot
     member = None if snapshot is None else snapshot.members.get(user_id)
     user = home.user(user_id)
-    return (member and member.nick) or user.global_name or user.username
+    return (member and member.nick) or user.global_name or user.imported_name or user.username
 
 
 def told_of(home: Home, message: Message, sees: Callable[[int], bool], texts: Texts) -> Told:

@@ -72,7 +72,7 @@ def imported_user(id: int, guild_id: int, foreign: ForeignUser, nick: str | None
     return replace(
         nameless_user(id, guild_id),
         imported_name=username,
-        global_name=nick or name or username,
+        global_name=nick or name,
         bot=foreign.bot,
     )
 
