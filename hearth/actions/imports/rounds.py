@@ -43,7 +43,7 @@ async def _round(course: Course, source: Source, pace: Pace) -> None:
         members = await structure.bring_people(pace)
         await course.save(done=Counts(members=max(members - course.run.done.members, 0)))
     await course.save(phase="threads")
-    places += await structure.bring_threads()
+    places += await structure.bring_threads(pace)
     await course.save(phase="messages", repeated=structure.repeated_losses())
     await _bring_messages(structure, pace, places)
     await pace.settled()

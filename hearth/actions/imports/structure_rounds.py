@@ -21,11 +21,8 @@ from hearth.core.models.stickers import Sticker
 from hearth.core.ports.imports import Source, SourceFailed
 from hearth.world.home import Home
 
-MEMBER_COST = 4
-"""The work for one member or ban, as a number of messages."""
-
-THREADS_AT_ONCE = 100
-"""Maximum threads of one commit."""
+MEMBER_COST, THREAD_COST = 4, 2
+"""The work for one member or ban, and for one thread, as numbers of messages."""
 
 
 class Place(Struct, frozen=True, gc=False):
@@ -135,16 +132,14 @@ class Structure:
                 await self.authors.remember_bans(banned)
         return members
 
-    async def bring_threads(self) -> list[Place]:
+    async def bring_threads(self, pace: Pace) -> list[Place]:
         """Bring new threads and forum posts. Return the imported ones."""
         had, places = self._had[ledger.THREAD], dict[int, Place]()
         async for page in self.source.threads():
             new = [each for each in page if each.id not in had]
-            for start in range(0, len(new), THREADS_AT_ONCE):
-                some = new[start : start + THREADS_AT_ONCE]
+            async for some in pace.steps(new, THREAD_COST):
                 step = await convert_structure.threads(self.converter, some, self.authors.of)
                 await self._commit(step, ledger.THREAD)
-                await self.world.calls.let_pass()
             await self._remember_access(page, new, had)
             places |= {e.id: Place(e.id, e.name, e.parent_id) for e in page if e.id in had}
         return list(places.values())
