@@ -24,7 +24,7 @@ const OF_ALERT: Record<string, Remedy[]> = {
     { words: "certificate", page: "certificate" },
   ],
   "update": [{ words: "updates", page: "updates" }],
-  "import": [checks],
+  "import": [{ words: "imports", page: "imports" }],
   "file-move": [checks],
 };
 
