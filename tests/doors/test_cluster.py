@@ -13,6 +13,8 @@ from typing import Any, Self
 import aiohttp
 import pytest
 
+from hearth.commands.stored_settings import with_console
+from hearth.config import load
 from tests import apart
 from tests.command import hearth
 from tests.components import button, row
@@ -336,6 +338,9 @@ async def test_settings_of_the_console_reach_all_nodes_and_the_next_owner(
     talk, first = await Talk.begin(nodes), await owner(nodes)
     shown = await asyncio.to_thread(change, first, {"media.file_bytes": 10})
     assert shown["voice.addresses"]["fixed"]
+    for node in nodes:  # Commands read them from the database.
+        config = load(None, node.env, {"server.data": str(node.data)})
+        assert with_console(config).media.file_bytes == 10
     await asyncio.to_thread(first.kill)
     nodes.remove(first)
     await talk.say("one")

@@ -201,3 +201,21 @@ async def test_a_restart_applies_the_settings_that_wait(
         assert server.stop() == 0
         if isinstance(server, Held):
             server.socket.close()
+
+
+@pytest.mark.soak
+async def test_a_restored_server_knows_its_place_and_takes_it_over(tmp_path: Path) -> None:
+    first, second = Server(tmp_path / "first").start(), Server(tmp_path / "second")
+    first.person("ann")
+    keys, place = first.operate("create_backup_key"), str(tmp_path / "place")
+    change(first, {"backups.place": place, "backups.public_keys": [keys["public_key"]]})
+    await state_with(first, lambda state: state["machine"]["backups"]["kept"])
+    assert first.stop() == 0
+    words = "backups", "restore", "--place", place, "--key", "-", "--data", second.data
+    assert hearth(*words, stdin=keys["private_key"]).returncode == 0
+    second.start()
+    (alert,) = (await state_with(second, lambda state: state["alerts"]))["alerts"]
+    assert "--take-over" in alert["remedy"]  # The console shows its button for these words.
+    assert await task(second, "take_over") == []
+    assert second.operate("list_alerts")["alerts"] == []
+    assert second.stop() == 0
