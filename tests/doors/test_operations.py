@@ -1150,6 +1150,13 @@ SOCKET: dict[str, dict[str, Any]] = {
     "show_guild": {"guild": "House"},
     "measure_guild": {"guild": "House"},
     "show_stats": {},
+    "show_server": {},
+    "show_figures": {},
+    "show_server_settings": {},
+    "create_backup_key": {},
+    "start_task": {"name": "stats"},
+    "list_imports": {},
+    "list_import_files": {},
     "report_voice": {},
     "report_health": {},
     "list_members_as_operator": {"guild": "House"},
@@ -1177,6 +1184,23 @@ SOCKET: dict[str, dict[str, Any]] = {
     "delete_guild_as_operator": {"guild": "Run"},
 }
 """Operations of the operator with their bodies, in order. Only the Unix socket has them."""
+
+REFUSING: dict[str, dict[str, Any]] = {
+    "check_import": {"kind": "dce"},
+    "show_import": {"id": 1},
+    "steer_import": {"id": 1, "step": "pause"},
+    "preview_import_undo": {"id": 1},
+    "describe_import_bot": {"token": ""},
+    "begin_import_upload": {"name": "export.zip", "size": 0},
+    "delete_import_file": {"name": "../none"},
+    "list_authors_as_operator": {"guild": "House"},
+    "steer_author_as_operator": {"guild": "House", "author": "1", "step": "erase"},
+    "change_server_settings": {"values": {"console.enabled": False}},
+}
+"""Operations of the operator that need an import or change the server, with a request that fails.
+
+Their own tests run them with success.
+"""
 
 COMMANDS = {
     "request_channel_info": 43,
@@ -1330,12 +1354,12 @@ async def house(built: House) -> AsyncIterator[House]:
 
 
 def test_every_operation_is_in_the_table() -> None:
-    assert set(OPERATIONS) == {*REST, *SOCKET, *COMMANDS, *INTERNAL}
+    assert set(OPERATIONS) == {*REST, *SOCKET, *REFUSING, *COMMANDS, *INTERNAL}
     for name, row in REST.items():
         assert OPERATIONS[name].path, name
         assert tuple(sorted(row.codes)) == tuple(sorted(ROLES)), name
     assert {name: op.op for name, op in OPERATIONS.items() if op.op is not None} == COMMANDS
-    assert not any(OPERATIONS[name].path for name in (*SOCKET, *COMMANDS, *INTERNAL))
+    assert not any(OPERATIONS[name].path for name in (*SOCKET, *REFUSING, *COMMANDS, *INTERNAL))
 
 
 def outcome(answer: Answer) -> int:
@@ -1396,6 +1420,12 @@ async def test_operations_of_the_operator(house: House, tmp_path: Path) -> None:
             house.server.join(int(value["id"]), "member")
         elif name == "create_invite":
             facts["code"] = value["id"]
+    for name, body in REFUSING.items():
+        with pytest.raises(
+            Refusal,
+        ) as refused:
+            house.server.operate(name, body)
+        assert not any(each in str(refused.value) for each in ("404: ", "500: ")), name
     for name in (*REST, *COMMANDS, *INTERNAL, "nothing"):
         with pytest.raises(Refusal, match="404: Not Found"):
             house.server.operate(name, {}, guild_id=house.guild)
