@@ -28,7 +28,10 @@ def with_console(config: Config) -> Config:
         # Each engine has errors of its own, and other checks report them.
         with suppress(Exception):
             key = (data / "key").read_bytes()
-            with StoredMetadata(data, config.storage.metadata).connected() as connection:
+            metadata = StoredMetadata(data, config.storage.metadata)
+            if not metadata.schema():  # A connection would create a file that is missing.
+                return
+            with metadata.connected() as connection:
                 row = connection.one("SELECT content FROM stored_settings")
             if row is not None:
                 found.append(with_stored(config, values_in(key, bytes(row[0])) or {})[0])

@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
+from hearth.commands.stored_settings import with_console
 from hearth.config import Config, load
 from hearth.config.adjustable import (
     ADJUSTABLE,
@@ -67,6 +68,13 @@ def test_a_stored_secret_does_not_follow_to_another_place() -> None:
         ({"mail.sender": "b@example.org"}, (), []),
     ):
         assert redirected(before, with_stored(Config(), MAIL | change)[0], named) == expected
+
+
+def test_a_command_that_reads_them_creates_no_database(tmp_path: Path) -> None:
+    (tmp_path / "key").write_bytes(bytes(32))
+    config = load(None, {}, {"server.data": str(tmp_path)})
+    assert with_console(config) == config
+    assert [each.name for each in tmp_path.iterdir()] == ["key"]
 
 
 def test_figures_of_many_weeks_take_bounded_space() -> None:
