@@ -241,6 +241,15 @@ def test_a_bad_item_is_counted_and_the_next_ones_are_read(bad: str) -> None:
     assert (found, items.skipped, items.torn) == ([Item(1), Item(3)], 1, False)
 
 
+@pytest.mark.parametrize("indent", [None, 2])
+def test_items_behind_the_end_of_a_list_are_not_lost_silently(indent: int | None) -> None:
+    whole = document({"n": 1}, {"n": 2}, indent=indent)
+    counted = whole.removesuffix("}") + ', "count": 123456789}\n'
+    assert not listed(counted.encode())[1].torn
+    for text in whole + whole, "}],".join(whole.rsplit("},", 1)):
+        assert listed(text.encode())[1].torn
+
+
 def test_half_an_emoji_does_not_lose_its_message() -> None:
     text = document({"n": 1, "text": "cut HALF"}).replace("HALF", "\\ud83d")
     assert listed(text.encode())[0] == [Item(1, "cut ?")]

@@ -13,6 +13,7 @@ from hearth.core.ports.imports import FileLost, SourceFailed
 from hearth.store.imports import merging
 from hearth.store.imports.archive import Archive
 from hearth.store.imports.dce.source import DceSource
+from hearth.store.imports.kinds import kind_of
 from tests.dce_export import (
     GUESTS,
     GUILD_ID,
@@ -89,6 +90,16 @@ async def test_a_torn_file_is_named_and_its_whole_messages_come(tmp_path: Path) 
     assert found.texts("general") == ["1", "2"]
     named = [found.named(each) for each in ("json_torn", "json_unknown", "export_not_json")]
     assert named == [["a.json"], ["b.json", "c.json"], ["d.csv"]]
+
+
+@pytest.mark.parametrize("first", ["messages", "messageCount", "exportedAt", "channel"])
+async def test_the_order_of_keys_does_not_matter(tmp_path: Path, first: str) -> None:
+    path = write_channel(tmp_path / "a.json", GENERAL, numbered(*range(20)))
+    whole, data = await read(tmp_path), json.loads(path.read_text())
+    path.write_text(json.dumps({first: None, "messages": None} | data, indent="\t"))
+    found = await read(tmp_path)
+    assert kind_of(Archive(tmp_path)) == "dce"
+    assert (found.survey, found.messages) == (whole.survey, whole.messages)
 
 
 async def test_a_file_that_vanishes_stops_the_import(tmp_path: Path) -> None:

@@ -8,6 +8,7 @@ where the next one starts. Files without indentation are read item by item, up t
 import json
 import re
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from functools import cache
 from typing import Any, Generic, TypeVar
 
@@ -19,8 +20,8 @@ from hearth.store.imports.text import Text
 MOST_VALUE_CHARS = 8 << 20
 """Maximum characters of one item, such as a message with all people who reacted to it."""
 
-_MOST_HEAD_MEMBERS = 50
-"""Maximum members of an object before its long list."""
+_MOST_MEMBERS = 50
+"""Maximum members of an object on each side of its long list."""
 
 _PAGE = 200
 """Maximum items per page, if they are read one by one."""
@@ -41,7 +42,9 @@ class JsonList(Generic[T]):
     def __init__(self, pieces: Iterator[bytes], item: type[T]) -> None:
         self.text = Text(pieces)
         self.torn = False
-        """Whether the list ends before its closing bracket. Known after the last page."""
+        """Whether the list ends too early. Known after the last page."""
+        self.members: dict[str, Any] = {}
+        """The other members of the object. Those behind the list are known after the last page."""
         self.skipped = 0
         """The number of items that were damaged, too large or of another form."""
         self._decode: Callable[[str | bytes], list[T]] = _decoder(item).decode
@@ -52,20 +55,7 @@ class JsonList(Generic[T]):
 
     def head(self, name: str) -> dict[str, Any] | None:
         """Return the members of the object before its list `name`, or None for another form."""
-        members: dict[str, Any] = {}
-        try:
-            for _ in range(_MOST_HEAD_MEMBERS):
-                if not self._skip("," if members else "{") or self._peek() != '"':
-                    return None
-                key = self._value()
-                if not self._skip(":"):
-                    return None
-                if key == name:
-                    return members
-                members[key] = json.loads(_encoded(self._value()))
-        except (_Broken, RecursionError):
-            pass
-        return None
+        return self.members if self._skip("{") and self._read_members(name) else None
 
     def pages(self) -> Iterator[list[T]]:
         """Yield the items of the list that starts here. Some pages can be empty."""
@@ -78,10 +68,28 @@ class JsonList(Generic[T]):
                 self.torn = True
                 return
             yield self._many() or self._singly()
-        # Reading to the end lets a zip compare its checksum.
-        self._buffer, self._at = "", 0
-        self._more()
-        self._more()
+        self._skip("]")
+        if self._skip(","):
+            self._read_members(None)
+        self._skip("}")
+        # Further text can hold further items. Reading to the end also lets a zip check its sum.
+        if self._peek():
+            self.torn = True
+
+    def _read_members(self, until: str | None) -> bool:
+        """Read members of the object. Return whether the value of `until` comes next."""
+        with suppress(_Broken, RecursionError):
+            for _ in range(_MOST_MEMBERS):
+                if self._peek() != '"':
+                    break
+                key = self._value()
+                if not self._skip(":"):
+                    break
+                if key == until:
+                    return True
+                self.members[key] = json.loads(_encoded(self._value()))
+                self._skip(",")
+        return False
 
     def _many(self) -> list[T]:
         """Return all whole items in the buffer, or nothing if one of them is unusual."""
@@ -118,13 +126,16 @@ class JsonList(Generic[T]):
     def _value(self) -> Any:
         while True:
             try:
-                value, self._at = _LENIENT.raw_decode(self._buffer, self._at)
+                value, end = _LENIENT.raw_decode(self._buffer, self._at)
             except (ValueError, RecursionError):
                 followed = self._indent and self._buffer.find(self._indent + "{", self._at) >= 0
                 if followed or not self._grow():
                     raise _Broken from None
             else:
-                return value
+                # A number at the end of the buffer can have further digits.
+                if end < len(self._buffer) or not self._grow():
+                    self._at = end
+                    return value
 
     def _find_next_item(self) -> bool:
         """Go to the next item, and return whether there is one. If not, the list counts as torn."""

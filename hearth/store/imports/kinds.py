@@ -17,7 +17,11 @@ _MOST_LOOKS = 2000
 """Maximum files that are opened to find the kind of an export."""
 
 _HEARTH = re.compile(r'\s*\{.*?"format"\s*:\s*"hearth', re.DOTALL)
-_DCE = re.compile(r'\s*\{\s*"(guild|channel)"\s*:\s*\{')
+_DCE = re.compile(
+    r'\s*\{(\s*"(guild|channel)"\s*:\s*\{|.*?"(exportedAt|timestampEdited|isPinned)"\s*:)',
+    re.DOTALL,
+)
+"""The exporter's first key, or one of its typical keys if another program has reordered them."""
 _DCE_NOT_JSON = re.compile(
     r"AuthorID[,;]Author[,;]Date|={60,}\s+Guild: |<!DOCTYPE html>.*?<title>[^<]* - ", re.DOTALL
 )

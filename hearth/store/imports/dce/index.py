@@ -1,7 +1,7 @@
 """Reads all files of an export once, to learn its channels, people, roles and emojis."""
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
 from datetime import datetime
 
 import msgspec
@@ -70,7 +70,7 @@ class Index:
             if _is_media(entry) and not entry.name.lower().endswith(".json"):
                 continue
             yield
-            if not (part := self._part(entry)):
+            if not (part := (yield from self._part(entry))):
                 continue
             id = id_of(part.head.guild.id)
             if id is None or number_of(part.head.channel.type, CHANNEL_TYPES) in _DIRECT:
@@ -87,7 +87,7 @@ class Index:
             return False
         return user.discriminator in ("0000", 0) or user.id in self._renamed
 
-    def _part(self, entry: Entry) -> Part | None:
+    def _part(self, entry: Entry) -> Generator[None, None, Part | None]:
         """Return a file if it holds a channel. Its name does not matter."""
         start = start_of(self._archive, entry)
         if _is_media(entry):
@@ -96,7 +96,12 @@ class Index:
         elif is_dce_but_not_json(start):
             self._tally.add("export_not_json", entry.name)
         elif is_dce(start):
-            members = JsonList(self._archive.read(entry), Message).head("messages")
+            items = JsonList(self._archive.read(entry), Message)
+            members = items.head("messages")
+            if members is not None and not members.keys() >= {"guild", "channel"}:
+                for _ in items.pages():  # Another program has put them behind the messages.
+                    yield
+                members = items.members
             try:
                 head = msgspec.convert(members, Head, strict=False)
             except msgspec.ValidationError:
