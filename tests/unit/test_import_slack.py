@@ -167,6 +167,12 @@ async def host() -> AsyncIterator[Host]:
         yield host
 
 
+async def test_a_link_to_an_external_file_has_no_token(tmp_path: Path) -> None:
+    file = {"id": "F1", "is_external": True, "url_private": f"{HOST}/doc?t=xoxe-1-a"}
+    write_export(tmp_path, {DAY: [said(1, ":simple_smile:", files=[file])]})
+    assert (await read(tmp_path)).texts("general") == [f"🙂\n{HOST}/doc?"]
+
+
 async def test_files_come_from_the_export_or_from_slack_only(tmp_path: Path, host: Host) -> None:
     files = [
         {"id": "F1", "name": "saved.png", "url_private": f"{HOST}/gone"},

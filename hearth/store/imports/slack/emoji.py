@@ -7,7 +7,8 @@ from functools import lru_cache
 from hearth.core.emoji import spelled
 from hearth.store.imports.slack.emoji_names import NAMES
 
-_CODES = dict[str, str](re.findall(r"(\S+)=(\S+)", NAMES))
+_CODES = dict[str, str](re.findall(r"(\S+)=(\S+)", NAMES)) | {"simple_smile": "1f642"}
+"""Code points by name. Slack's own `simple_smile` is what ":)" became in older messages."""
 _FLAG = re.compile(r"flag-([a-z]{2})")
 _TONE = re.compile(r"::skin-tone-([2-6])")
 _LETTER_A, _TONE_2 = 0x1F1E6, 0x1F3FB

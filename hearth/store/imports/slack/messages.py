@@ -29,7 +29,7 @@ _SAVED = re.compile(r"(?:^|/)(?:__uploads/(F[A-Z0-9]+)/|attachments/(F[A-Z0-9]+)
 """The two places where other programs add the files to an export."""
 
 _TOKEN = re.compile(rb"(?<=[?&;])t(?:oken)?=xox[a-z]-[\w-]+")
-"""The export's token in the address of a picture. It opens the files of private channels too."""
+"""The export's token in the address of a file. It opens the files of private channels too."""
 
 _MOST_TEXT_CHARS = 100_000
 """Maximum characters of a text that are converted. Slack allows 40,000."""
@@ -108,7 +108,7 @@ class Messages:
         if file.mode == "tombstone":
             return
         if file.is_external and not saved:
-            link = address(file.url_private)
+            link = address(_TOKEN.sub(b"", (file.url_private or "").encode()).decode())
             if link and link not in message.content and not self._can_fetch(link):
                 message.content = _lines(message.content, link)
             return
