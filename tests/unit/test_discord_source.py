@@ -300,7 +300,10 @@ async def test_refusals_are_losses_until_the_bot_is_removed(
     it.history("general")[2]["author"] = "nobody"
     assert await listed(source.messages(it.id("lounge"), 0)) == []
     assert await listed(source.messages(gone, 0)) == []
-    assert len(await general(discord, source)) == len(it.history("general")) - 1
+    messages = await general(discord, source)
+    assert len(messages) == len(it.history("general")) - 1
+    refused, following = messages[0].reactions
+    assert (len(refused.users) < refused.count, len(following.users)) == (True, 1)
     assert losses(source) == {
         ("channel_unreadable", "lounge"),
         ("channel_gone", "log"),

@@ -314,11 +314,8 @@ class DiscordSource:
             except SourceFailed:
                 self._losses["message_strange", self._names.get(channel_id, "")] += 1
                 continue
-            try:
-                await self._add_reactors(channel_id, message, found)
-                await self._add_voters(channel_id, message)
-            except Denied:
-                self._losses["reactors_unreadable", self._names.get(channel_id, "")] += 1
+            await self._add_reactors(channel_id, message, found)
+            await self._add_voters(channel_id, message)
             messages.append(message)
         return messages
 
@@ -332,7 +329,7 @@ class DiscordSource:
             users: dict[int, ForeignUser] = {}
             for kind, count in enumerate((reaction.count - bursts, bursts)):
                 fetch = partial(self._api.many, route, *parts, type=kind, limit=PAGE)
-                users |= {each.id: each for each in await self._users(fetch, count)}
+                users |= {each.id: each for each in await self._users(channel_id, fetch, count)}
             reaction.users = list(users.values())
 
     async def _add_voters(self, channel_id: int, message: ForeignMessage) -> None:
@@ -350,12 +347,19 @@ class DiscordSource:
         for answer in as_objects(message.poll.get("answers")):
             answer_id = read(int, answer.get("answer_id"))
             count = counts.get(answer_id, 0) if results else None
-            if voters := await self._users(partial(fetch, answer_id, limit=PAGE), count):
+            if voters := await self._users(
+                channel_id, partial(fetch, answer_id, limit=PAGE), count
+            ):
                 message.voters[answer_id] = voters
 
-    async def _users(self, fetch: "Fetch", count: int | None) -> list[ForeignUser]:
+    async def _users(self, channel_id: int, fetch: "Fetch", count: int | None) -> list[ForeignUser]:
+        """Return the people behind one emoji or answer. Discord refuses some old emojis."""
         pages = _ascending(fetch, id_of, count)
-        return [self._reader.user(each) async for page in pages for each in page]
+        try:
+            return [self._reader.user(each) async for page in pages for each in page]
+        except Denied:
+            self._losses["reactors_unreadable", self._names.get(channel_id, "")] += 1
+            return []
 
 
 Fetch = Callable[..., Awaitable[list[Object]]]
