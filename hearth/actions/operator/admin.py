@@ -1,5 +1,7 @@
 """Operations of the operator: create people, bots, guilds and links, and explain permissions."""
 
+from collections.abc import AsyncGenerator
+from contextlib import asynccontextmanager
 from typing import Annotated, Any
 
 from msgspec import Meta, Struct
@@ -178,11 +180,18 @@ async def require_existing(world: World, user_id: int) -> None:
         raise Refused(UNKNOWN_USER)
 
 
-async def keep_an_operator(world: World, user_id: int) -> None:
-    """Refuse if a user is the only active operator. Only commands may leave a server without."""
-    active = [each.id for each in await world.directory.operators() if each.disabled == ACTIVE]
-    if active == [user_id]:
-        raise Refused(LAST_OPERATOR)
+@asynccontextmanager
+async def operators_locked(world: World, user_id: int, *, keep_one: bool) -> AsyncGenerator[None]:
+    """Hold the lock of the operators while an account changes. Take the lock of its home first.
+
+    With `keep_one`, refuse if the user is the only active operator.
+    """
+    async with world.alerts.lock:
+        if keep_one:
+            operators = await world.directory.operators()
+            if [each.id for each in operators if each.disabled == ACTIVE] == [user_id]:
+                raise Refused(LAST_OPERATOR)
+        yield
 
 
 async def tell_of_reset(here: AsOperator, user: User) -> None:

@@ -6,7 +6,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.messages.sweeping import PAGE, sweep_channel
-from hearth.actions.operator.admin import UserNamed, find_user, keep_an_operator
+from hearth.actions.operator.admin import UserNamed, find_user, operators_locked
 from hearth.actions.operator.exports import forget_export
 from hearth.actions.operator.operator_log import person_of, write_down
 from hearth.actions.people.auth import prove
@@ -40,9 +40,10 @@ from hearth.world.world import World
 
 
 class Suspension(Struct):
-    """The new state of an account: SUSPENDED or ACTIVE."""
+    """The new state of an account: SUSPENDED or ACTIVE. With `keep_one`, an operator stays."""
 
     disabled: int
+    keep_one: bool = False
 
 
 class UserDelete(UserNamed):
@@ -77,7 +78,7 @@ async def delete_my_account(here: AsPerson, body: PasswordGiven) -> None:
 @operation()
 async def suspend_user(here: AsOperator, body: UserNamed) -> None:
     """Suspend a person or bot: end their sessions and refuse log-ins."""
-    await _ask(here, body, Suspension(SUSPENDED))
+    await _ask(here, body, Suspension(SUSPENDED, keep_one=bool(person_of(here))))
 
 
 @operation()
@@ -89,8 +90,6 @@ async def restore_user(here: AsOperator, body: UserNamed) -> None:
 async def _ask(here: AsOperator, body: UserNamed, wish: Suspension) -> None:
     user = await find_user(here.world, body.user)
     action = "restore_user" if wish.disabled == ACTIVE else "suspend_user"
-    if wish.disabled != ACTIVE and person_of(here):
-        await keep_an_operator(here.world, user.id)
     await write_down(here, action, user.id)
     await call(here.world, OPERATIONS["set_disabled"], SYSTEM, {"user_id": user.id}, wish)
 
@@ -98,7 +97,9 @@ async def _ask(here: AsOperator, body: UserNamed, wish: Suspension) -> None:
 @operation(commits=True)
 async def set_disabled(here: OfUser, body: Suspension) -> None:
     """Suspend or restore a user, under the lock of the user's home."""
-    await _disable(here.world, here.home, int(here.params["user_id"]), body.disabled)
+    world, user_id = here.world, int(here.params["user_id"])
+    async with operators_locked(world, user_id, keep_one=body.keep_one):
+        await _disable(world, here.home, user_id, body.disabled)
 
 
 @operation()
@@ -109,11 +110,10 @@ async def delete_user(here: AsOperator, body: UserDelete) -> None:
     """
     world = here.world
     user = await find_user(world, body.user)
-    if person_of(here):
-        await keep_an_operator(world, user.id)
     await write_down(here, "delete_user", user.id)
     if not body.purge or user.username != _nameless(user.id):
-        await call(world, OPERATIONS["erase_user"], SYSTEM, {"user_id": user.id})
+        wish = {"user_id": user.id, "keep_one": int(bool(person_of(here)))}
+        await call(world, OPERATIONS["erase_user"], SYSTEM, wish)
     if body.purge:
         await call(world, OPERATIONS["withdraw_claimed"], SYSTEM, {"user_id": user.id, "purge": 1})
         while kept := await world.directory.kept_messages_by(user.id, 0, PAGE):
@@ -135,7 +135,8 @@ async def delete_user(here: AsOperator, body: UserDelete) -> None:
 @operation(commits=True)
 async def erase_user(here: OfUser) -> None:
     """Delete a user, under the lock of the user's home."""
-    await _delete(here.world, here.home, int(here.params["user_id"]))
+    keep_one = bool(here.params.get("keep_one"))
+    await _delete(here.world, here.home, int(here.params["user_id"]), keep_one=keep_one)
 
 
 @operation()
@@ -173,10 +174,10 @@ async def _disable(world: World, home: Home, user_id: int, state: int) -> None:
     await world.commit(home, [], tokens, [], beside)
 
 
-async def _delete(world: World, home: Home, user_id: int) -> None:
+async def _delete(world: World, home: Home, user_id: int, *, keep_one: bool = False) -> None:
     """Delete an account in three steps: its access, its memberships, its data.
 
-    After a crash, the next start continues.
+    After a crash, the next start continues. With `keep_one`, the last operator is refused.
     """
     await world.load_users([user_id])
     if world.user(user_id).username == _nameless(user_id):
@@ -189,7 +190,8 @@ async def _delete(world: World, home: Home, user_id: int) -> None:
     marked = [replace(await _account(world, each), disabled=DELETED) for each in gone]
     void: list[Noun] = [Credential(user_id=user_id, password_hash="")]
     tokens = [token for each in gone for token in await world.directory.tokens_of(each)]
-    await world.commit(home, [], [*void, *tokens], [], [*marked, *ended(world, tokens)])
+    async with operators_locked(world, user_id, keep_one=keep_one):
+        await world.commit(home, [], [*void, *tokens], [], [*marked, *ended(world, tokens)])
     for each in bots:  # Under the bot's lock, so that no running change brings its data back.
         await call(world, OPERATIONS["forget_user"], SYSTEM, {"user_id": each})
     await _leave(world, user_id)

@@ -3,7 +3,7 @@
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.actions.operator.admin import UserNamed, find_user, keep_an_operator
+from hearth.actions.operator.admin import UserNamed, find_user, operators_locked
 from hearth.actions.operator.alerts import settle_alerts, tell_alerts
 from hearth.actions.operator.operator_log import person_of, write_down
 from hearth.actions.operator.statistics import STATES
@@ -78,9 +78,7 @@ async def set_operator(here: OfUser, body: Appointment) -> None:
         raise Refused(ACCOUNT_DISABLED)
     await settle_alerts(world)
     alerts = world.alerts
-    async with alerts.lock:
-        if body.keep_one:
-            await keep_an_operator(world, user_id)
+    async with operators_locked(world, user_id, keep_one=body.keep_one):
         await world.write([replace(account, operator=body.operator)])
         me = await my_user(world, user_id)
         shown = replace(me, operator=body.operator and world.settings.console)
