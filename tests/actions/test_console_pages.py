@@ -3,6 +3,8 @@
 import asyncio
 from typing import Any
 
+import pytest
+
 from hearth.actions.people.letters import deliver
 from hearth.core.console_errors import LAST_OPERATOR, NOT_IN_CONSOLE
 from hearth.core.errors import INVALID_FORM, UNKNOWN_CASE, UNKNOWN_USER, Refused
@@ -92,12 +94,16 @@ async def test_the_last_operator_stays(house: House) -> None:
     for name in ("remove_operator", "suspend_user", "delete_user"):
         await dan.refused(LAST_OPERATOR, name, user="dan")
     await dan.refused(INVALID_FORM, "recover_user", user="dan", remove={"password": True})
-    eve = await Console.open(house, "eve")
-    both = dan.call("remove_operator", user="eve"), eve.call("remove_operator", user="dan")
+    for name in ("dan", "bob"):
+        await command(house, "remove_operator", user=name)
+
+
+@pytest.mark.parametrize("name", ["remove_operator", "suspend_user", "delete_user"])
+async def test_two_operators_cannot_remove_each_other_at_once(house: House, name: str) -> None:
+    dan, eve = await Console.open(house), await Console.open(house, "eve")
+    both = dan.call(name, user="eve"), eve.call(name, user="dan")
     results = await asyncio.gather(*both, return_exceptions=True)
     assert [type(each) for each in results].count(Refused) == 1
-    for name in ("dan", "eve", "bob"):
-        await command(house, "remove_operator", user=name)
 
 
 async def test_communities_their_members_and_invites(house: House) -> None:
@@ -154,6 +160,7 @@ async def test_operators_decide_reports_that_are_not_about_themselves(house: Hou
     ]
     (report,) = (await console.call("list_reports_as_operator"))["reports"]
     assert (report["id"], report["guild_name"]) == (on_bob["id"], "Den")
+    assert await log(console, "read") == []
     decide = "decide_report_as_operator"
     await console.refused(UNKNOWN_CASE, decide, report=on_dan["id"], state="dismissed")
     await console.call(decide, report=on_bob["id"], state="actioned", answer="Thanks")
@@ -161,3 +168,8 @@ async def test_operators_decide_reports_that_are_not_about_themselves(house: Hou
     assert (report["moderator"], report["answer"]) == (None, "Thanks")
     mine = (await house.call("get_my_cases", CAT))["reports"]
     assert [each["state"] for each in mine] == ["open", "actioned"]
+    sent = await house.call("create_message", BOB, {"content": "buy"}, channel_id=TEXT)
+    await house.call("report_message", CAT, about, channel_id=TEXT, message_id=int(sent["id"]))
+    (report,) = (await console.call("list_reports_as_operator"))["reports"]
+    assert report["context"][0]["content"] == "buy"
+    assert await log(console, "read") == ["Read reported messages of Den"]

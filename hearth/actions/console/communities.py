@@ -5,6 +5,7 @@ from typing import Annotated
 from msgspec import Meta, Struct
 from msgspec.structs import asdict
 
+from hearth.actions.console.summaries import plain
 from hearth.actions.moderation.reports import report_object
 from hearth.actions.operator.admin import (
     BotJoin,
@@ -173,11 +174,17 @@ async def read_guild_messages(here: AsOperator, body: MessagesAsked) -> Messages
 
 @operation()
 async def list_reports_as_operator(here: AsOperator, body: QueueQuery) -> ReportsFound:
-    """List the open or decided reports of all guilds, except those about the caller."""
+    """List the open or decided reports of all guilds, except those about the caller.
+
+    The operator log records it first if the reports quote messages.
+    """
     world, directory = here.world, here.world.directory
     before = MAX_ID if body.before is None else body.before
     found = await directory.all_reports(person_of(here), body.limit, before, body.decided)
     names = await directory.guild_names([each.guild_id for each in found])
+    if quoted := dict.fromkeys(names.get(each.guild_id, "") for each in found if each.context):
+        guilds = ", ".join(map(plain, quoted))
+        await write_down(here, "read_reports", summary=f"Read reported messages of {guilds}")
     named = (i for each in found for i in (each.reporter_id, each.user_id, each.moderator_id))
     await world.load_users({each for each in named if each})
     return ReportsFound(

@@ -20,7 +20,7 @@ class Offer(Struct, frozen=True):
 
 
 READS = Offer()
-"""An operation that changes nothing, and that shows no messages."""
+"""An operation that changes nothing. If it shows messages, it must write the log itself."""
 
 
 def changes(summary: str | Callable[[Any], str], options: Mapping[str, str] | None = None) -> Offer:
@@ -95,14 +95,10 @@ OFFERED: dict[str, Offer] = {
     # The operator log
     "read_operator_log": READS,
     # The server
-    "show_stats": READS,
     "list_alerts": READS,
     "report_health": READS,
     "report_voice": READS,
-    "check_storage": READS,
     "delete_alert": changes("Clear the alert {key}"),
-    "rebuild_search": changes("Rebuild the search index"),
-    "send_backup": changes("Make a backup"),
     "show_server": READS,
     "show_figures": READS,
     "show_server_settings": READS,
@@ -140,6 +136,10 @@ LEFT_OUT: dict[str, str] = {
     "join_bot": "needs the guild in its path; `add_member` runs it",
     "steer_author_as_operator": "can make a personal link; a community's settings have all steps",
     "report_push": "belongs to `hearth doctor`; people test their devices in their own settings",
+    "show_stats": "takes long; `start_task` runs it",
+    "check_storage": "takes long; `start_task` does the same",
+    "rebuild_search": "`start_task` does the same",
+    "send_backup": "takes long; `start_task` does the same",
     "create_backup": "writes all data to any directory; the console makes scheduled backups",
 }
 """Why the other operations of the operator are not in the console."""

@@ -16,7 +16,7 @@ FIELD_CHARACTERS = 100
 async def summary_of(world: World, offer: Offer, form: Any) -> str:
     """Return the summary of a request. An unknown person or guild refuses the request."""
     if callable(offer.summary):
-        return _plain(offer.summary(form), 10 * FIELD_CHARACTERS)
+        return plain(offer.summary(form), 10 * FIELD_CHARACTERS)
     template = offer.summary or ""
     names = [name for _, name, _, _ in string.Formatter().parse(template) if name]
     text = template.format_map({name: await _field(world, form, name) for name in names})
@@ -42,9 +42,9 @@ async def _field(world: World, form: Any, name: str) -> str:
                 "sticker": snapshot.stickers,
             }
             if name == "guild":
-                return _plain(snapshot.guild.name)
+                return plain(snapshot.guild.name)
             text = next((e.name for e in things[name].values() if str(e.id) == text), text)
-    return _plain(text)
+    return plain(text)
 
 
 async def _channel(world: World, channel_id: int) -> str:
@@ -54,9 +54,9 @@ async def _channel(world: World, channel_id: int) -> str:
     if snapshot is None or snapshot.guild is None:
         return f"channel {channel_id}"
     channel = snapshot.channel(channel_id)
-    return f"#{_plain(channel.name) if channel else channel_id} in {_plain(snapshot.guild.name)}"
+    return f"#{plain(channel.name) if channel else channel_id} in {plain(snapshot.guild.name)}"
 
 
-def _plain(text: str, most: int = FIELD_CHARACTERS) -> str:
+def plain(text: str, most: int = FIELD_CHARACTERS) -> str:
     """Return foreign text as one line, in which nothing can pass for a person."""
     return one_line(text, most).replace("<@", "< @")
