@@ -27,8 +27,11 @@ logger = logging.getLogger(__name__)
 
 ALERT = "update"
 
-DOWNLOADS = "downloads"
-"""Folder of the data directory that has a release until it is installed."""
+DOWNLOADS = "release.part"
+"""Folder of the data directory that has a release until it is installed.
+
+Each start deletes it, so its name must be none that operators give their own folders.
+"""
 
 INSTALL_S = 900.0
 """Time for `hearth upgrade` to verify and try a program, and to restart the server."""

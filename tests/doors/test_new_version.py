@@ -367,4 +367,4 @@ async def test_the_console_installs_only_a_signed_release(machine: Machine, work
         state = await state_with(server, lambda state: state["version"] == "9.0.0")
     updates = state["machine"]["updates"]
     assert (updates["rollback_version"], bool(updates["rollback_until"])) == (__version__, True)
-    await until(lambda: not (machine.data / "downloads").exists())
+    await until(lambda: not (machine.data / "release.part").exists())
