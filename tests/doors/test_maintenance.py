@@ -93,6 +93,8 @@ async def test_mail_begins_without_a_restart_and_its_password_stays_secret(den: 
         assert (await den.ann.get("/auth/registration")).body["mail"]
         assert (await task(server, "mail", address="ann@example.org"))[0]["state"] == "ok"
         await box.next("Test mail")
+        for wrong in ("", "@", "a@["):
+            assert "not a valid" in (await task(server, "mail", address=wrong))[0]["text"]
     assert "Enter this again" in faults(server, {"mail.port": 1})["mail.password"]
     listed = hearth("admin", "--data", server.data, "settings", "list").stdout
     assert 'mail.user = "hearth"\nmail.password = (secret)\n' in listed

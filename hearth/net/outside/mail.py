@@ -9,6 +9,7 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from email import policy
+from email.errors import HeaderParseError
 from email.headerregistry import Address
 from email.message import EmailMessage
 from email.utils import formatdate, make_msgid
@@ -124,8 +125,8 @@ class Smtp:
         """Return a letter as it is sent. Raises ValueError if an address is invalid."""
         sender = self._settings.sender
         message = EmailMessage(_ASCII)
-        message["From"] = Address(self._name, addr_spec=sender)
-        message["To"] = Address(addr_spec=letter.to)
+        message["From"] = _address(sender, self._name)
+        message["To"] = _address(letter.to)
         message["Subject"] = one_line(letter.subject, 150)
         message["Date"] = formatdate()
         message["Message-ID"] = make_msgid(domain=sender.rpartition("@")[2])
@@ -221,6 +222,14 @@ class Smtp:
         if isinstance(error, SMTPNotSupported) or "AUTH" in str(error):
             return f"{place} offers no log-in. Remove user and password from [mail], or check port."
         return f"The connection to {place} failed: {_said(str(error))}"
+
+
+def _address(text: str, name: str = "") -> Address:
+    """Return an address for a header. Raises ValueError; Python's parser has other errors too."""
+    try:
+        return Address(name, addr_spec=text)
+    except (HeaderParseError, IndexError, AttributeError) as error:
+        raise ValueError("no e-mail address") from error
 
 
 async def _leave(client: SMTP) -> None:
