@@ -16,7 +16,7 @@ from hearth.core.errors import INVALID_FORM, UNAUTHORIZED, UNKNOWN_MEMBER, USERS
 from hearth.core.operations import OPERATIONS, Bearer, File
 from hearth.core.totp import PERIOD_S
 from hearth.world.scopes import AsOperator, AsOperatorInGuild, Scope
-from tests.actions.accounts import PASSWORD, code, do, enable, join, log_in
+from tests.actions.accounts import PASSWORD, add_passkey, code, do, enable, join, log_in
 from tests.actions.console import Console, command
 from tests.actions.house import BOB, House
 
@@ -83,6 +83,19 @@ async def test_a_change_needs_a_recent_proof_of_the_same_session(house: House) -
     house.clock.seconds += PROOF_S
     await first.refused(PROOF_NEEDED, "restore_user", user="bob")
     assert (await first.call("show_account", user="bob"))["state"] == "suspended"
+
+
+async def test_a_passkey_stands_for_the_password(house: House) -> None:
+    console = await Console.open(house)
+    other = await Console.of(house, (await log_in(house, "dan"))["token"])
+    device, _ = await add_passkey(house, console.token)
+    house.clock.seconds += PROOF_S
+    asked = await do(house, console.token, "start_passkey_proof")
+    proof = (await do(house, console.token, "prove_with_passkey", device.get(asked)))["proof"]
+    with pytest.raises(Refused):
+        await other.prove(password=proof)
+    await console.prove(password=proof)
+    await console.call("suspend_user", user="bob")
 
 
 async def test_an_account_with_a_second_factor_must_use_it(house: House) -> None:

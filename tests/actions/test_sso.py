@@ -35,6 +35,7 @@ from tests.actions.accounts import (
     problem,
     refused,
 )
+from tests.actions.console import Console, command
 from tests.actions.house import ANN, GUILD, TEXT, House
 from tests.harness import own_port
 from tests.provider import Provider, provider
@@ -140,6 +141,17 @@ async def test_an_answer_needs_the_ticket_of_its_browser(house: House, club: Pro
     await do(house, None, LOGIN, {**other, "iss": club.issuer})
     house.clock.seconds += VISIT_S
     assert await problem(house, None, LOGIN, body) == "INVALID_TICKET"
+
+
+async def test_an_operator_without_a_password_uses_the_console(
+    house: House, club: Provider
+) -> None:
+    token = await member(house, club)
+    await command(house, "add_operator", user="dan")
+    console = await Console.of(house, token)
+    await refused(house, INVALID_FORM, token, "create_console_proof", {})
+    await console.prove(password=await proof(house, club, token))
+    assert (await console.call("create_person", username="fay"))["username"] == "fay"
 
 
 async def test_a_ticket_works_once(house: House, club: Provider) -> None:

@@ -1185,21 +1185,20 @@ SOCKET: dict[str, dict[str, Any]] = {
 }
 """Operations of the operator with their bodies, in order. Only the Unix socket has them."""
 
-REFUSING: dict[str, dict[str, Any]] = {
-    "check_import": {"kind": "dce"},
-    "show_import": {"id": 1},
-    "steer_import": {"id": 1, "step": "pause"},
-    "preview_import_undo": {"id": 1},
-    "describe_import_bot": {"token": ""},
-    "begin_import_upload": {"name": "export.zip", "size": 0},
-    "delete_import_file": {"name": "../none"},
-    "list_authors_as_operator": {"guild": "House"},
-    "steer_author_as_operator": {"guild": "House", "author": "1", "step": "erase"},
-    "change_server_settings": {"values": {"console.enabled": False}},
+REFUSING: dict[str, tuple[dict[str, Any], str]] = {
+    "check_import": ({"kind": "dce"}, '"path"'),
+    "show_import": ({"id": 1}, "Unknown Import"),
+    "steer_import": ({"id": 1, "step": "pause"}, "Unknown Import"),
+    "preview_import_undo": ({"id": 1}, "Unknown Import"),
+    "describe_import_bot": ({"token": ""}, '"token"'),
+    "begin_import_upload": ({"name": "export.zip", "size": 0}, '"size"'),
+    "delete_import_file": ({"name": "../none"}, "Unknown Export"),
+    "list_authors_as_operator": ({"guild": "House"}, "not imported"),
+    "steer_author_as_operator": ({"guild": "House", "author": "1", "step": "erase"}, "Author"),
+    "change_server_settings": ({"values": {"console.enabled": False}}, "cannot change"),
 }
-"""Operations of the operator that need an import or change the server, with a request that fails.
-
-Their own tests run them with success.
+"""Operations of the operator that need an import or change the server, with a request that fails
+and a part of its error. Their own tests run them with success.
 """
 
 COMMANDS = {
@@ -1420,12 +1419,9 @@ async def test_operations_of_the_operator(house: House, tmp_path: Path) -> None:
             house.server.join(int(value["id"]), "member")
         elif name == "create_invite":
             facts["code"] = value["id"]
-    for name, body in REFUSING.items():
-        with pytest.raises(
-            Refusal,
-        ) as refused:
+    for name, (body, error) in REFUSING.items():
+        with pytest.raises(Refusal, match=error):
             house.server.operate(name, body)
-        assert not any(each in str(refused.value) for each in ("404: ", "500: ")), name
     for name in (*REST, *COMMANDS, *INTERNAL, "nothing"):
         with pytest.raises(Refusal, match="404: Not Found"):
             house.server.operate(name, {}, guild_id=house.guild)
