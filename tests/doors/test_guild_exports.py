@@ -2,6 +2,7 @@
 
 import io
 import json
+import re
 import zipfile
 from pathlib import Path
 from typing import Any
@@ -9,7 +10,11 @@ from typing import Any
 import aiohttp
 import pytest
 
+from tests import cassandra, postgres
+from tests.actions.test_guild_exports import GOLDEN
 from tests.command import hearth
+from tests.dce_export import write_export
+from tests.doors.test_imports import reached, started
 from tests.harness import Client, Server, until_yes
 
 PASSWORD = "correct horse"
@@ -63,3 +68,59 @@ async def test_a_community_moves_to_another_server(tmp_path: Path) -> None:
     assert new.operate("check_storage")["faults"] == []
     await bob.close()
     assert new.stop() == 0
+
+
+def aged(path: Path) -> Path:
+    """Write the golden export, four years older. The clock that wrote it was ahead of ours."""
+
+    def older(data: bytes) -> bytes:
+        shift = 1461 * 86_400_000 << 22
+        data = re.sub(rb"\b1[0-9]{18}\b", lambda id: b"%d" % (int(id[0]) - shift), data)
+        return data.replace(b'"2027-', b'"2023-')
+
+    with zipfile.ZipFile(GOLDEN) as golden, zipfile.ZipFile(path, "w") as archive:
+        for name in golden.namelist():
+            data = golden.read(name)
+            archive.writestr(
+                older(name.encode()).decode(), older(data) if ".json" in name else data
+            )
+    return path
+
+
+def passed_through(folder: Path, sources: list[Path], **storage: str) -> list[dict[str, bytes]]:
+    """Import each source into a new server, and return the files of its export."""
+    server, found = Server(folder, **storage).start(), []
+    try:
+        server.person("dan")
+        for source in sources:
+            run = reached(server, started(server, source, "dan"), "done")
+            path = server.operate("export_guild", {"guild": run["guild_id"]})["path"]
+            with zipfile.ZipFile(path) as archive:
+                files = {name: archive.read(name) for name in archive.namelist()}
+            # These files have the time and the owner of this server.
+            del files["manifest.json"], files["members.jsonl"]
+            files["guild.json"] = files["guild.json"].replace(run["owner_id"].encode(), b"")
+            lines = (data.count(b"\n") for name, data in files.items() if "messages/" in name)
+            assert sum(lines) == run["done"]["messages"] > 0
+            found.append(files)
+        assert server.operate("check_storage")["faults"] == []
+    finally:
+        server.kill()
+    assert "Traceback" not in server.log.read_text()
+    return found
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(600)
+def test_postgres_and_cassandra_convert_and_export_alike(tmp_path: Path) -> None:
+    write_export(tmp_path / "export", 500, channels=2, people=5, file_every=100)
+    sources, database = [aged(tmp_path / "old.zip"), tmp_path / "export"], postgres.Server()
+    try:
+        storage = {
+            "HEARTH_STORAGE_METADATA": database.create(),
+            "HEARTH_STORAGE_MESSAGES": cassandra.emptied(),
+        }
+        large = passed_through(tmp_path / "large", sources, **storage)
+    finally:
+        database.delete()
+    assert large == passed_through(tmp_path / "local", sources)

@@ -42,11 +42,11 @@ def reached(server: Server, import_id: str, state: str, messages: int | None = N
         time.sleep(PAUSE_S)
 
 
-def started(server: Server, export: Path) -> str:
-    """Start an import for ann, and return its ID."""
+def started(server: Server, export: Path, owner: str = "ann") -> str:
+    """Start an import, and return its ID."""
     import_id = server.operate("check_import", {"kind": "dce", "path": str(export)})["id"]
     reached(server, import_id, "checked")
-    server.operate("steer_import", {"id": import_id, "step": "start", "owner": "ann"})
+    server.operate("steer_import", {"id": import_id, "step": "start", "owner": owner})
     return import_id
 
 
