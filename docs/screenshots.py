@@ -248,6 +248,11 @@ async def _describe(page: Page) -> None:
     await page.get_by_role("button", name="Remove", exact=True).wait_for()
 
 
+async def _await_check(page: Page) -> None:
+    """Wait for the result of an import's check."""
+    await page.get_by_role("button", name="Start import").wait_for()
+
+
 async def _join(page: Page) -> None:
     """Join the voice channel."""
     await page.get_by_role("button", name="Join voice").click()
@@ -268,7 +273,7 @@ STEPS = {
     "emoji": _choose_emoji,
     "room": _join,
     "create": _describe,
-    "import": lambda page: page.get_by_role("button", name="Start import").wait_for(),
+    "import": _await_check,
     "sticker": _send_sticker,
 }
 """Steps before the picture of a view is taken."""

@@ -66,7 +66,9 @@ async def test_an_import_by_bot_pauses_follows_and_is_undone(
     """Each screen is also checked at the width of a phone."""
     eye = Inspector()
     with stand_in_thread(sample(messages=100)) as discord:
-        server = Server(Path(copytree(den, tmp_path / "data")), **discord.settings()).start()
+        server = Server(Path(copytree(den, tmp_path / "data")))
+        server.env |= discord.settings()
+        server.start()
         try:
             server.operate("add_operator", {"user": "ann"})
             ann = await Reader.open(browser, server, "ann", viewport={"width": 390, "height": 800})
@@ -108,6 +110,9 @@ async def test_an_import_by_bot_pauses_follows_and_is_undone(
             async with page.expect_download() as report:
                 await _press(page, "Download report")
             assert "Messages: " in (await (await report.value).path()).read_text()
+            await _press(page, "Invite people")
+            await expect(page.locator("nav [aria-current=page]")).to_contain_text("Imported")
+            await page.go_back()
             await _press(page, "Undo import")
             await _press(page, "Delete community")
             await _shows(page, "The import was undone")

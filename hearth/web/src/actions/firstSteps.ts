@@ -31,8 +31,8 @@ export async function firstInvite(channelId: Id): Promise<{ code: string; link: 
   return { code, link: inviteLink(code, location.origin, authority) };
 }
 
-/** Return whether the search finds a message of the person in a community. */
-export async function hasWritten(guildId: Id): Promise<boolean> {
-  const found = await request<{ total_results?: number }>("GET", `/guilds/${guildId}/messages/search`, { query: { author_id: myId(), limit: 1 } });
-  return Boolean(found.total_results);
+/** Return whether the search finds a message of the person in a community, or undefined while it has no index. */
+export async function hasWritten(guildId: Id): Promise<boolean | undefined> {
+  const found = await request<{ total_results?: number; retry_after?: number }>("GET", `/guilds/${guildId}/messages/search`, { query: { author_id: myId(), limit: 1 } });
+  return found.retry_after === undefined ? Boolean(found.total_results) : undefined;
 }

@@ -1,9 +1,11 @@
 // The checklist of a new community. Its steps tick themselves, and it goes away after the last one.
 import { createEffect, createSignal, For, type JSX, Show } from "solid-js";
+import { createStore } from "solid-js/store";
 import { endChecklist, hasWritten } from "../../actions/firstSteps.ts";
 import type { Guild, Id } from "../../core/types.ts";
 import { firstSteps as text } from "../../i18n/firstSteps.ts";
 import { channels, channelTree, isVoice } from "../../store/channels.ts";
+import { messages } from "../../store/messages.ts";
 import { IconButton } from "../../ui/Button.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { narrow } from "../../ui/media.ts";
@@ -11,18 +13,22 @@ import { navigate } from "../../ui/router.ts";
 import { attempt, say } from "../../ui/toast.tsx";
 import { openDialog } from "../dialogs.ts";
 import styles from "./FirstSteps.module.css";
-import { noteWritten, writtenIn } from "./hints.ts";
+import { isMine } from "./hints.ts";
 
 /** Whether the person has opened or folded the list. On phones it starts folded. */
 const [unfolded, setUnfolded] = createSignal(!narrow());
-/** Communities in which this page has searched for a message of the person. */
-const searched = new Set<Id>();
+/** Whether the person has written in a community. A community is missing until a message or the search has told. */
+const [written, setWritten] = createStore<Record<Id, boolean>>({});
 /** Communities whose finished list this page has tried to remove. */
 const finished = new Set<Id>();
 
 export default function FirstSteps(props: { guild: Guild }): JSX.Element {
   const { id } = props.guild;
-  if (!searched.has(id)) hasWritten(id).then((yes) => (searched.add(id), yes && noteWritten(id)), () => {});
+  // The search finds older messages. It lacks the newest ones, which the client has itself.
+  if (written[id] === undefined) hasWritten(id).then((yes) => yes === undefined || written[id] || setWritten(id, yes), () => {});
+  createEffect(() => {
+    if (!written[id] && Object.values(messages).some((one) => isMine(one) && channels[one.channel_id]?.guild_id === id)) setWritten(id, true);
+  });
   const entrance = () => channels[props.guild.system_channel_id ?? ""] ?? channelTree(id).flatMap((branch) => branch.channels).find((one) => !isVoice(one));
   const write = () => {
     const composer = () => document.querySelector<HTMLElement>("[data-composer]");
@@ -35,7 +41,7 @@ export default function FirstSteps(props: { guild: Guild }): JSX.Element {
   };
   const steps = [
     { words: text.icon, done: () => props.guild.icon !== null, run: () => navigate(`/settings/guild/${id}/overview`) },
-    { words: text.message, done: () => writtenIn().includes(id), run: write },
+    { words: text.message, done: () => written[id], run: write },
     { words: text.invite, done: () => props.guild.member_count > 1, run: invite },
     { words: text.rules, done: () => props.guild.features?.some((one) => one.includes("GATE")), run: () => navigate(`/settings/guild/${id}/rules`) },
   ];

@@ -2,7 +2,7 @@
 import { createEffect, createRoot, createSignal } from "solid-js";
 import { obstacle } from "../../actions/push.ts";
 import { isApplePhone } from "../../core/browser.ts";
-import type { Id, Message } from "../../core/types.ts";
+import type { Message } from "../../core/types.ts";
 import { wanted } from "../../store/alertPrefs.ts";
 import { addStore } from "../../store/index.ts";
 import { messages } from "../../store/messages.ts";
@@ -18,17 +18,9 @@ export type Hint = "install" | "notify";
 export const byHand = isApplePhone(navigator.userAgent, navigator.maxTouchPoints);
 
 /** Return whether a message was written by the person. The message that tells of their arrival is none. */
-const isMine = (message: Message) => message.author.id === myId() && (message.type === 0 || message.type === 19);
+export const isMine = (message: Message) => message.author.id === myId() && (message.type === 0 || message.type === 19);
 
 const [wrote, setWrote] = createSignal(Object.values(messages).some(isMine));
-const [writtenIn, setWrittenIn] = createSignal<Id[]>([]);
-/** The communities in which the person is known to have written. */
-export { writtenIn };
-
-export function noteWritten(guildId: Id | undefined): void {
-  if (guildId && !writtenIn().includes(guildId)) setWrittenIn([...writtenIn(), guildId]);
-}
-
 const [asking, setAsking] = createSignal(false);
 
 /** Return the hint to show now, or null. */
@@ -60,12 +52,7 @@ document.addEventListener("visibilitychange", () => {
 });
 
 createRoot(() => {
-  const posted = (message: Message) => {
-    if (!isMine(message)) return;
-    setWrote(true);
-    noteWritten(message.guild_id);
-  };
-  addStore({ reducers: { MESSAGE_CREATE: posted } });
+  addStore({ reducers: { MESSAGE_CREATE: (d: Message) => isMine(d) && setWrote(true) } });
   // Phones cut the connection of a hidden page, so the missed mentions may come only after the return.
   createEffect(() => {
     if (visible() && returned && session.connection === "ready" && totalMentions()) ask();
