@@ -1322,14 +1322,13 @@ def server(
     In the cluster, all connections reach a node that cannot become the owner.
     """
     data = tmp_path_factory.mktemp("server") / "data"
+    env = {"HEARTH_APPLICATIONS_PER_PERSON": "100"}
     if not request.param:
         roles = "jobs", "voice", "gateway,rest,voice"
-        with three_nodes(data.parent, request.getfixturevalue("s3"), roles=roles) as nodes:
+        with three_nodes(data.parent, request.getfixturevalue("s3"), roles=roles, **env) as nodes:
             yield nodes[2]
         return
-    running = Server(
-        data, HEARTH_SERVER_WORKERS=str(request.param), HEARTH_APPLICATIONS_PER_PERSON="100"
-    ).start()
+    running = Server(data, HEARTH_SERVER_WORKERS=str(request.param), **env).start()
     yield running
     assert running.stop() == 0
 

@@ -1,0 +1,37 @@
+"""The scenarios of rooms and of the moderator's desk once more, on PostgreSQL, Cassandra and S3."""
+
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import pytest
+from playwright.async_api import Browser
+
+from tests.e2e.people import CHROMIUM
+from tests.e2e.test_without_mouse import SCENARIOS
+from tests.harness import PASSWORD, Client, Server
+from tests.outages import three_nodes
+from tests.s3_server import S3Server
+
+pytestmark = [
+    pytest.mark.soak,
+    pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
+]
+
+
+@pytest.fixture
+def server(tmp_path: Path, s3: S3Server) -> Iterator[Server]:
+    """A node that cannot become the owner, with ann and bob in a guild."""
+    with three_nodes(tmp_path, s3, roles=("jobs", "voice", "gateway,rest,voice")) as nodes:
+        node = nodes[2]
+        for name in ("ann", "bob"):
+            node.operate("create_user", {"username": name, "password": PASSWORD})
+        node.join(node.guild("Den", "ann")[0], "bob")
+        yield node
+        assert not any("Traceback" in each.log.read_text() for each in nodes)
+
+
+@pytest.mark.parametrize("name", SCENARIOS)
+async def test_a_scenario_works_in_a_cluster(
+    server: Server, browser: Browser, clients: Callable[[str], Client], name: str
+) -> None:
+    await SCENARIOS[name](server, browser, clients)
