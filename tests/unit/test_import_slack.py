@@ -167,6 +167,18 @@ async def host() -> AsyncIterator[Host]:
         yield host
 
 
+async def test_an_app_keeps_its_rich_text_beside_other_blocks(tmp_path: Path) -> None:
+    words = {"type": "rich_text_section", "elements": [{"type": "text", "text": "all is well"}]}
+    header = {"type": "header", "text": {"type": "plain_text", "text": "Report"}}
+    parts = {"news": words, "Report • all is well": {"type": "rich_text_list", "elements": [words]}}
+    messages = [
+        said(n, text, bot_id="B1", blocks=[header, {"type": "rich_text", "elements": [part]}])
+        for n, (text, part) in enumerate(parts.items())
+    ]
+    found = await read(write_export(tmp_path, {DAY: messages}))
+    assert found.texts("general") == ["### Report\nall is well", "Report • all is well"]
+
+
 async def test_a_link_to_an_external_file_has_no_token(tmp_path: Path) -> None:
     file = {"id": "F1", "is_external": True, "url_private": f"{HOST}/doc?t=xoxe-1-a"}
     write_export(tmp_path, {DAY: [said(1, ":simple_smile:", files=[file])]})

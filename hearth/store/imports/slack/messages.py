@@ -92,12 +92,14 @@ class Messages:
         return ForeignUser(id=timeless_id(said.bot_id or "app"), username=name, bot=True)
 
     def _text(self, said: Message, markup: Markup) -> str:
-        if said.bot_id:
-            # The text of an app's message only stands in for its blocks.
-            blocks = [each for each in _listed(said.blocks, SlackBlock) if each.type != "rich_text"]
-            if shown := markup.blocks(blocks):
-                return shown
         text = (said.comment and said.comment.comment) or said.text or ""
+        blocks = _listed(said.blocks, SlackBlock) if said.bot_id else []
+        rich = [each.type == "rich_text" for each in blocks]
+        # The text of an app's message only stands in for its blocks. But blocks of rich text lose
+        # their lists and mentions here, so the text counts if it says more.
+        shown = "" if all(rich) else markup.blocks(blocks)
+        if shown and (not any(rich) or len(shown) >= len(text)):
+            return shown
         text = markup.markdown(text[:_MOST_TEXT_CHARS])
         return f"_{text}_" if text and said.subtype == "me_message" else text
 
