@@ -33,6 +33,11 @@ class Tasks:
         task.add_done_callback(self._ended)
         return task
 
+    async def wait(self, name: str) -> None:
+        """Wait for the tasks of this name that run now."""
+        if named := [each for each in self._running if each.get_name() == name]:
+            await asyncio.wait(named)
+
     async def close(self) -> None:
         """Cancel every task and wait until all have ended. May be called again."""
         self._closed = True

@@ -36,7 +36,7 @@ from hearth.net.gateway.session import DETACHED_S
 from hearth.net.rest.sockets import HttpServer
 from hearth.server.alerts import keep_alerts
 from hearth.world import future_ids
-from hearth.world.upkeep import purge_orphans, trim_journal
+from hearth.world.upkeep import PURGING, purge_orphans, trim_journal
 from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
@@ -77,7 +77,7 @@ def start_jobs(
     """
     start = world.tasks.start
     # Work that a restart has interrupted.
-    start(purge_orphans(world), name="purge")
+    start(purge_orphans(world), name=PURGING)
     start(finish_deletions(world), name="departures")
     start(resume_sweeps(world), name="ban-sweeps")
     start(_end_stays(world), name="stays")

@@ -17,10 +17,13 @@ PORTION = 1000
 KEEP_ROWS = 100_000
 """Number of journal rows that stay after all consumers have read them, for `check`."""
 
+PURGING = "purge-channels"
+"""The name of the tasks that delete the messages of channels."""
+
 
 def purge(world: World, channel_ids: Iterable[int]) -> None:
     """Delete the messages of deleted channels in the background."""
-    world.tasks.start(_purge_all(world, list(channel_ids)), name="purge-channels")
+    world.tasks.start(_purge_all(world, list(channel_ids)), name=PURGING)
 
 
 async def _purge_all(world: World, channel_ids: list[int]) -> None:
@@ -42,6 +45,12 @@ async def _purge(world: World, channel_id: int) -> None:
 async def purge_orphans(world: World) -> None:
     """Delete the messages of channels that SQL does not have: what a crash left of a purge."""
     await _purge_all(world, await unknown_channels(world, await world.log.channels()))
+
+
+async def finish_purges(world: World) -> None:
+    """Return once no deleted channel has messages or a purge, so that its ID can be used again."""
+    await world.tasks.wait(PURGING)
+    await purge_orphans(world)
 
 
 async def unknown_channels(world: World, channel_ids: Sequence[int]) -> list[int]:

@@ -49,6 +49,7 @@ class OldCommunity:
         ]
         self.said: dict[int, list[ForeignMessage]] = {}
         self.files: dict[str, bytes] = {}
+        self.foreseen: list[Loss] = []
         self.token, self._given = "first", ""
         self.open_count = 0
         self.away = False
@@ -77,7 +78,8 @@ class OldCommunity:
 
     async def survey(self) -> Survey:
         counts = {id: len(said) for id, said in self.said.items()}
-        return Survey(guild=await self.guild(), threads=len(self.side), messages=counts)
+        guild, threads = await self.guild(), len(self.side)
+        return Survey(guild=guild, threads=threads, messages=counts, losses=self.foreseen)
 
     async def guild(self) -> ForeignGuild:
         self._authorize()

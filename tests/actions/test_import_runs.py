@@ -19,6 +19,7 @@ from hearth.core.imports.foreign import (
     ForeignReaction,
     ForeignRole,
     ForeignUser,
+    Loss,
 )
 from hearth.core.operations import OPERATIONS, OPERATOR
 from hearth.core.record import decode
@@ -198,14 +199,15 @@ async def test_the_next_owner_goes_on_with_an_interrupted_import(move: Move) -> 
     directory = move.world.directory
     pages = await directory.imported_pages(TALK, 0, 1 << 62)
     await directory.commit(before, [*pages, *await directory.import_cursors(int(move.id))])
+    await move.house.call("delete_message", move.owner, channel_id=TALK, message_id=old_id(19))
     move.old.pages_left = 3
     move.old.held.clear()
     keeper = asyncio.create_task(runs.keep_importing(move.world))
     await move.old.held.wait()
     move.world.importing.indexed = False
     move.old.released.set()
-    assert (await move.rested())["done"]["messages"] == 35
-    assert await move.ids(TALK) == [old_id(each) for each in range(35)]
+    assert (await move.rested())["done"]["messages"] == 34
+    assert await move.ids(TALK) == [old_id(each) for each in range(35) if each != 19]
     keeper.cancel()
 
 
@@ -271,13 +273,14 @@ async def test_following_fetches_new_messages_until_the_finish(move: Move) -> No
 
 async def test_an_undo_counts_first_and_leaves_nothing(move: Move) -> None:
     house, world = move.house, move.world
-    await move.whole()
+    first = (await move.whole())["id"]
     await move.consume()
     await call(house.entry, OPERATIONS["join_guild"], OPERATOR, {"guild_id": OLD}, UserNamed("bob"))
     await house.call("create_message", BOB, {"content": "hello"}, channel_id=TALK)
     house.clock.seconds += 1
     move.old.say(TALK, [0], id=first_id(world.wall_ms() - 1))
     await move.whole()
+    move.id = first
     since = await command(house, "preview_import_undo", id=move.id)
     assert since == {"members": 1, "messages": 1, "exact": True}
     await move.step("undo")
@@ -341,3 +344,54 @@ async def test_the_console_reads_only_the_import_folder_and_checks_expire(move: 
         pass
     keeper.cancel()
     await console.refused(UNKNOWN_IMPORT, "show_import", id=move.id)
+
+
+@one_world
+async def test_only_the_import_that_created_a_community_undoes_it(move: Move) -> None:
+    stale = (await move.whole())["id"]
+    await move.house.call("delete_guild", move.owner, guild_id=OLD)
+    early = (await move.check())["id"]
+    await move.whole()
+    assert (await move.whole())["steps"] == []
+    # This check has promised a new community, so it must not enter the present one.
+    move.id = early
+    await move.step("start", owner="dan")
+    assert (await move.rested())["problem"]["reason"] == "guild_id_taken"
+    for move.id in (early, stale):
+        await move.step("undo")
+        await move.rested()
+    states = [each.state for each in await move.world.directory.import_runs()]
+    assert states == ["undone", "undone", "done", "done"]
+    assert len(await move.ids(TALK)) == 35
+
+
+@one_world
+async def test_a_source_with_the_id_of_an_imported_community_cannot_hide_that(move: Move) -> None:
+    await move.whole()
+    move.old.community = replace(move.old.community, name="Harmless")
+    assert (await move.check(kind="dce", path="a.zip"))["name"] == "Old den"
+    for other in (
+        {"kind": "hearth", "path": "a.zip"},
+        {"kind": "discord", "token": "first", "address": "https://127.0.0.1"},
+    ):
+        assert (await move.check(**other))["problem"]["reason"] == "guild_id_taken"
+
+
+@one_world
+async def test_nothing_of_a_deleted_community_is_in_its_next_import(move: Move) -> None:
+    await move.whole()
+    await move.house.call("create_message", move.owner, {"content": "gone"}, channel_id=TALK)
+    # The messages of a deleted community stay in the log until their purge is through.
+    home = await move.world.home(OLD)
+    assert home.snapshot is not None
+    async with home.busy.turn:
+        await move.world.commit(home, [], [home.snapshot.the_guild], [])
+    await move.whole()
+    assert await move.ids(TALK) == [old_id(each) for each in range(35)]
+
+
+@one_world
+async def test_the_report_names_a_missing_file_once(move: Move) -> None:
+    move.old.say(NEWS, [40], attachments=[ForeignAttachment(id=old_id(41), filename="a.txt")])
+    move.old.foreseen = [Loss(reason="dce_files_not_saved"), Loss(reason="json_torn")]
+    assert losses(await move.whole()) == {"file_not_in_source": 1, "json_torn": 1}

@@ -1,8 +1,10 @@
 """The check of an import: what would come over, what would not, and at which cost."""
 
+from msgspec.structs import replace
+
 from hearth.actions.imports import ledger
 from hearth.actions.imports.convert_structure import foreseen, guild_id_taken
-from hearth.actions.imports.course import Course, closing
+from hearth.actions.imports.course import Course, closing, service_of
 from hearth.actions.imports.structure_rounds import news_of
 from hearth.core.ids import MAX_ID
 from hearth.core.imports import progress
@@ -10,6 +12,7 @@ from hearth.core.imports.foreign import Survey
 from hearth.core.imports.state import Check, ClosedChannel, Counts, State
 from hearth.core.models.channels import ChannelType
 from hearth.core.ports.imports import SourceFailed
+from hearth.world.world import World
 
 
 async def check(course: Course) -> None:
@@ -25,6 +28,9 @@ async def check(course: Course) -> None:
     had = await ledger.imported_ids(world, guild.id)
     if not had[ledger.GUILD] and await guild_id_taken(world, guild.id):
         raise SourceFailed("guild_id_taken", name)
+    if had[ledger.GUILD]:
+        # Any source can claim this ID, so the operator must see which community would change.
+        name = await _existing_name(world, guild.id, service_of(replace(course.run, kind=kind)))
     new = news_of(guild, had[ledger.PART])
     # The check offers to open channels, so being hidden is no loss yet.
     losses = [*survey.losses, *await foreseen(world, new, opened=True)]
@@ -53,6 +59,16 @@ async def check(course: Course) -> None:
         name=name,
         checked=checked,
     )
+
+
+async def _existing_name(world: World, guild_id: int, service: str) -> str:
+    """Return the name of an imported community. Raises `SourceFailed` if it has another origin."""
+    snapshot, origin = (await world.home(guild_id)).snapshot, await world.directory.origin(guild_id)
+    if snapshot is None:
+        raise SourceFailed("community_deleted")
+    if origin is not None and origin.service != service:
+        raise SourceFailed("guild_id_taken", snapshot.the_guild.name)
+    return snapshot.the_guild.name
 
 
 def _counts(survey: Survey) -> Counts:

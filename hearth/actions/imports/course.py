@@ -31,6 +31,13 @@ def token_of(world: World, run: Import) -> str | None:
     return None if plain is None else plain.decode()
 
 
+def service_of(run: Import) -> str:
+    """Return the service that the IDs of an import's source belong to."""
+    if run.address is not None:
+        return "hearth"
+    return "discord" if run.kind == "dce" else run.kind
+
+
 async def can_own(world: World, user_id: int) -> bool:
     """Return whether a user is a person with an active account."""
     users, account = await world.directory.users([user_id]), await world.directory.account(user_id)

@@ -1,13 +1,19 @@
 """The ledger of an imported community: everything that has ever come over."""
 
+import asyncio
 import struct
-from collections.abc import Iterable
+from collections import defaultdict
+from collections.abc import Container, Iterable
 
-from hearth.core.imports.state import ImportedPage, ImportedThing
+from hearth.core.imports.state import Import, ImportedPage, ImportedThing
+from hearth.core.ports.message_log import Kind
 from hearth.world.world import World
 
 GUILD, PART, THREAD = "guild", "part", "thread"
 """The kinds of things. Parts are roles, channels, emojis and stickers."""
+
+ENTRIES_AT_ONCE = 1_000
+"""Entries of the journal that are read between two turns of the event loop."""
 
 
 def things(guild_id: int, kind: str, ids: Iterable[int]) -> list[ImportedThing]:
@@ -23,6 +29,11 @@ async def imported_ids(world: World, guild_id: int) -> dict[str, set[int]]:
     return found
 
 
+async def creator_of(world: World, run: Import) -> int | None:
+    """Return the ID of the import that created this one's community, if that community exists."""
+    return next(iter((await imported_ids(world, run.guild_id or 0))[GUILD]), None)
+
+
 def page_of(channel_id: int, message_ids: Iterable[int]) -> ImportedPage:
     """Return the ledger's entry for messages that have come over. There must be at least one."""
     ids = sorted(message_ids)
@@ -36,3 +47,31 @@ async def imported_between(world: World, channel_id: int, first: int, last: int)
     for page in await world.directory.imported_pages(channel_id, first, last):
         found.update(struct.unpack(f">{len(page.ids) // 8}q", page.ids))
     return found
+
+
+async def add_deleted(world: World, channel_ids: Container[int]) -> None:
+    """Enter the messages of these channels whose deletion the journal has.
+
+    After a crash or with a full disk, the log has messages that the ledger lacks. If somebody has
+    deleted one of them since, it must not come again.
+    """
+    deleted: defaultdict[int, set[int]] = defaultdict(set)
+    after, last = 0, world.log.last_row()
+    while after < last and (
+        rows := await world.log.journal(after, ENTRIES_AT_ONCE, ENTRIES_AT_ONCE)
+    ):
+        for kind, channel_id, id in (entry for row in rows for entry in row.entries):
+            if kind == Kind.DELETE and channel_id in channel_ids:
+                deleted[channel_id].add(id)
+        after = rows[-1].n
+        await asyncio.sleep(0)
+    for channel_id, ids in deleted.items():
+        new: list[int] = []
+        had: set[int] = set()
+        for id in sorted(ids):  # The pages of the whole range could have millions of IDs.
+            if id not in had:
+                had = await imported_between(world, channel_id, id, id)
+            if id not in had:
+                new.append(id)
+        if new:
+            await world.write([page_of(channel_id, new)])

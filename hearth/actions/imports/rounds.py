@@ -2,6 +2,7 @@
 
 import asyncio
 
+from hearth.actions.imports import ledger
 from hearth.actions.imports.course import Course, closing
 from hearth.actions.imports.message_rounds import ChannelCopy
 from hearth.actions.imports.pace import Pace
@@ -18,11 +19,12 @@ PASSING = frozenset({"source_unreachable", "source_strange", "rate_limited", "pa
 
 async def bring(course: Course) -> None:
     """Do one round, or rounds without end while the import follows. Raises `SourceFailed`."""
-    pace = Pace(course.world)
+    pace, is_first = Pace(course.world), True
     async with closing(await course.open_source()) as source:
         while True:
             try:
-                await _round(course, source, pace)
+                await _round(course, source, pace, is_first=is_first)
+                is_first = False
             except SourceFailed as failure:
                 if course.run.state != State.FOLLOWING or failure.reason not in PASSING:
                     raise
@@ -32,7 +34,7 @@ async def bring(course: Course) -> None:
             await asyncio.sleep(course.world.importing.follow_s)
 
 
-async def _round(course: Course, source: Source, pace: Pace) -> None:
+async def _round(course: Course, source: Source, pace: Pace, *, is_first: bool) -> None:
     began_ms = course.world.wall_ms()
     pace.require_room()
     await course.save(phase="structure")
@@ -44,6 +46,8 @@ async def _round(course: Course, source: Source, pace: Pace) -> None:
         await course.save(done=Counts(members=max(members - course.run.done.members, 0)))
     await course.save(phase="threads")
     places += await structure.bring_threads(pace)
+    if is_first and not structure.is_new:
+        await ledger.add_deleted(course.world, {each.id for each in places})
     await course.save(phase="messages", repeated=structure.repeated_losses())
     await _bring_messages(structure, pace, places)
     await pace.settled()

@@ -6,6 +6,7 @@ from pathlib import PurePath
 from msgspec.structs import replace
 
 from hearth.actions.imports.course import can_own, sealed
+from hearth.actions.imports.ledger import creator_of
 from hearth.actions.imports.pace import room_bytes
 from hearth.actions.imports.runs import ALERT, halt, launch
 from hearth.actions.imports.undoing import added_since
@@ -106,7 +107,7 @@ async def steer_import(here: AsOperator, body: ImportStep) -> ImportObject:
             return import_object(world, run)
         _require_step(run, body)
         await write_down(here, f"{body.step}_import", run.id)
-        others = await _others(world, run) if body.step == "undo" else []
+        others = await _undone_with(world, run) if body.step == "undo" else []
         halted = [run, *others]
         try:
             for each in halted:
@@ -133,7 +134,8 @@ async def _after(world: World, run: Import, body: ImportStep) -> list[Import]:
     if body.step == "pause":
         return [replace(run, state=State.PAUSED.value)]
     if body.step == "undo":
-        return [replace(each, state=State.UNDOING.value, token=None) for each in (run, *others)]
+        undone = [run, *await _undone_with(world, run)]
+        return [replace(each, state=State.UNDOING.value, token=None) for each in undone]
     if body.step == "finish" and run.state in _UNFINISHED and not run.follow:
         return [_ended(run)]
     if any(each.state in _WRITING for each in others):
@@ -199,6 +201,11 @@ async def _others(world: World, run: Import) -> list[Import]:
         and each.state not in DRAFTS
         and each.state != State.UNDONE
     ]
+
+
+async def _undone_with(world: World, run: Import) -> list[Import]:
+    """Return the imports that an undo ends too: none if another one has created the community."""
+    return await _others(world, run) if await creator_of(world, run) in (None, run.id) else []
 
 
 # Replies

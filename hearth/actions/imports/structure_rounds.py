@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from hearth.actions.imports import convert_structure, ledger
 from hearth.actions.imports.authors import Authors
 from hearth.actions.imports.converting import Converter
-from hearth.actions.imports.course import Course, can_own, token_of
+from hearth.actions.imports.course import Course, can_own, service_of, token_of
 from hearth.actions.imports.pace import Pace
 from hearth.core.imports.foreign import ForeignChannel, ForeignGuild, Loss
 from hearth.core.imports.progress import with_losses
@@ -20,6 +20,7 @@ from hearth.core.models.roles import Role
 from hearth.core.models.stickers import Sticker
 from hearth.core.ports.imports import Source, SourceFailed
 from hearth.world.home import Home
+from hearth.world.upkeep import finish_purges
 
 MEMBER_COST, THREAD_COST = 4, 2
 """The work for one member or ban, and for one thread, as numbers of messages."""
@@ -53,6 +54,8 @@ class Structure:
         self.foreign = foreign
         self.converter = Converter(self.world, source, foreign.id)
         self.authors: Authors
+        self.is_new = False
+        """Whether this round has created the community."""
         self._had: dict[str, set[int]] = {}
         self._repeated: tuple[Loss, ...] = ()
 
@@ -64,26 +67,27 @@ class Structure:
             raise SourceFailed("other_community", foreign.name)
         made = cls(course, source, foreign)
         made._had = await ledger.imported_ids(world, foreign.id)
-        if not made._had[ledger.GUILD]:
+        # An import enters another one's community only if its check has said so.
+        creators = made._had[ledger.GUILD]
+        if not (creators and (run.again or run.id in creators)):
             await made._create()
-        service, token = "discord" if run.kind == "dce" else run.kind, token_of(world, run)
-        if run.address is not None:  # The bot of another Hearth must never call Discord.
-            service, token = "hearth", None
+        # The bot of another Hearth must never call Discord.
+        token = token_of(world, run) if run.address is None else None
         made.authors = await Authors.open(
-            world, foreign.id, service, foreign.id, source.file, token
+            world, foreign.id, service_of(run), foreign.id, source.file, token
         )
         return made
 
     async def _create(self) -> None:
         world, run, guild_id = self.world, self.course.run, self.foreign.id
-        if run.done != Counts() or (run.checked and run.checked.again):
+        if run.done != Counts() or run.again:
             raise SourceFailed("community_deleted")
         if run.owner_id is None or not await can_own(world, run.owner_id):
             raise SourceFailed("owner_deleted")
+        await finish_purges(world)
         nouns = await convert_structure.new_guild(self.converter, self.foreign, run.owner_id)
-        await world.save(
-            [*nouns, *ledger.things(guild_id, ledger.GUILD, [guild_id])], home=guild_id
-        )
+        await world.save([*nouns, *ledger.things(guild_id, ledger.GUILD, [run.id])], home=guild_id)
+        self.is_new = True
 
     async def home(self) -> Home:
         """Return the community's home. Raises `SourceFailed` if it was deleted."""
@@ -149,7 +153,7 @@ class Structure:
     ) -> None:
         """Remember who had access. Until a first import is through, a crash may have lost that."""
         run = self.course.run
-        is_first = run.fetched_at_ms is None and not (run.checked and run.checked.again)
+        is_first = run.fetched_at_ms is None and not run.again
         await self.authors.remember_access(
             [e for e in (offered if is_first else new) if e.id in had]
         )

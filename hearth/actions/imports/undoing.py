@@ -1,7 +1,7 @@
 """Undoes an import: deletes its community, with messages, files and unclaimed authors."""
 
 from hearth.actions.imports.course import Course
-from hearth.actions.imports.ledger import imported_between
+from hearth.actions.imports.ledger import creator_of, imported_between
 from hearth.actions.messages.consumers import search
 from hearth.actions.messages.reading import all_readable
 from hearth.core.errors import UNKNOWN_GUILD, Refused
@@ -9,7 +9,7 @@ from hearth.core.imports.state import Import, State
 from hearth.core.models.imports import UndoObject
 from hearth.core.operations import OPERATIONS, OPERATOR
 from hearth.world.gate import call
-from hearth.world.upkeep import purge_orphans
+from hearth.world.upkeep import finish_purges
 from hearth.world.world import World
 
 MOST_COUNTED = 100_000
@@ -23,19 +23,18 @@ async def undo(course: Course) -> None:
         try:
             await call(world, OPERATIONS["delete_guild"], OPERATOR, {"guild_id": guild_id})
         except Refused as refused:
-            if refused.error is not UNKNOWN_GUILD:  # Another run of the community was faster.
+            if refused.error is not UNKNOWN_GUILD:  # Its owner was faster.
                 raise
     # The same IDs can come again, so nothing of them may be left when the undo ends.
-    await purge_orphans(world)
+    await finish_purges(world)
     if world.search is not None:
         await search.tidy(world)
     await course.save(state=State.UNDONE.value, phase="", channel="", reason="", subject="")
 
 
 async def _created(world: World, run: Import) -> int | None:
-    """Return the community of an import, if it exists and an import has created it."""
-    guild_id = run.guild_id
-    return guild_id if guild_id and await world.directory.imported_things(guild_id) else None
+    """Return the community of an import, if it exists and this import has created it."""
+    return run.guild_id if await creator_of(world, run) == run.id else None
 
 
 async def added_since(world: World, run: Import) -> UndoObject:

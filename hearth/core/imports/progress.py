@@ -20,6 +20,14 @@ MOST_SUBJECTS = 100
 
 SUBJECT_CHARACTERS = 200
 
+_MET_AS = {
+    "dce_files_not_saved": "file_not_in_source",
+    "file_not_in_export": "file_not_in_source",
+    "slack_files_hidden": "file_not_in_source",
+    "slack_links_expired": "slack_file_refused",
+}
+"""Reasons of a check, each with the reason under which the import counts the same files."""
+
 _STEPS: dict[str, list[Step]] = {
     State.CHECKING: ["discard"],
     State.CHECKED: ["start", "discard"],
@@ -34,8 +42,8 @@ _STEPS: dict[str, list[Step]] = {
 
 
 def steps_of(run: Import) -> list[Step]:
-    """Return the steps that an operator can take now."""
-    return _STEPS.get(run.state, [])
+    """Return the steps that an operator can take now. A later run has no undo of its own."""
+    return [step for step in _STEPS.get(run.state, []) if not (step == "undo" and run.again)]
 
 
 def duration_s(survey: Survey) -> int:
@@ -102,6 +110,7 @@ def report_of(run: Import) -> tuple[Loss, ...]:
     if run.started_at_ms is None or run.checked is None:
         return ()
     met = {each.reason for each in run.losses}
+    met |= {reason for reason, same in _MET_AS.items() if same in met}
     foreseen = (each for each in run.checked.losses if each.reason not in met)
     return tuple(sorted((*run.losses, *foreseen), key=lambda each: each.reason))
 

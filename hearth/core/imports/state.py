@@ -124,6 +124,11 @@ class Import(Struct, frozen=True, kw_only=True):
     fetched_at_ms: int | None = None
     """The time up to which everything has come over."""
 
+    @property
+    def again(self) -> bool:
+        """Whether this run adds to a community that another run has created."""
+        return self.checked is not None and self.checked.again
+
 
 class ImportCursor(Struct, frozen=True, gc=False, kw_only=True):
     """The newest message that a run has read in a channel or thread."""
@@ -136,7 +141,8 @@ class ImportCursor(Struct, frozen=True, gc=False, kw_only=True):
 class ImportedThing(Struct, frozen=True, gc=False, kw_only=True):
     """Something that has come over.
 
-    `kind` is "guild", "thread", or "part" for a role, channel, emoji or sticker.
+    `kind` is "guild", "thread", or "part" for a role, channel, emoji or sticker. The `id` of
+    "guild" is that of the import that created the community.
     """
 
     guild_id: int
