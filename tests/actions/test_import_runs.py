@@ -297,9 +297,13 @@ async def test_an_undo_counts_first_and_leaves_nothing(move: Move) -> None:
 async def test_ids_of_other_messages_and_of_the_future_stay_out(move: Move) -> None:
     own = await move.house.call("create_message", ANN, {"content": "ours"}, channel_id=TEXT)
     await move.consume()
-    move.old.say(TALK, [0], id=int(own["id"]))
+    # The search index does not have this one yet.
+    poll = {"question": {"text": "Tea?"}, "answers": [{"poll_media": {"text": "Yes"}}]}
+    asked = await move.house.call("create_message", ANN, {"poll": poll}, channel_id=TEXT)
+    for each in (own, asked):
+        move.old.say(TALK, [0], id=int(each["id"]))
     move.old.say(TALK, [0], id=first_id(move.world.wall_ms() + 86_400_000))
-    assert losses(await move.whole()) == {"message_id_taken": 1, "message_from_future": 1}
+    assert losses(await move.whole()) == {"message_id_taken": 2, "message_from_future": 1}
     assert len(await move.ids(TALK)) == 35
     move.old.say(TALK, [0], id=move.world.make_id())
     assert (await move.whole())["done"]["messages"] == 1

@@ -102,8 +102,8 @@ class ChannelCopy:
         ids = [each.id for each in page if 0 < each.id < future]
         if not ids:
             return found
-        # Attachments and the search index know a message by its ID alone.
-        taken = await world.directory.with_files_elsewhere(ids, channel_id)
+        # Some tables and the search index know a message by its ID alone.
+        taken = await world.directory.messages_elsewhere(ids, channel_id)
         if world.search is not None:
             taken |= await world.search.elsewhere(ids, channel_id)
         found |= dict.fromkeys(taken, "message_id_taken")

@@ -33,6 +33,6 @@ class ImportRuns(Protocol):
         """Return the greatest message ID in a channel's ledger, or 0."""
         ...
 
-    async def with_files_elsewhere(self, message_ids: Sequence[int], channel_id: int) -> set[int]:
-        """Return those of these IDs that belong to messages with files in other channels."""
+    async def messages_elsewhere(self, message_ids: Sequence[int], channel_id: int) -> set[int]:
+        """Return those of these IDs that rows about messages of other channels have."""
         ...

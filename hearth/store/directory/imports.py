@@ -16,6 +16,14 @@ PAGES = Table(ImportedPage, "imported_pages", ["channel_id", "first_id"], follow
 
 IMPORT_TABLES = (IMPORTS, CURSORS, THINGS, PAGES)
 
+_BY_MESSAGE = (
+    ("attachments", "message_id", "channel_id"),
+    ("open_polls", "message_id", "channel_id"),
+    ("crossposts", "message_id", "source_channel_id"),
+    ("kept_messages", "id", "channel_id"),
+)
+"""Tables that find a message by its ID alone, with the columns of that ID and of the channel."""
+
 
 class ImportQueries(Queries):
     """Reads of imports."""
@@ -40,10 +48,13 @@ class ImportQueries(Queries):
         statement = "SELECT max(last_id) FROM imported_pages WHERE channel_id = ?"
         return await self._value(statement, channel_id) or 0
 
-    async def with_files_elsewhere(self, message_ids: Sequence[int], channel_id: int) -> set[int]:
+    async def messages_elsewhere(self, message_ids: Sequence[int], channel_id: int) -> set[int]:
         def read(connection: Connection) -> set[int]:
-            condition, ids = connection.among("message_id", message_ids)
-            source = f"FROM attachments WHERE {condition} AND channel_id <> ?"
-            return {row[0] for row in connection.bulk(["message_id"], source, (ids, channel_id))}
+            found: set[int] = set()
+            for table, message, channel in _BY_MESSAGE:
+                condition, ids = connection.among(message, message_ids)
+                source = f"FROM {table} WHERE {condition} AND {channel} <> ?"
+                found.update(r[0] for r in connection.bulk([message], source, (ids, channel_id)))
+            return found
 
         return await self._database.read(read)
