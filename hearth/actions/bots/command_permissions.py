@@ -165,7 +165,7 @@ def _target_problems(
 ) -> Iterator[Problem]:
     known = {(one.id, one.type) for one in before}
     for at, one in enumerate(wanted):
-        unknown = one.type == TargetType.USER and here.world.known_user(one.id) is None
+        unknown = one.type == TargetType.USER and not here.world.known_in(here.home.key, one.id)
         if (one.id, one.type) not in known and (unknown or not _exists(here.snapshot, one)):
             text = "This guild has no such role, user or channel."
             yield ("permissions", at, "id"), "APPLICATION_COMMAND_PERMISSION_INVALID", text
