@@ -29,6 +29,7 @@ from tests.actions.console import command
 from tests.actions.house import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, House
 from tests.actions.imported import EVE, GUS, Imported, fault, one_world
 from tests.actions.test_search import found
+from tests.actions.undoing import undo
 
 OTHER, OTHER_TEXT = 3000, 3001
 
@@ -260,3 +261,19 @@ async def test_an_objection_holds_before_and_after_imports(house: House) -> None
     await command(house, "steer_author_as_operator", **wish)
     (listed,) = (await command(house, "list_authors_as_operator", guild="Other"))["authors"]
     assert (listed["claimed_by"]["username"], listed["moving"]) == ("bob", True)
+
+
+@one_world
+async def test_an_undo_of_a_moderator_brings_no_erased_author_back(house: House) -> None:
+    old = await Imported.open(house)
+    body = {"name": "plans", "type": 11}
+    thread = int((await house.call("create_thread", ANN, body, channel_id=HIDDEN))["id"])
+    for place in (HIDDEN, thread):
+        await old.write(EVE, channel_id=place)
+        await old.write(GUS, channel_id=place)
+    await house.call("delete_channel", ANN, channel_id=HIDDEN)
+    await old.steer("erase")
+    await sweep_all(house.owner)
+    await undo(house, user_id=str(ANN))
+    assert await old.writers(thread) == ["gus"]
+    assert (await old.writers(HIDDEN))[1:] == ["gus"]  # After the notice of the thread.
