@@ -5,6 +5,7 @@ import secrets
 
 from msgspec.structs import replace
 
+from hearth.actions.guilds.invites import find_invite
 from hearth.actions.imports.authors import BOT_USE
 from hearth.actions.imports.claims import wrong
 from hearth.core.errors import Refused
@@ -90,7 +91,7 @@ async def check_code(world: World, author: ImportedAuthor, user_id: int, typed: 
 async def new_link(world: World, author: ImportedAuthor, kind: str, invite_code: str) -> str:
     """Return a personal link. Its secret stands behind the "#", which browsers never send."""
     secret = f"{author.id}-{secrets.token_urlsafe(18)}"
-    await _store(world, author, kind, _link_hash(world, secret))
+    await _store(world, author, kind, await _link_hash(world, author.guild_id, secret))
     return f"{invitation_url(world, invite_code)}#as={secret}"
 
 
@@ -99,12 +100,20 @@ def invitation_url(world: World, invite_code: str) -> str:
     return f"{world.settings.origin}/move/{invite_code}"
 
 
+async def valid_code(world: World, origin: Origin) -> str | None:
+    """Return the code of the invitation for everybody, unless it was revoked."""
+    try:
+        return origin.invite_code and (await find_invite(world, origin.invite_code))[0].code
+    except Refused:
+        return None
+
+
 async def linked_author(world: World, guild_id: int, secret: str) -> ImportedAuthor | None:
     """Return the author of a valid personal link for this guild."""
     id = secret.partition("-")[0]
     if not (id.isascii() and id.isdecimal() and len(id) < 20 and int(id) <= MAX_ID):
         return None
-    hash, now = _link_hash(world, secret), world.wall_ms()
+    hash, now = await _link_hash(world, guild_id, secret), world.wall_ms()
     for row in await world.directory.claim_secrets(int(id)):
         if row.expires_at_ms > now and hmac.compare_digest(row.hash, hash):
             found = await world.directory.authors(guild_id, [row.author_id])
@@ -147,5 +156,8 @@ def _code_hash(world: World, author: ImportedAuthor, user_id: int, code: str) ->
     return keyed(key, "claim code", owner.encode())[:_OWNER_BYTES] + whole
 
 
-def _link_hash(world: World, secret: str) -> bytes:
-    return keyed(world.settings.key, "claim link", secret.encode(errors="replace"))
+async def _link_hash(world: World, guild_id: int, secret: str) -> bytes:
+    """Return the hash of a link. It covers the guild's invitation, so the link ends with that."""
+    origin = await world.directory.origin(guild_id)
+    text = f"{origin and await valid_code(world, origin)}/{secret}"
+    return keyed(world.settings.key, "claim link", text.encode(errors="replace"))

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 from hearth.actions.guilds.invites import find_invite, first_open_channel
 from hearth.actions.imports import claim_secrets
 from hearth.actions.imports.authors import with_bot
-from hearth.actions.imports.claim_secrets import SENT_LINK, bot_token, invitation_url
+from hearth.actions.imports.claim_secrets import SENT_LINK, bot_token, invitation_url, valid_code
 from hearth.actions.imports.claims import claim_on, origin_of, shown_user, wrong
 from hearth.actions.imports.proofs import author_named
 from hearth.core.errors import MISSING_PERMISSIONS, UNKNOWN_CHANNEL, Refused
@@ -49,7 +49,7 @@ async def steer_invitation(here: InGuild, body: InvitationStep) -> InvitationObj
 
 async def invitation_object(world: World, origin: Origin) -> InvitationObject:
     """Return the address for everybody unless its invite was revoked, and the bot's time."""
-    code = await _valid_code(world, origin)
+    code = await valid_code(world, origin)
     return InvitationObject(
         url=code and invitation_url(world, code),
         bot_until=timestamp(origin.bot_until_ms) if bot_token(world, origin) else None,
@@ -59,7 +59,7 @@ async def invitation_object(world: World, origin: Origin) -> InvitationObject:
 async def invite_code(here: InGuild) -> str:
     """Return the code of the invitation. It is an ordinary invite, created at its first use."""
     world = here.world
-    if code := await _valid_code(world, await origin_of(here)):
+    if code := await valid_code(world, await origin_of(here)):
         return code
     channel_id = first_open_channel(here.snapshot)
     if not channel_id:
@@ -70,13 +70,6 @@ async def invite_code(here: InGuild) -> str:
     async with world.claiming.rows:
         await world.write([replace(await origin_of(here), invite_code=code)])
     return code
-
-
-async def _valid_code(world: World, origin: Origin) -> str | None:
-    try:
-        return origin.invite_code and (await find_invite(world, origin.invite_code))[0].code
-    except Refused:
-        return None
 
 
 async def _post(here: InGuild, origin: Origin, body: InvitationStep) -> None:
