@@ -82,7 +82,9 @@ class Imported:
         return [each["author"]["username"] for each in await self.read(channel_id)]
 
     async def steer(self, step: str, user_id: int = 0, *, by: int = ANN, of: int = EVE.id) -> Any:
-        """Take an administrator's step."""
+        """Take an administrator's step. The member asks before ann assigns."""
+        if step == "assign" and by == ANN:
+            await self.claim(user_id, "request", author_id=of)
         body = {"step": step, "user_id": user_id or None}
         at = {"guild_id": self.guild_id, "author_id": of}
         return await self.house.call("steer_imported_author", by, body, **at)

@@ -134,6 +134,20 @@ async def test_requests_wait_for_an_administrator(house: House) -> None:
 
 
 @one_world
+async def test_an_administrator_gives_nobody_messages_unasked(house: House) -> None:
+    old = await Imported.open(house)
+    await old.write(EVE)
+    await old.claim(CAT, "request")
+    house.told()
+    await old.claim(BOB, "request")
+    await old.steer("decline", BOB, by=BOB)
+    assert house.told() == ["CLAIM_REQUESTS_UPDATE"] * 2
+    body, at = {"step": "assign", "user_id": BOB}, {"guild_id": GUILD, "author_id": EVE.id}
+    assert await fault(house.call("steer_imported_author", ANN, body, **at)) == "NOT_REQUESTED"
+    assert await old.writers() == ["eve"]
+
+
+@one_world
 async def test_a_banned_author_needs_an_administrator(house: House) -> None:
     old = await Imported.open(house)
     bans = [ForeignBan(user=EVE, reason="spam"), ForeignBan(user=GUS)]
@@ -176,7 +190,9 @@ async def test_a_visitor_gets_a_personal_link(old: Imported, discord: StandIn) -
     assert (await greet(link=secret))["author"]["username"] == "dan"
     assert (await old.claim(BOB, "link", secret=secret))["result"] == "claimed"
     assert await greet(link=secret) == nothing
+    secret = (await old.steer("link"))["url"].partition("#as=")[2]
     await house.call("invite_revoke", ANN, code=code)
+    assert await fault(old.claim(CAT, "link", secret=secret)) == "LINK_EXPIRED"
     house.told()
     await house.refused(UNKNOWN_INVITE, "greet_imported_author", NOBODY, code=code)
     assert (await old.listed())["invitation"]["url"] is None

@@ -17,6 +17,7 @@ from hearth.actions.imports.erasure import withdraw
 from hearth.actions.imports.former_rights import old_roles, restore
 from hearth.actions.imports.invitations import invitation_object, invite_code
 from hearth.core import names
+from hearth.core.events.automod import ClaimRequestsUpdate
 from hearth.core.limits import Rate
 from hearth.core.models.audit import AuditAction
 from hearth.core.models.authors import ERASED, Claim, ImportedAuthor
@@ -94,7 +95,7 @@ async def _objects(here: InGuild, authors: Sequence[ImportedAuthor]) -> dict[int
 
 @operation("POST", "/guilds/{guild_id}/imported-authors/{author_id}", rate=Rate(30, per=10))
 async def steer_imported_author(here: InGuild, author_id: int, body: AuthorStep) -> AuthorStepped:
-    """Assign an imported author, decline a request, undo a claim, or erase the author.
+    """Approve (`assign`) or decline a request, undo a claim, or erase an imported author.
 
     `restore` gives the old roles, overwrites and private threads, and `link` makes a personal link.
     All steps need ADMINISTRATOR, but people can `decline`, `release` and `erase` what is theirs.
@@ -129,10 +130,12 @@ async def change_imported_author(here: InGuild, author_id: int, body: AuthorStep
             case "assign":
                 await require_unclaimed(world, author)
                 member = here.member_of(body.user_id or 0)
+                await _require_request(here, author, member.user_id)
                 await assign(here, author, member.user_id, BY_ADMINISTRATOR)
             case "decline":
                 requests = await world.directory.claim_requests_for(author_id)
-                await world.write([], [each for each in requests if each.user_id == body.user_id])
+                if named := [each for each in requests if each.user_id == body.user_id]:
+                    await here.commit(delete=named, tell=[ClaimRequestsUpdate()])
             case "release":
                 await release(here, author, await _claim(here, author))
             case "restore":
@@ -141,11 +144,20 @@ async def change_imported_author(here: InGuild, author_id: int, body: AuthorStep
                 erased = [Change("imported_messages", None, "erased")]
                 await here.write_audit(Audit(AuditAction.MEMBER_UPDATE, author_id, erased))
                 await withdraw(world, author, ERASED)
+                here.tell([ClaimRequestsUpdate()])
     return AuthorStepped()
+
+
+async def _require_request(here: InGuild, author: ImportedAuthor, user_id: int) -> None:
+    """Refuse to put words under the name of a member who has not asked. The operator may."""
+    requests = await here.world.directory.claim_requests_for(author.id)
+    if here.member is not None and all(each.user_id != user_id for each in requests):
+        text = "This member has not asked for these messages. Send them a personal link."
+        raise wrong("user_id", "NOT_REQUESTED", text)
 
 
 async def _claim(here: InGuild, author: ImportedAuthor) -> Claim:
     claim = await claim_on(here.world, author)
     if claim is None:
-        raise wrong("step", "AUTHOR_UNCLAIMED", "Nobody has claimed this author. Assign one first.")
+        raise wrong("step", "AUTHOR_UNCLAIMED", "Nobody has claimed this author.")
     return claim

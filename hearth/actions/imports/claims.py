@@ -9,6 +9,7 @@ from msgspec import Struct
 
 from hearth.core.commits import Noun
 from hearth.core.errors import Refused, invalid_form
+from hearth.core.events.automod import ClaimRequestsUpdate
 from hearth.core.import_errors import NOT_IMPORTED, UNKNOWN_AUTHOR
 from hearth.core.models.audit import AuditAction
 from hearth.core.models.authors import (
@@ -113,7 +114,7 @@ async def settle_claim(here: InGuild, body: Proven) -> bool:
             note=body.note.strip(),
             proof=body.proof or (earlier and earlier.proof) or None,
         )
-        await world.write([request])
+        await here.commit(beside=[request], tell=[ClaimRequestsUpdate()])
         if body.proof and not (earlier and earlier.proof):
             # All moderators see the entry, and it stays when the request is withdrawn.
             banned = [Change("banned_author", None, str(author.id))]
@@ -165,5 +166,6 @@ async def _commit(
         beside=[*save, sweep_of(here.world, author, user_id)],
         delete=delete,
         audit=[Audit(AuditAction.MEMBER_UPDATE, user_id, changes)],
+        tell=[ClaimRequestsUpdate()],
     )
     here.world.claiming.waiting.set()

@@ -1,4 +1,4 @@
-"""Events of automod (Discord topic, "Gateway events"), and of reports and appeals."""
+"""Events of automod (Discord topic, "Gateway events"), and of queues that wait for moderators."""
 
 from typing import Any, ClassVar
 
@@ -104,6 +104,11 @@ class ReportsUpdate(Event):
 @event("APPEALS_UPDATE", intent=PEOPLE, needs=P.BAN_MEMBERS)
 class AppealsUpdate(ReportsUpdate):
     """An appeal against a ban was made or decided."""
+
+
+@event("CLAIM_REQUESTS_UPDATE", intent=PEOPLE, needs=P.ADMINISTRATOR)
+class ClaimRequestsUpdate(ReportsUpdate):
+    """The requests for imported authors may have changed."""
 
 
 @event("USER_CASES_UPDATE", intent=PEOPLE, to="user")

@@ -1,10 +1,11 @@
-// Notices under the header about reports, appeals and blocked names.
+// Notices under the header about reports, appeals, requests for old messages and blocked names.
 import { texts } from "./index.ts";
 
 export const caseNotices = texts("caseNotices", {
   reports: { one: "{count} report is waiting.", other: "{count} reports are waiting." },
   appeals: { one: "{count} appeal is waiting.", other: "{count} appeals are waiting." },
-  many: { reports: "Many reports are waiting.", appeals: "Many appeals are waiting." },
+  imported: { one: "{count} request for old messages is waiting.", other: "{count} requests for old messages are waiting." },
+  many: { reports: "Many reports are waiting.", appeals: "Many appeals are waiting.", imported: "Many requests for old messages are waiting." },
   review: "Review",
   hide: "Hide until the next one",
   reportDecided: "The moderators have reviewed your report.",

@@ -1,9 +1,9 @@
-// Counts the changes of automod rules, reports and appeals, so that open lists load again.
+// Counts the changes of automod rules, reports, appeals and requests for old messages, so that open lists load again.
 import { createStore } from "solid-js/store";
 import type { Id } from "../core/types.ts";
 import { addStore } from "./index.ts";
 
-type Kind = "rules" | "reports" | "appeals" | "mine";
+type Kind = "rules" | "reports" | "appeals" | "imported" | "mine";
 
 const [counts, setCounts] = createStore<Record<string, number>>({});
 
@@ -25,6 +25,7 @@ addStore({
     REPORTS_UPDATE: changed("reports"),
     APPEALS_UPDATE: changed("appeals"),
     GUILD_BAN_REMOVE: changed("appeals"),
+    CLAIM_REQUESTS_UPDATE: changed("imported"),
     USER_CASES_UPDATE: changed("mine"),
   },
 });

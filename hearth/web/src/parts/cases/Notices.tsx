@@ -55,10 +55,17 @@ function Notice(props: { text: string; action: string; onClick: () => void; onHi
   );
 }
 
-function Waiting(props: { guildId: Id; kind: keyof Queues; needs: Permission }): JSX.Element {
+/** Return the open requests for old messages, the newest first. Their time serves as the ID. */
+async function claimRequests(guildId: Id): Promise<{ id: Id }[]> {
+  const { listAuthors } = await import("../../actions/claims.ts");
+  const { requests } = await listAuthors(guildId, { query: "", limit: 1 });
+  return requests.map((one) => ({ id: String(Date.parse(one.created_at)) })).reverse();
+}
+
+function Waiting(props: { guildId: Id; kind: keyof Queues | "imported"; needs: Permission }): JSX.Element {
   const { guildId, kind } = props;
   const version = calm(() => (mayIn(guildId, props.needs) ? versionOf(kind, guildId) : ""), CALM_MS);
-  const open = watched(kind + guildId, version, () => listQueue(guildId, kind));
+  const open = watched<{ id: Id }[]>(kind + guildId, version, () => (kind === "imported" ? claimRequests(guildId) : listQueue(guildId, kind)));
   const count = () => open()?.length ?? 0;
   return (
     <Show when={BigInt(open()?.[0]?.id ?? 0) > BigInt(hidden()[kind + guildId] ?? 0)}>
@@ -87,6 +94,9 @@ export function CaseNotices(): JSX.Element {
             </Show>
             <Waiting guildId={guildId} kind="reports" needs="MODERATE_MEMBERS" />
             <Waiting guildId={guildId} kind="appeals" needs="BAN_MEMBERS" />
+            <Show when={guilds[guildId]?.features?.includes("IMPORTED")}>
+              <Waiting guildId={guildId} kind="imported" needs="ADMINISTRATOR" />
+            </Show>
           </>
         )}
       </Show>

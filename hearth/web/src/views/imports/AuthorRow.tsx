@@ -6,7 +6,6 @@ import { claims } from "../../i18n/claims.ts";
 import styles from "../../parts/claims/claims.module.css";
 import { OldSelf } from "../../parts/claims/OldSelf.tsx";
 import { confirm } from "../../parts/dialogs.ts";
-import { MemberField } from "../../parts/MemberField.tsx";
 import { roles } from "../../store/guilds.ts";
 import { userName } from "../../store/users.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
@@ -21,21 +20,10 @@ export function AuthorRow(props: { guildId: Id; author: Author; onChange: () => 
   const [menu, setMenu] = createSignal<Spot | null>(null);
   const name = () => userName(props.author.user);
   const oldRoles = () => props.author.roles.flatMap((id) => roles[props.guildId]?.[id]?.name ?? []).join(", ");
-  const steer = async (step: Parameters<typeof steerAuthor>[2], userId?: Id) => {
-    const result = await steerAuthor(props.guildId, props.author.id, step, userId);
+  const steer = async (step: Parameters<typeof steerAuthor>[2]) => {
+    const result = await steerAuthor(props.guildId, props.author.id, step);
     props.onChange();
     return result;
-  };
-  const assign = () => {
-    const [member, setMember] = createSignal<Id>();
-    confirm({
-      title: text.assignTitle({ name: name() }),
-      text: props.author.banned ? text.assignBanned : text.assignText,
-      action: text.assignAction,
-      harmless: true,
-      details: () => <MemberField label={text.member} guildId={props.guildId} value={member()} onChoose={setMember} />,
-      run: () => (member() ? steer("assign", member()) : Promise.reject(new Error(text.memberFirst))),
-    });
   };
   const link = async () => {
     const url = (await steerAuthor(props.guildId, props.author.id, "link")).url ?? "";
@@ -53,7 +41,7 @@ export function AuthorRow(props: { guildId: Id; author: Author; onChange: () => 
     const by = props.author.claimed_by;
     const first: MenuItem[] = by
       ? [{ text: text.restore, icon: "shield", run: () => void attempt(restore) }, { text: text.release, icon: "reply", run: () => release(by) }]
-      : [{ text: text.assign, icon: "user", run: assign }, { text: text.link, icon: "link", run: () => void attempt(link) }];
+      : [{ text: text.link, icon: "link", run: () => void attempt(link) }];
     return [...first, { text: text.erase, icon: "trash", bad: true, apart: true, run: erase }];
   };
   const state = () => {

@@ -9,6 +9,7 @@ import { common } from "../../i18n/common.ts";
 import styles from "../../parts/claims/claims.module.css";
 import { OldSelf } from "../../parts/claims/OldSelf.tsx";
 import { PersonName } from "../../parts/desk/PersonName.tsx";
+import { versionOf } from "../../store/cases.ts";
 import { Button } from "../../ui/Button.tsx";
 import { SelectField, TextField } from "../../ui/Field.tsx";
 import { calm } from "../../ui/loaded.ts";
@@ -56,6 +57,7 @@ export default function Authors(props: { guildId: Id }): JSX.Element {
   };
   const again = () => void load(Math.max(PAGE, authors.length));
   createEffect(on([query, filter, () => props.guildId], () => void load(PAGE)));
+  createEffect(on(calm(() => versionOf("imported", props.guildId), 500), again, { defer: true }));
 
   return (
     <div class={page.section}>
