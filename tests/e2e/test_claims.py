@@ -11,7 +11,7 @@ from playwright.async_api import Browser, Page, expect
 from tests.discord_sample import sample
 from tests.discord_stand_in import StandIn, stand_in_thread
 from tests.e2e.people import CHROMIUM, Reader
-from tests.e2e.test_screens import AXE, violations
+from tests.e2e.test_screens import AXE, STILL, violations
 from tests.harness import PASSWORD, Server, until_yes
 
 pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
@@ -66,6 +66,7 @@ async def click(page: Page, name: str, role: str = "button") -> None:
 async def look(page: Page, heading: str) -> None:
     """Wait for a screen, and check it with axe."""
     await expect(page.get_by_role("heading", name=heading).first).to_be_visible()
+    await page.evaluate(STILL)
     assert await violations(page, AXE.read_text()) == [], heading
 
 
