@@ -1,50 +1,50 @@
 BEGIN TRANSACTION;
 CREATE TABLE _sqlite_migrations (id INTEGER PRIMARY KEY, migration_set TEXT, name TEXT, applied_at TEXT);
-INSERT INTO "_sqlite_migrations" VALUES(1,'hearth','0001_metadata','2026-12-26 08:20:00.689015+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(2,'hearth','0002_operator_log','2026-12-26 08:20:00.689189+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(3,'hearth','0003_private_channels','2026-12-26 08:20:00.696959+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(4,'hearth','0004_bans_invites_emojis','2026-12-26 08:20:00.707560+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(5,'hearth','0006_accounts','2026-12-26 08:20:00.715940+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(6,'hearth','0008_social','2026-12-26 08:20:00.721386+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(7,'hearth','0010_mentions','2026-12-26 08:20:00.721557+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(8,'hearth','0011_people','2026-12-26 08:20:00.721864+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(9,'hearth','0012_assets','2026-12-26 08:20:00.728625+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(10,'hearth','0013_attachments','2026-12-26 08:20:00.731682+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(11,'hearth','0015_media','2026-12-26 08:20:00.739169+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(12,'hearth','0016_group_icons','2026-12-26 08:20:00.739752+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(13,'hearth','0017_application_keys','2026-12-26 08:20:00.740751+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(14,'hearth','0018_pin_and_slowmode','2026-12-26 08:20:00.751297+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(15,'hearth','0019_file_titles','2026-12-26 08:20:00.751988+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(16,'hearth','0020_notifications','2026-12-26 08:20:00.752129+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(17,'hearth','0021_devices','2026-12-26 08:20:00.752571+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(18,'hearth','0022_mail','2026-12-26 08:20:00.753190+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(19,'hearth','0024_saved_messages','2026-12-26 08:20:00.757334+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(20,'hearth','0025_scheduled_messages','2026-12-26 08:20:00.757745+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(21,'hearth','0026_pushes','2026-12-26 08:20:00.758709+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(22,'hearth','0027_scheduled_files','2026-12-26 08:20:00.763165+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(23,'hearth','0028_refusals','2026-12-26 08:20:00.763951+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(24,'hearth','0029_alerts','2026-12-26 08:20:00.764099+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(25,'hearth','0030_sign_in','2026-12-26 08:20:00.764753+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(26,'hearth','0031_applications','2026-12-26 08:20:00.788587+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(27,'hearth','0032_webhooks','2026-12-26 08:20:00.789017+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(28,'hearth','0033_commands','2026-12-26 08:20:00.797131+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(29,'hearth','0034_oauth','2026-12-26 08:20:00.810910+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(30,'hearth','0035_interactions','2026-12-26 08:20:00.812753+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(31,'hearth','0036_welcome','2026-12-26 08:20:00.857368+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(32,'hearth','0037_desk','2026-12-26 08:20:00.858616+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(33,'hearth','0038_forums','2026-12-26 08:20:00.889829+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(34,'hearth','0039_automod','2026-12-26 08:20:00.895251+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(35,'hearth','0040_threads','2026-12-26 08:20:00.927731+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(36,'hearth','0041_polls_and_sounds','2026-12-26 08:20:00.939232+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(37,'hearth','0042_events','2026-12-26 08:20:00.958275+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(38,'hearth','0043_undo','2026-12-26 08:20:00.968922+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(39,'hearth','0044_unarchived','2026-12-26 08:20:00.969097+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(40,'hearth','0045_ban_reasons','2026-12-26 08:20:00.973234+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(41,'hearth','0046_imports','2026-12-26 08:20:00.974137+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(42,'hearth','0047_guild_exports','2026-12-26 08:20:00.974295+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(43,'hearth','0048_authors','2026-12-26 08:20:00.988773+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(44,'hearth','0049_console','2026-12-26 08:20:01.003876+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(45,'hearth','0050_maintenance','2026-12-26 08:20:01.004225+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(1,'hearth','0001_metadata','2026-12-26 08:46:31.028748+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(2,'hearth','0002_operator_log','2026-12-26 08:46:31.028907+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(3,'hearth','0003_private_channels','2026-12-26 08:46:31.029576+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(4,'hearth','0004_bans_invites_emojis','2026-12-26 08:46:31.031904+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(5,'hearth','0006_accounts','2026-12-26 08:46:31.033894+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(6,'hearth','0008_social','2026-12-26 08:46:31.035327+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(7,'hearth','0010_mentions','2026-12-26 08:46:31.035459+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(8,'hearth','0011_people','2026-12-26 08:46:31.035805+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(9,'hearth','0012_assets','2026-12-26 08:46:31.038781+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(10,'hearth','0013_attachments','2026-12-26 08:46:31.039483+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(11,'hearth','0015_media','2026-12-26 08:46:31.042015+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(12,'hearth','0016_group_icons','2026-12-26 08:46:31.042540+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(13,'hearth','0017_application_keys','2026-12-26 08:46:31.043551+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(14,'hearth','0018_pin_and_slowmode','2026-12-26 08:46:31.044414+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(15,'hearth','0019_file_titles','2026-12-26 08:46:31.044995+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(16,'hearth','0020_notifications','2026-12-26 08:46:31.045123+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(17,'hearth','0021_devices','2026-12-26 08:46:31.045528+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(18,'hearth','0022_mail','2026-12-26 08:46:31.046155+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(19,'hearth','0024_saved_messages','2026-12-26 08:46:31.046412+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(20,'hearth','0025_scheduled_messages','2026-12-26 08:46:31.046757+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(21,'hearth','0026_pushes','2026-12-26 08:46:31.047643+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(22,'hearth','0027_scheduled_files','2026-12-26 08:46:31.050127+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(23,'hearth','0028_refusals','2026-12-26 08:46:31.050841+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(24,'hearth','0029_alerts','2026-12-26 08:46:31.050975+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(25,'hearth','0030_sign_in','2026-12-26 08:46:31.051577+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(26,'hearth','0031_applications','2026-12-26 08:46:31.059761+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(27,'hearth','0032_webhooks','2026-12-26 08:46:31.060152+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(28,'hearth','0033_commands','2026-12-26 08:46:31.060753+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(29,'hearth','0034_oauth','2026-12-26 08:46:31.063578+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(30,'hearth','0035_interactions','2026-12-26 08:46:31.065238+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(31,'hearth','0036_welcome','2026-12-26 08:46:31.076789+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(32,'hearth','0037_desk','2026-12-26 08:46:31.078041+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(33,'hearth','0038_forums','2026-12-26 08:46:31.083684+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(34,'hearth','0039_automod','2026-12-26 08:46:31.085662+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(35,'hearth','0040_threads','2026-12-26 08:46:31.095141+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(36,'hearth','0041_polls_and_sounds','2026-12-26 08:46:31.098135+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(37,'hearth','0042_events','2026-12-26 08:46:31.102293+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(38,'hearth','0043_undo','2026-12-26 08:46:31.105090+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(39,'hearth','0044_unarchived','2026-12-26 08:46:31.105245+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(40,'hearth','0045_ban_reasons','2026-12-26 08:46:31.106470+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(41,'hearth','0046_imports','2026-12-26 08:46:31.107133+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(42,'hearth','0047_guild_exports','2026-12-26 08:46:31.107273+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(43,'hearth','0048_authors','2026-12-26 08:46:31.111509+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(44,'hearth','0049_console','2026-12-26 08:46:31.115584+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(45,'hearth','0050_maintenance','2026-12-26 08:46:31.115891+00:00');
 CREATE TABLE access_tokens (
     hash BLOB PRIMARY KEY NOT NULL,
     user_id INTEGER NOT NULL,
@@ -792,7 +792,7 @@ CREATE TABLE operator_log (
     action TEXT NOT NULL,
     target_id INTEGER NOT NULL
 , person_id INTEGER NOT NULL DEFAULT 0, summary TEXT NOT NULL DEFAULT '', refused INTEGER NOT NULL DEFAULT 0) STRICT;
-INSERT INTO "operator_log" VALUES(1009,1420070400000,0,'read_messages',1002,0,'',0);
+INSERT INTO "operator_log" VALUES(1009,1420070400000,0,'read_messages',1002,100,'Read messages of #text in Den',1);
 CREATE TABLE origins (
     guild_id INTEGER PRIMARY KEY REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
     service TEXT NOT NULL,
