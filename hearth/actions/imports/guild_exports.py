@@ -75,7 +75,7 @@ async def create_guild_export(here: AsGuildOwner, body: GuildExportCreate) -> Gu
     await prove(here, body.password)
     last = await world.directory.guild_export(here.guild.id)
     if last is not None and last.status != FAILED:
-        left_s = (last.created_at_ms - now) / 1000 + PAUSE_S / world.settings.scale
+        left_s = _wait_s(world, last)
         if left_s > 0 or last.status == QUEUED:
             raise rate_limited(max(round(left_s, 3), 1.0))
     export = GuildExport(guild_id=here.guild.id, id=world.make_id(), created_at_ms=now)
@@ -83,7 +83,7 @@ async def create_guild_export(here: AsGuildOwner, body: GuildExportCreate) -> Gu
     world.tasks.start(_make(world, export), name="guild-export")
     if last is not None:
         await remove(world, last.id)
-    return guild_export_object(export, Progress(), None)
+    return guild_export_object(export, Progress(), None, _wait_s(world, export))
 
 
 @operation("GET", _PATH)
@@ -97,7 +97,14 @@ async def get_guild_export(here: AsGuildOwner) -> GuildExportObject | None:
     if export.status == COMPLETED:
         ticket = tickets.issue(world, _LINK, (export.guild_id, export.id, here.who.user_id), LINK_S)
         url = f"/api/v10/guild-exports/{ticket}"
-    return guild_export_object(export, world.export_progress.get(export.id, Progress()), url)
+    progress = world.export_progress.get(export.id, Progress())
+    return guild_export_object(export, progress, url, _wait_s(world, export))
+
+
+def _wait_s(world: World, last: GuildExport) -> float:
+    """Return the time until the pause after an export ends. A failed one has no pause."""
+    left_s = (last.created_at_ms - world.wall_ms()) / 1000 + PAUSE_S / world.settings.scale
+    return 0 if last.status == FAILED else max(left_s, 0)
 
 
 @operation("GET", "/guild-exports/{ticket}")

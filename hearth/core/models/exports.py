@@ -1,5 +1,6 @@
 """Exports of a person's own data (discord-userdoccers, "Harvest"), and of whole guilds."""
 
+import math
 from typing import Annotated, Literal
 
 from msgspec import Meta, Struct
@@ -114,10 +115,12 @@ class GuildExportObject(Struct, gc=False, kw_only=True):
     progress: float
     size_bytes: int | None
     download_url: str | None
+    wait_s: int
+    """Time until the next export is possible."""
 
 
 def guild_export_object(
-    export: GuildExport, progress: Progress, url: str | None
+    export: GuildExport, progress: Progress, url: str | None, wait_s: float
 ) -> GuildExportObject:
     """Return an export as the owner of its guild sees it."""
     done = export.status == COMPLETED
@@ -131,4 +134,5 @@ def guild_export_object(
         progress=1.0 if done else round(progress.share, 3),
         size_bytes=export.size_bytes,
         download_url=url,
+        wait_s=math.ceil(wait_s),
     )

@@ -13,6 +13,8 @@ export interface GuildExport {
   size_bytes: number | null;
   /** A signed path that is valid for a few minutes. */
   download_url: string | null;
+  /** Time until the next export is possible. */
+  wait_s: number;
 }
 
 /** Return the last export, as long as the server keeps it. */

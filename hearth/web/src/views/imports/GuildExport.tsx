@@ -38,7 +38,8 @@ export default function GuildExport(props: { guildId: Id }): JSX.Element {
 function Last(props: { guildId: Id }): JSX.Element {
   const last = createLoad(() => props.guildId, lastGuildExport);
   const status = () => last.value()?.status;
-  keepLooking(last, () => (status() === "running" ? LOOK_MS : 0));
+  const wait = () => (status() === "completed" && last.value()?.wait_s) || 0;
+  keepLooking(last, () => (status() === "running" ? LOOK_MS : Math.min(wait(), 60) * 1000));
   const [asking, setAsking] = createSignal(false);
   const start = (password: string) => startGuildExport(props.guildId, password, (seconds) => text.tooEarly({ time: roughly(seconds) })).then(last.reload);
   // The address on this page may have expired.
@@ -73,10 +74,11 @@ function Last(props: { guildId: Id }): JSX.Element {
             <Note bad>{text.failed}</Note>
           </Show>
           <div>
-            <Button kind={status() === "completed" ? "plain" : "primary"} disabled={status() === "running"} onClick={() => setAsking(true)}>
+            <Button kind={status() === "completed" ? "plain" : "primary"} disabled={status() === "running" || wait() > 0} onClick={() => setAsking(true)}>
               {status() === "completed" ? text.again : text.create}
             </Button>
           </div>
+          <Show when={wait()}>{(seconds) => <p class="soft small">{text.tooEarly({ time: roughly(seconds()) })}</p>}</Show>
           <Show when={asking()}>
             <ProofDialog title={text.question({ community: guilds[props.guildId]?.name ?? "" })} intro={text.warning} action={text.create} run={start} onClose={() => setAsking(false)} />
           </Show>
