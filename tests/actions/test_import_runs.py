@@ -169,7 +169,9 @@ async def test_running_again_adds_only_what_is_new(move: Move) -> None:
     again = await move.whole(kind="slack", path="newer.zip")
     assert again["check"]["again"]
     assert {name: n for name, n in again["done"].items() if n} == {
-        "channels": 1, "roles": 1, "members": 1, "messages": 3,
+        "channels": 1,
+        "roles": 1,
+        "messages": 3,
     }  # fmt: skip
     assert await move.ids(TALK) == [old_id(each) for each in (*range(34), 41)]
     channels = await house.call("list_guild_channels", me, guild_id=OLD)
@@ -327,9 +329,20 @@ async def test_deleting_the_community_stops_its_import(move: Move) -> None:
     await move.house.call("delete_guild", move.owner, guild_id=OLD)
     move.old.released.set()
     assert (await move.rested())["problem"]["reason"] == "community_deleted"
-    await move.step("resume", token="first")
-    assert (await move.rested())["problem"]["reason"] == "community_deleted"
+    assert "resume" not in (await move.shown())["steps"]
     assert await move.world.directory.guild_ids() == [GUILD]
+    await move.whole()
+    assert [each.state for each in await move.world.directory.import_runs()] == ["undone", "done"]
+
+
+@one_world
+async def test_a_check_from_before_a_deletion_fails_at_its_start(move: Move) -> None:
+    await move.whole()
+    await move.check()
+    await move.house.call("delete_guild", move.owner, guild_id=OLD)
+    stale = await move.step("start")
+    assert (stale["state"], stale["problem"]["reason"]) == ("failed", "community_deleted")
+    assert [each.token for each in await move.world.directory.import_runs()] == [None, None]
 
 
 @one_world

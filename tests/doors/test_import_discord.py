@@ -238,7 +238,7 @@ async def test_a_community_comes_over_through_a_revocation_and_follows(
 
         move = Move(server, owner, token=first_token)
         check = (await move.reach("checked"))["check"]
-        assert (check["exact"], lost(check), check["counts"]["channels"]) == (False, [], 24)
+        assert (check["exact"], lost(check), check["counts"]["channels"]) == (False, [], 20)
         assert 280 < check["counts"]["messages"] < 320
 
         def revoke(operation: str, request: Any) -> None:

@@ -74,7 +74,7 @@ async def _existing_name(world: World, guild_id: int, service: str) -> str:
 def _counts(survey: Survey) -> Counts:
     guild = survey.guild
     return Counts(
-        channels=len(guild.channels),
+        channels=sum(each.type != ChannelType.GUILD_CATEGORY for each in guild.channels),
         threads=survey.threads,
         roles=sum(each.id != guild.id for each in guild.roles),
         emojis=len(guild.emojis),

@@ -43,7 +43,8 @@ async def _round(course: Course, source: Source, pace: Pace, *, is_first: bool) 
     if course.run.state == State.RUNNING:
         await course.save(phase="members")
         members = await structure.bring_people(pace)
-        await course.save(done=Counts(members=max(members - course.run.done.members, 0)))
+        if not course.run.again:  # A later run cannot tell which members are new.
+            await course.save(done=Counts(members=max(members - course.run.done.members, 0)))
     await course.save(phase="threads")
     places += await structure.bring_threads(pace)
     if is_first and not structure.is_new:

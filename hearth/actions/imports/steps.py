@@ -137,7 +137,7 @@ async def _after(world: World, run: Import, body: ImportStep) -> list[Import]:
         undone = [run, *await _undone_with(world, run)]
         return [replace(each, state=State.UNDOING.value, token=None) for each in undone]
     if body.step == "finish" and run.state in _UNFINISHED and not run.follow:
-        return [_ended(run)]
+        return [_ended(run, gone=run.reason == "community_deleted")]
     if any(each.state in _WRITING for each in others):
         raise Refused(IMPORT_RUNNING)
     running = replace(run, state=State.RUNNING.value, reason="", subject="")
@@ -146,6 +146,9 @@ async def _after(world: World, run: Import, body: ImportStep) -> list[Import]:
     if body.step == "resume":
         has_new = body.token is not None and run.kind == "discord"
         return [replace(running, token=sealed(world, body.token or "")) if has_new else running]
+    gone = (await world.home(run.guild_id or 0)).snapshot is None
+    if run.again and gone:
+        return [replace(run, state=State.FAILED.value, reason="community_deleted", token=None)]
     if body.follow and run.kind != "discord":
         text = "Only an import with a bot can follow new messages."
         raise invalid_form((("follow",), "IMPORT_CANNOT_FOLLOW", text))
@@ -156,12 +159,13 @@ async def _after(world: World, run: Import, body: ImportStep) -> list[Import]:
         open_channels=body.open_channels,
         started_at_ms=world.wall_ms(),
     )
-    return [started, *(_ended(each) for each in others if each.state in _UNFINISHED)]
+    return [started, *(_ended(each, gone=gone) for each in others if each.state in _UNFINISHED)]
 
 
-def _ended(run: Import) -> Import:
-    """Return an import that ends with what it has brought so far."""
-    return replace(run, state=State.DONE.value, token=None, phase="", channel="")
+def _ended(run: Import, *, gone: bool) -> Import:
+    """Return an import that ends with what it has brought, or as undone if all that is `gone`."""
+    state = State.UNDONE if gone else State.DONE
+    return replace(run, state=state.value, token=None, phase="", channel="", reason="", subject="")
 
 
 async def _owner_id(world: World, run: Import, name: str | None) -> int:

@@ -14,7 +14,7 @@ from hearth.actions.imports.pace import Pace
 from hearth.core.imports.foreign import ForeignChannel, ForeignGuild, Loss
 from hearth.core.imports.progress import with_losses
 from hearth.core.imports.state import Counts
-from hearth.core.models.channels import Channel
+from hearth.core.models.channels import Channel, ChannelType
 from hearth.core.models.emojis import Emoji
 from hearth.core.models.roles import Role
 from hearth.core.models.stickers import Sticker
@@ -174,7 +174,10 @@ class Structure:
                 done = Counts(threads=len(change.ids))
                 if kind == ledger.PART:
                     done = Counts(
-                        channels=types[Channel],
+                        channels=sum(
+                            isinstance(each, Channel) and each.type != ChannelType.GUILD_CATEGORY
+                            for each in change.save
+                        ),
                         roles=types[Role],
                         emojis=types[Emoji],
                         stickers=types[Sticker],

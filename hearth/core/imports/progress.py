@@ -43,7 +43,8 @@ _STEPS: dict[str, list[Step]] = {
 
 def steps_of(run: Import) -> list[Step]:
     """Return the steps that an operator can take now. A later run has no undo of its own."""
-    return [step for step in _STEPS.get(run.state, []) if not (step == "undo" and run.again)]
+    barred = {"undo": run.again, "resume": run.reason == "community_deleted"}
+    return [step for step in _STEPS.get(run.state, []) if not barred.get(step)]
 
 
 def duration_s(survey: Survey) -> int:

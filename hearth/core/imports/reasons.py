@@ -98,7 +98,8 @@ REASONS: dict[str, str] = {
     "export_missing": "The export does not exist. Upload it, or check its name.",
     "export_unreadable": "The export cannot be read. It must be a folder or a plain file that"
     " Hearth's user may read, and no symbolic link.",
-    "export_kind_unknown": "These files are not an export of DiscordChatExporter, Slack or Hearth.",
+    "export_kind_unknown": "These files are not an export of DiscordChatExporter, Slack or Hearth."
+    " In DiscordChatExporter, choose the format JSON.",
     "export_not_json": "This export is in HTML, CSV or plain text. Export again as JSON.",
     "export_is_data_package": "This is one person's data package. It cannot restore a community."
     " Import with a bot, or export with DiscordChatExporter.",
@@ -139,11 +140,13 @@ REASONS: dict[str, str] = {
     " --include-threads all.",
     "dce_channel_missing": "The export has threads of these channels, but not their own messages.",
     "dce_files_not_saved": "Attachments are missing, because the export has only links to them."
-    " Export again with --media before you start.",
+    " To get them, export with --media. If these messages are here already, undo their import"
+    " first.",
     "dce_emojis_not_saved": "Custom emojis are missing, because the export lacks their pictures."
-    " Export again with --media before you start.",
+    " To get them, export with --media.",
     "dce_mentions_plain": "Mentions and emojis stay plain text, because their names are ambiguous."
-    " Export again with --markdown false before you start.",
+    " To avoid that, export with --markdown false. If these messages are here already, undo their"
+    " import first.",
     "dce_messages_empty": "Messages were left out that are empty in the export, such as polls.",
     "slack_folder_unknown": "These folders were left out, because no list of channels names them.",
     "slack_notices_left_out": 'Notices such as "joined the channel" were left out.',
@@ -154,8 +157,8 @@ REASONS: dict[str, str] = {
     "slack_files_hidden": "Files are missing, because Slack hides older files on its free plan.",
     "slack_file_refused": "Slack did not give out these files. They were deleted, or the export's"
     " links have expired.",
-    "slack_links_expired": "The export's links to files no longer work. Export again before you"
-    " start, or the files will be missing.",
+    "slack_links_expired": "The export's links to files no longer work. To get the files, export"
+    " again. If these messages are here already, undo their import first.",
     "slack_unreachable": "Slack's file host does not answer. Try again later. To import without"
     " these files, set slack_files = false in [imports].",
     "file_not_plain": "Links, special files and paths that lead out of the export were skipped.",

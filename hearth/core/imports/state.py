@@ -62,6 +62,7 @@ class Counts(Struct, frozen=True, kw_only=True):
     """Numbers of things that an import expects, or has brought."""
 
     channels: int = 0
+    """Categories do not count."""
     threads: int = 0
     roles: int = 0
     emojis: int = 0
