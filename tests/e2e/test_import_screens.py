@@ -51,12 +51,52 @@ async def test_an_uploaded_export_becomes_a_community(
     await _press(page, "DiscordChatExporter")
     await page.get_by_label("Choose a folder").set_input_files(tmp_path / "old")
     await _prove(page)
-    await page.get_by_role("switch", name="Open 2 channels to all members").check()
+    await page.get_by_role("radio", name="All members").check()
     await _press(page, "Start import")
     await _shows(page, "The import is done")
     await _press(page, "Open Old Home")
     await expect(page.locator("article").filter(has_text="User ").first).to_be_visible()
     assert _faults(ann) == []
+
+
+@pytest.mark.soak
+async def test_hidden_channels_are_opened_after_the_import(
+    server: Server, browser: Browser, tmp_path: Path
+) -> None:
+    write_export(tmp_path / "old", messages=9, channels=3, people=2)
+    server.operate("add_operator", {"user": "ann"})
+    ann = await Reader.open(browser, server, "ann")
+    page, eye = ann.page, Inspector()
+    await page.goto(f"{server.url}/console/imports/new/dce")
+    await page.get_by_label("Choose a folder").set_input_files(tmp_path / "old")
+    await _prove(page)
+    await _press(page, "Start import")
+    await expect(page.get_by_role("alert")).to_contain_text("Choose who may see")
+    await page.get_by_role("radio", name="Only the owner").check()
+    await eye.look(page, "choice")
+    await _press(page, "Start import")
+    await expect(page.get_by_role("note")).to_contain_text("would see no channel")
+    await eye.look(page, "hidden")
+    await _press(page, "Invite people")
+    await _press(page, "Choose channels to open")
+    await page.get_by_role("dialog").get_by_role("switch").last.check()
+    await eye.look(page, "open")
+    await _press(page, "Open channels", in_dialog=True)
+    await expect(page.get_by_role("dialog")).to_be_hidden()
+    await _press(page, "Create invitation")
+    await expect(page.get_by_role("button", name="Copy link")).to_be_visible()
+    await page.go_back()
+    await expect(page.get_by_role("note")).to_contain_text("2 channels are still hidden")
+    await _press(page, "Choose channels to open")
+    await page.get_by_role("switch", name="All of them").check()
+    await _press(page, "Open channels", in_dialog=True)
+    await expect(page.get_by_role("dialog")).to_be_hidden()
+    await expect(page.get_by_role("note")).to_be_hidden()
+
+    await _press(page, "Run again")
+    await _press(page, "Start import")
+    await expect(page.get_by_text("The source had no new messages")).to_be_visible()
+    assert _faults(ann) == eye.faults == []
 
 
 @pytest.mark.soak

@@ -71,6 +71,7 @@ export const messages = texts("messages", {
   },
   markdown: {
     role: "unknown role",
+    channel: "unknown channel",
     noAccess: "no access",
     spoiler: "Spoiler. Show it.",
     code: "Code",

@@ -4,7 +4,7 @@ import type { Permission } from "../core/permissions.ts";
 import type { Guild } from "../core/types.ts";
 import { guildMenu } from "../i18n/guildMenu.ts";
 import { shell } from "../i18n/shell.ts";
-import { channelTree, isVoice, may, mayIn } from "../store/channels.ts";
+import { channelTree, isRestricted, isVoice, may, mayIn } from "../store/channels.ts";
 import { myId } from "../store/session.ts";
 import { Menu, type MenuItem, type Spot } from "../ui/Menu.tsx";
 import { navigate } from "../ui/router.ts";
@@ -21,7 +21,8 @@ export default function GuildMenu(props: { guild: Guild; at: Spot; onClose: () =
   /** The channel that new members see first. */
   const door = () => {
     const all = channelTree(id()).flatMap((branch) => branch.channels).filter((one) => may(one, "CREATE_INSTANT_INVITE"));
-    return all.find((one) => !isVoice(one)) ?? all[0];
+    const written = all.filter((one) => !isVoice(one));
+    return written.find((one) => !isRestricted(one)) ?? written[0] ?? all[0];
   };
   const leave = () => void attempt(async () => (await import("./questions.ts")).askToLeaveGuild(props.guild));
   const items = (): MenuItem[] => {

@@ -99,8 +99,12 @@ function one(node: Node, how: How): JSX.Element {
       );
     case "link":
       return <Link url={node.url}>{(!how.marker && address(node)) || inner(node.children)}</Link>;
-    case "emoji":
-      return <img class={styles.emoji} src={emojiUrl(node)} alt={`:${node.name}:`} title={`:${node.name}:`} loading="lazy" />;
+    case "emoji": {
+      // An emoji without a picture, as after an import, shows its name.
+      const [lost, setLost] = createSignal(false);
+      const name = `:${node.name}:`;
+      return <>{lost() ? name : <img class={styles.emoji} src={emojiUrl(node)} alt={name} title={name} loading="lazy" onError={() => setLost(true)} />}</>;
+    }
     case "time":
       return (
         <time class={styles.time} title={full(node.seconds * 1000)}>

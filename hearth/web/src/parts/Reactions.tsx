@@ -16,9 +16,10 @@ const SHOW_AFTER_MS = 350;
 const HIDE_AFTER_MS = 150;
 
 export function EmojiImage(props: { emoji: Emoji }): JSX.Element {
+  const [lost, setLost] = createSignal<Emoji["id"]>();
   return (
     <Show when={props.emoji.id} fallback={<span class={styles.glyph}>{props.emoji.name}</span>}>
-      <img class={styles.glyph} src={emojiUrl(props.emoji)} alt="" loading="lazy" />
+      {lost() === props.emoji.id ? `:${props.emoji.name}:` : <img class={styles.glyph} src={emojiUrl(props.emoji)} alt="" loading="lazy" onError={() => setLost(props.emoji.id)} />}
     </Show>
   );
 }

@@ -4,7 +4,7 @@ import { type Node, parse, plain } from "../core/markdown.ts";
 import { styled } from "../core/time.ts";
 import type { Id, Message } from "../core/types.ts";
 import { messages as words } from "../i18n/messages.ts";
-import { channelName, channels } from "../store/channels.ts";
+import { channelName, channels, mayIn } from "../store/channels.ts";
 import { nameIn, roles } from "../store/guilds.ts";
 
 /** Return a text without its marks. Every place that shows plain text uses this function. */
@@ -22,7 +22,7 @@ export function firstLine(message: Message, guildId: Id | undefined): string {
 export function nameOf(node: Node, guildId: Id | undefined): string {
   if (node.type === "user") return `@${nameIn(guildId, node.id)}`;
   if (node.type === "role") return `@${roleName(node.id, guildId)}`;
-  if (node.type === "channel") return `#${channels[node.id] ? channelName(channels[node.id]!) : words.markdown.noAccess}`;
+  if (node.type === "channel") return `#${channels[node.id] ? channelName(channels[node.id]!) : words.markdown[mayIn(guildId, "ADMINISTRATOR") ? "channel" : "noAccess"]}`;
   return node.type === "time" ? styled(node.seconds, node.style, Date.now()) : "";
 }
 

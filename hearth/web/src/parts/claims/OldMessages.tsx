@@ -12,6 +12,7 @@ import { Dialog } from "../../ui/Dialog.tsx";
 import { loaded } from "../../ui/loaded.ts";
 import { attempt, say } from "../../ui/toast.tsx";
 import { confirm } from "../dialogs.ts";
+import { awaitAnswer } from "./awaitAnswer.ts";
 import styles from "./claims.module.css";
 import { OldSelf } from "./OldSelf.tsx";
 import { Proofs } from "./Proofs.tsx";
@@ -19,7 +20,9 @@ import { Proofs } from "./Proofs.tsx";
 const text = claims.mine;
 
 export default function OldMessages(props: { guildId: Id; authorId?: Id; onClose: () => void }): JSX.Element {
-  const [found, { refetch }] = createResource(() => props.guildId, myClaims);
+  const [found, { refetch, mutate }] = createResource(() => props.guildId, myClaims);
+  // An unchanged answer would draw the buttons anew, and take their focus.
+  awaitAnswer(props.guildId, () => loaded(found)?.authors.some((one) => !one.claimed) ?? false, (mine) => JSON.stringify(mine) !== JSON.stringify(loaded(found)) && mutate(mine));
   const [another, setAnother] = createSignal(false);
   const chosen = () => (another() ? undefined : users[props.authorId ?? ""]);
   const asking = ({ authors }: MyClaims) => another() || (props.authorId ? !authors.some((one) => one.author.id === props.authorId) : !authors.length);

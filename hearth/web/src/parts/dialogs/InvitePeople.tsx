@@ -1,17 +1,20 @@
 // Creates an invite, to scan, share or copy.
-import { createResource, createSignal, type JSX } from "solid-js";
+import { createResource, createSignal, type JSX, Show } from "solid-js";
 import { createInvite } from "../../actions/guilds.ts";
 import { ownAuthority } from "../../actions/setup.ts";
 import { createTargetedInvite } from "../../actions/welcome.ts";
+import { P, resolve } from "../../core/permissions.ts";
 import { inviteLink } from "../../core/setup.ts";
 import type { Id } from "../../core/types.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
-import { channelName, channels } from "../../store/channels.ts";
+import { hiddenChannels } from "../../i18n/hiddenChannels.ts";
+import { channelName, channels, mayIn, worldOf } from "../../store/channels.ts";
 import { guilds } from "../../store/guilds.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { SelectField, TextField } from "../../ui/Field.tsx";
 import { copy } from "../../ui/clipboard.ts";
+import { allHidden, HiddenChannels, hiddenIn } from "../claims/HiddenChannels.tsx";
 import { span } from "../durations.ts";
 import { InviteCode, localHint, ShareInvite } from "../sharing.tsx";
 import { InviteOptions } from "../welcome/InviteOptions.tsx";
@@ -36,13 +39,20 @@ export default function InvitePeople(props: { channelId: Id; onClose: () => void
     },
   );
   const channel = () => channels[props.channelId];
-  const community = () => guilds[channel()?.guild_id ?? ""]?.name ?? "";
+  const guildId = () => channel()?.guild_id ?? "";
+  const community = () => guilds[guildId()]?.name ?? "";
+  /** Return whether a newcomer with the invite's roles sees the channel. */
+  const seen = () => {
+    const world = worldOf(guildId());
+    const newcomer = { user: { id: "" }, roles: roleIds(), communication_disabled_until: null };
+    return !world || (resolve(world, newcomer, channel() ?? null, 0) & P.VIEW_CHANNEL) !== 0n;
+  };
   const shown = () => (invite.error || (invite.loading && file()) ? undefined : invite.latest);
   const link = () => shown()?.link ?? "";
   return (
     <Dialog
       title={text.title({ community: community() })}
-      intro={text.intro({ channel: `#${channel() ? channelName(channel()!) : ""}` })}
+      intro={seen() ? text.intro({ channel: `#${channel() ? channelName(channel()!) : ""}` }) : hiddenChannels.landing({ channel: `#${channel()?.name}` })}
       onClose={props.onClose}
       onSubmit={() => void copy(link())}
       actions={
@@ -54,13 +64,16 @@ export default function InvitePeople(props: { channelId: Id; onClose: () => void
         </>
       }
     >
+      <Show when={!seen() && allHidden(guildId()) && mayIn(guildId(), "ADMINISTRATOR")}>
+        <HiddenChannels guildId={guildId()} hidden={hiddenIn(guildId())} />
+      </Show>
       <InviteCode code={shown()?.code} />
       <TextField label={text.link} readonly value={link()} hint={localHint} error={invite.error ? (invite.error as Error).message : undefined} onFocus={(event) => event.currentTarget.select()} />
       <div class={styles.pair}>
         <SelectField label={text.age} value={age()} options={AGES} onChange={(event) => setAge(event.currentTarget.value)} />
         <SelectField label={text.uses} value={uses()} options={USES} onChange={(event) => setUses(event.currentTarget.value)} />
       </div>
-      <InviteOptions guildId={channel()?.guild_id ?? ""} roleIds={roleIds()} onRoles={setRoleIds} onFile={setFile} />
+      <InviteOptions guildId={guildId()} roleIds={roleIds()} onRoles={setRoleIds} onFile={setFile} />
     </Dialog>
   );
 }

@@ -84,6 +84,7 @@ export default function Authors(props: { guildId: Id }): JSX.Element {
               <div>
                 <h2>{text.list}</h2>
                 <p class="soft">{text.count({ claimed: head().claimed, count: head().total })}</p>
+                <p class="soft small">{text.listHint}</p>
               </div>
               <div class={styles.line}>
                 <TextField label={text.search} type="search" maxLength={100} ref={(field) => typed() && queueMicrotask(() => field.focus())} value={typed()} onInput={(event) => setTyped(event.currentTarget.value)} />

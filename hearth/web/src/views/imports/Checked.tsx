@@ -5,7 +5,7 @@ import { type Check, roughly } from "../../core/imports.ts";
 import { imports } from "../../i18n/imports.ts";
 import { me } from "../../store/session.ts";
 import { Button } from "../../ui/Button.tsx";
-import { Switch, TextField } from "../../ui/Field.tsx";
+import { Choice, Switch, TextField } from "../../ui/Field.tsx";
 import { sending } from "../../ui/sending.ts";
 import { Buttons, Part } from "../console/pieces.tsx";
 import styles from "./Imports.module.css";
@@ -17,9 +17,13 @@ const text = imports.check;
 /** `live` says that a bot reads the source, so new messages can follow. */
 export function Checked(props: { check: Check; live: boolean; steer: Steer; onDiscard: () => void }): JSX.Element {
   const [owner, setOwner] = createSignal(me().username);
-  const [open, setOpen] = createSignal(false);
+  // Neither answer is harmless, so none is preset.
+  const [access, setAccess] = createSignal<"" | "open" | "hidden">("");
   const [follow, setFollow] = createSignal(false);
-  const { busy, error, send } = sending(() => props.steer("start", { owner: owner().trim().replace(/^@/, ""), follow: follow(), open_channels: open() }));
+  const { busy, error, send } = sending(async () => {
+    if (props.check.closed_channels.length && !access()) throw new Error(text.chooseFirst);
+    await props.steer("start", { owner: owner().trim().replace(/^@/, ""), follow: follow(), open_channels: access() === "open" });
+  });
   const disk = () => {
     const { needed_bytes: needed, free_bytes: free } = props.check;
     return free === null ? bytes(needed) : text.diskOf({ needed: bytes(needed), free: bytes(free) });
@@ -55,7 +59,8 @@ export function Checked(props: { check: Check; live: boolean; steer: Steer; onDi
           <Show when={props.check.closed_channels.length}>
             {(count) => (
               <div>
-                <Switch label={text.open({ count: count() })} hint={text.openHint} checked={open()} onChange={setOpen} />
+                <Choice tall label={text.access({ count: count() })} value={access()} options={[["open", text.open], ["hidden", text.hide]]} onChange={setAccess} />
+                <p class={`${styles.hint} soft small`}>{text.openHint}</p>
                 <ul class={styles.names}>
                   <For each={props.check.closed_channels}>{(one) => <li>#{one.name}</li>}</For>
                 </ul>
@@ -65,7 +70,7 @@ export function Checked(props: { check: Check; live: boolean; steer: Steer; onDi
           <Show when={props.live}>
             <Switch label={text.follow} hint={text.followHint} checked={follow()} onChange={setFollow} />
           </Show>
-          <Failure of={error()} />
+          <Failure of={access() && error() === text.chooseFirst ? "" : error()} />
           <Buttons>
             <Button type="submit" kind="primary" busy={busy()} disabled={!owner().trim()}>
               {text.start}

@@ -5,6 +5,7 @@ import { longDate } from "../../core/time.ts";
 import type { Id } from "../../core/types.ts";
 import { claims } from "../../i18n/claims.ts";
 import styles from "../../parts/claims/claims.module.css";
+import { allHidden, HiddenChannels, hiddenIn } from "../../parts/claims/HiddenChannels.tsx";
 import { confirm } from "../../parts/dialogs.ts";
 import { channels } from "../../store/channels.ts";
 import { guilds } from "../../store/guilds.ts";
@@ -50,11 +51,14 @@ export function Invitation(props: { guildId: Id; service: string; state: State; 
           <h2>{text.title}</h2>
           <p class="soft">{text.intro}</p>
         </div>
+        <Show when={allHidden(props.guildId)}>
+          <HiddenChannels guildId={props.guildId} hidden={hiddenIn(props.guildId)} />
+        </Show>
         <Show
           when={props.state.url}
           fallback={
             <div class={styles.buttons}>
-              <Button kind="primary" icon="mail" onClick={() => void attempt(() => steer({ step: "create" }))}>
+              <Button kind={allHidden(props.guildId) ? "plain" : "primary"} icon="mail" onClick={() => void attempt(() => steer({ step: "create" }))}>
                 {text.create}
               </Button>
             </div>

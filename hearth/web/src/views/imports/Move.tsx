@@ -6,6 +6,7 @@ import { reasonOf } from "../../core/refusal.ts";
 import type { Id, Invite } from "../../core/types.ts";
 import { claims } from "../../i18n/claims.ts";
 import { common } from "../../i18n/common.ts";
+import { awaitAnswer } from "../../parts/claims/awaitAnswer.ts";
 import parts from "../../parts/claims/claims.module.css";
 import { OldSelf } from "../../parts/claims/OldSelf.tsx";
 import { Proofs } from "../../parts/claims/Proofs.tsx";
@@ -203,11 +204,18 @@ function Claiming(props: { guildId: Id; link: string; greeting: Greeting }): JSX
 }
 
 function Done(props: { guildId: Id; outcome: Outcome }): JSX.Element {
-  const claimed = () => props.outcome.result === "claimed";
+  const [result, setResult] = createSignal<Outcome["result"] | "declined">(props.outcome.result);
+  const claimed = () => result() === "claimed";
+  awaitAnswer(props.guildId, () => result() === "requested" && props.outcome.author !== null, (mine) => {
+    const one = mine.authors.find((each) => each.author.id === props.outcome.author?.id);
+    setResult(!one ? "declined" : one.claimed ? "claimed" : "requested");
+  });
   return (
     <>
-      <Head title={claimed() ? text.welcome({ name: userName(props.outcome.author ?? undefined) }) : text.asked} intro={claimed() ? text.done : text.askedIntro} />
-      <Show when={props.outcome.author}>{(author) => <OldSelf user={author()}>{claimed() ? claims.mine.claimed : claims.mine.requested}</OldSelf>}</Show>
+      <Show when={result() !== "declined"} fallback={<Head title={text.declined} intro={text.failedIntro} />}>
+        <Head title={claimed() ? text.welcome({ name: userName(props.outcome.author ?? undefined) }) : text.asked} intro={claimed() ? text.done : text.askedIntro} />
+        <Show when={props.outcome.author}>{(author) => <OldSelf user={author()}>{claimed() ? claims.mine.claimed : claims.mine.requested}</OldSelf>}</Show>
+      </Show>
       <Leave guildId={props.guildId}>{text.open}</Leave>
     </>
   );

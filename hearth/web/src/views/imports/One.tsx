@@ -8,6 +8,7 @@ import { Button } from "../../ui/Button.tsx";
 import { navigate } from "../../ui/router.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { Buttons, createCall, Loaded, Page, Part } from "../console/pieces.tsx";
+import { Again } from "./Again.tsx";
 import { Checked } from "./Checked.tsx";
 import styles from "./Imports.module.css";
 import { BACK, Bar, keepLooking, nameOf, Problem, sourceOf, sourcePath, Stages, StateTag } from "./pieces.tsx";
@@ -51,12 +52,12 @@ export function One(props: { id: Id }): JSX.Element {
                 </Match>
                 <Match when={state() === "failed" && one().problem}>
                   {(problem) => (
-                    <Part title={text.check.failed}>
+                    <Part title={problem().reason === "community_deleted" ? text.check.stale : text.check.failed}>
                       <Problem of={problem()} />
                       <Buttons>
-                        <Button kind="primary" onClick={() => discard(sourcePath(one()))}>
-                          {text.check.back}
-                        </Button>
+                        <Show when={problem().reason === "community_deleted"} fallback={<Button kind="primary" onClick={() => discard(sourcePath(one()))}>{text.check.back}</Button>}>
+                          <Again one={one()} primary>{text.check.anew}</Again>
+                        </Show>
                       </Buttons>
                     </Part>
                   )}

@@ -4,6 +4,7 @@ import { previewUndo } from "../../actions/imports.ts";
 import { byReason, type Import, roughly, type Step } from "../../core/imports.ts";
 import { full, stamp } from "../../core/time.ts";
 import { imports as text } from "../../i18n/imports.ts";
+import { allHidden, HiddenChannels, hiddenIn } from "../../parts/claims/HiddenChannels.tsx";
 import { mayIn } from "../../store/channels.ts";
 import { guilds } from "../../store/guilds.ts";
 import { Button } from "../../ui/Button.tsx";
@@ -11,10 +12,11 @@ import { navigate } from "../../ui/router.ts";
 import { saveFile } from "../../ui/saveFile.ts";
 import { sending } from "../../ui/sending.ts";
 import { ask, Buttons, Part } from "../console/pieces.tsx";
+import { Again } from "./Again.tsx";
 import { TokenField } from "./FromBot.tsx";
 import styles from "./Imports.module.css";
 import type { Steer } from "./One.tsx";
-import { Amounts, amountsOf, Bar, counted, Failure, Losses, nameOf, percentage, Problem, sentenceOf, sourceOf, sourcePath } from "./pieces.tsx";
+import { Amounts, amountsOf, Bar, counted, Failure, Losses, nameOf, percentage, Problem, sentenceOf, sourceOf } from "./pieces.tsx";
 
 interface Props {
   one: Import;
@@ -26,7 +28,7 @@ export function Started(props: Props): JSX.Element {
   return (
     <>
       <Progress {...props} />
-      <Show when={arrived() && props.one.guild_id}>{(id) => <Next guildId={id()} />}</Show>
+      <Show when={arrived() && props.one.guild_id}>{(id) => <Next guildId={id()} closed={props.one.check?.closed_channels.map((each) => each.id) ?? []} />}</Show>
       <Show when={!props.one.state.startsWith("undo")}>
         <Part
           title={text.report.title}
@@ -51,6 +53,8 @@ function Progress(props: Props): JSX.Element {
   const can = (step: Step) => props.one.steps.includes(step);
   const underWay = () => ["running", "paused", "stopped"].includes(state());
   const needsToken = () => props.one.problem?.reason.startsWith("token_") ?? false;
+  const gone = () => props.one.problem?.reason === "community_deleted";
+  const nothingNew = () => state() === "done" && props.one.check?.again && !Object.values(props.one.done).some(Boolean);
   const [token, setToken] = createSignal("");
   const toggle = sending(async () => {
     await props.steer(can("pause") ? "pause" : "resume", { token: token().trim() || undefined });
@@ -66,8 +70,8 @@ function Progress(props: Props): JSX.Element {
     return state() === "running" && seconds ? words.left({ percent, time: roughly(seconds) }) : percent;
   };
   return (
-    <Part title={words.titles[state()]} intro={words.intros[state()]}>
-      <Show when={underWay()}>
+    <Part title={words.titles[state()]} intro={nothingNew() ? words.nothingNew : !gone() && words.intros[state()]}>
+      <Show when={underWay() && !gone()}>
         <div class={styles.progress}>
           <Bar label={words.progress} percent={props.one.percent} halted={state() !== "running"} />
           <div class={`${styles.ends} small`}>
@@ -76,7 +80,7 @@ function Progress(props: Props): JSX.Element {
           </div>
         </div>
       </Show>
-      <Show when={!state().startsWith("undo")} fallback={state() === "undoing" && <Bar label={words.titles.undoing} />}>
+      <Show when={!state().startsWith("undo") && !nothingNew() && !gone()} fallback={state() === "undoing" && <Bar label={words.titles.undoing} />}>
         <Amounts counts={props.one.done} />
       </Show>
       <Show when={state() === "following" && props.one.fetched_at}>{(at) => <p class="soft small">{words.fetched({ when: stamp(Date.parse(at()), Date.now()) })}</p>}</Show>
@@ -93,11 +97,14 @@ function Progress(props: Props): JSX.Element {
               {can("pause") ? words.pause : words.resume}
             </Button>
           </Show>
+          <Show when={gone()}>
+            <Again one={props.one} primary>{text.check.anew}</Again>
+          </Show>
           <Show when={can("finish") && state() !== "running"}>
             <Button onClick={finish}>{props.one.follow ? words.finish : words.end}</Button>
           </Show>
           <Show when={state() === "done" || state() === "undone"}>
-            <Button onClick={() => navigate(sourcePath(props.one))}>{words.again}</Button>
+            <Again one={props.one}>{words.again}</Again>
           </Show>
         </Buttons>
       </form>
@@ -105,15 +112,19 @@ function Progress(props: Props): JSX.Element {
   );
 }
 
-function Next(props: { guildId: string }): JSX.Element {
+/** `closed` has the channels whose access the source does not know. */
+function Next(props: { guildId: string; closed: string[] }): JSX.Element {
   const manages = () => guilds[props.guildId] && mayIn(props.guildId, "ADMINISTRATOR");
   return (
     <Part title={text.next.title} intro={manages() ? text.next.intro : text.next.foreign}>
+      <Show when={manages()}>
+        <HiddenChannels guildId={props.guildId} hidden={hiddenIn(props.guildId).filter((one) => props.closed.includes(one.id))} />
+      </Show>
       <Show when={guilds[props.guildId]}>
         {(guild) => (
           <Buttons>
             <Show when={manages()}>
-              <Button kind="primary" icon="mail" onClick={() => navigate(`/settings/guild/${props.guildId}/imported`)}>
+              <Button kind={allHidden(props.guildId) ? "plain" : "primary"} icon="mail" onClick={() => navigate(`/settings/guild/${props.guildId}/imported`)}>
                 {text.next.invite}
               </Button>
             </Show>

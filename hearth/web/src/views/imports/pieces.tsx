@@ -22,6 +22,9 @@ export const sourcePath = (one: Import): string => `/console/imports/new/${one.a
 /** Return the sentence of a reason in the reader's language, or else the server's. */
 export const sentenceOf = (one: Reason): string => importReasons[one.reason] || one.text;
 
+/** Return a sentence whose options, such as --media, never break across lines. */
+const withOptions = (sentence: string): JSX.Element => sentence.split(/(--[a-z-]+(?: all| false)?)/).map((piece, at) => (at % 2 ? <code class={styles.option}>{piece}</code> : piece));
+
 /** Load a value again and again. `everyMs` returns 0 while nothing changes. */
 export function keepLooking(call: Call<unknown>, everyMs: () => number): void {
   createEffect(() => {
@@ -127,7 +130,7 @@ export function Losses(props: { losses: Reason[] }): JSX.Element {
         {(reason) => (
           <Show when={sums().find((one) => one.reason === reason)}>
             {(sum) => {
-              const line = [<span class="grow">{sentenceOf(sum())}</span>, <Show when={sum().count > 1}><b>{number(sum().count)}</b></Show>];
+              const line = [<span class="grow">{withOptions(sentenceOf(sum()))}</span>, <Show when={sum().count > 1}><b>{number(sum().count)}</b></Show>];
               return (
                 <li>
                   <Show when={sum().named.length} fallback={<p>{line}</p>}>
