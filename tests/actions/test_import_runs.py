@@ -352,6 +352,9 @@ async def test_the_console_reads_only_the_import_folder_and_checks_expire(move: 
     move.id = (await console.call("check_import", kind="discord", token="first"))["id"]
     await move.rested()
     await console.refused(INVALID_FORM, "steer_import", id=move.id, step="start")
+    refused, checked = (await console.call("read_operator_log"))["entries"][:2]
+    assert refused["summary"] == f"Start the import {move.id} of {(await move.shown())['name']}"
+    assert checked["summary"] == "Check the community of a bot for an import"
     assert "first" not in str(
         [await console.call(n) for n in ("list_imports", "read_operator_log")]
     )

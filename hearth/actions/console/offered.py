@@ -115,8 +115,10 @@ OFFERED: dict[str, Offer] = {
     "list_imports": READS,
     "show_import": READS,
     "preview_import_undo": READS,
-    "check_import": changes("Check a source for an import"),
-    "steer_import": changes(lambda body: f"{body.step.capitalize()} the import {body.id}"),
+    "check_import": changes(
+        lambda body: f"Check {'the community of a bot' if body.token else body.path} for an import"
+    ),
+    "steer_import": changes("{step} the import {id}"),
     "list_import_files": READS,
     "begin_import_upload": changes("Upload the export {name}"),
     "delete_import_file": changes("Delete the export {name}"),

@@ -7,6 +7,7 @@ from typing import Any
 from hearth.actions.console.offered import Offer
 from hearth.actions.operator.admin import find_guild_id, find_user
 from hearth.core.letters import one_line
+from hearth.core.models.imports import ImportStep
 from hearth.world.world import World
 
 FIELD_CHARACTERS = 100
@@ -31,6 +32,8 @@ async def _field(world: World, form: Any, name: str) -> str:
         return "none"
     if name in ("user", "owner"):
         return f"<@{(await find_user(world, text)).id}>"
+    if isinstance(form, ImportStep):
+        return text.capitalize() if name == "step" else await _import(world, form.id)
     if name == "channel" and isinstance(value, int):
         return await _channel(world, value)
     if name in ("guild", "role", "emoji", "sticker"):
@@ -45,6 +48,12 @@ async def _field(world: World, form: Any, name: str) -> str:
                 return plain(snapshot.guild.name)
             text = next((e.name for e in things[name].values() if str(e.id) == text), text)
     return plain(text)
+
+
+async def _import(world: World, import_id: int) -> str:
+    """Return the ID of an import, and the name of its community once the check has found it."""
+    run = await world.directory.import_run(import_id)
+    return f"{import_id} of {plain(run.name)}" if run and run.name else str(import_id)
 
 
 async def _channel(world: World, channel_id: int) -> str:
