@@ -229,7 +229,8 @@ class Media(Struct, frozen=True, kw_only=True):
     """Limits for the files in messages."""
 
     file_bytes: Bytes = 100 << 20
-    """Maximum size of one file. A proxy in front of Hearth must allow the same size."""
+    """Maximum size of one file. 0 turns off uploads. A proxy in front of Hearth must allow the same
+    size."""
 
     user_bytes_per_hour: Bytes = 2 << 30
     """Maximum size of all files that one person or bot uploads within an hour. A `scale` above 1 in

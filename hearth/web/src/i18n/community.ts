@@ -13,6 +13,7 @@ export const community = texts("community", {
     name: "Name",
     about: "Description",
     aboutHint: "Shown to people who open an invite.",
+    unsaved: "The name or description isn't saved yet.",
   },
   defaults: {
     title: "For all members",

@@ -4,6 +4,7 @@ import { texts } from "./index.ts";
 export const consoleFrame = texts("consoleFrame", {
   title: "Server console",
   close: "Close the console",
+  skip: "Skip to the page",
   pages: "Pages",
   groups: { start: "Start", people: "People", communities: "Communities", server: "Server" },
   names: {
@@ -27,7 +28,7 @@ export const consoleFrame = texts("consoleFrame", {
   closed: { title: "This page is for operators", text: "Only operators of this server can open the console, and only if it is turned on.", back: "Back to your chats" },
   proof: {
     title: "Confirm it's you",
-    intro: "You can then make changes for five minutes. The operator log records each one.",
+    intro: "You can then make changes for five minutes, or until you reload the page. The operator log records each one.",
     code: "Code from your authenticator app",
     codeHint: "A recovery code also works.",
     action: "Confirm",

@@ -132,6 +132,7 @@ export const dialogs = texts("dialogs", {
   invite: {
     title: "Invite people to {community}",
     intro: "They'll land in {channel}. People without an account can create one.",
+    introClosed: "They'll land in {channel}. They need an account, and only this server's operators can create one.",
     link: "Link",
     local: "Only this computer can open the link, because the address of this page is local.",
     copy: "Copy link",

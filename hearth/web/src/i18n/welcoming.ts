@@ -22,6 +22,7 @@ export const welcoming = texts("welcoming", {
     withQuestions: "They see nothing of the community until a moderator approves their answers.",
     description: "Introduction",
     rulesHint: "One rule in each line.",
+    off: "The form is off, so newcomers don't see these rules.",
     questions: "Questions",
     questionsHint: "With a question, a moderator decides about each newcomer.",
     kind: "Kind of answer",

@@ -160,10 +160,13 @@ function Overview(props: { guildId: Id }): JSX.Element {
       </Show>
       <TextField label={text.overview.name} minlength="2" maxlength="100" disabled={!can()} value={name()} onInput={(event) => name.set(event.currentTarget.value)} />
       <TextArea label={text.overview.about} hint={text.overview.aboutHint} maxlength="300" disabled={!can()} value={description()} onInput={(event) => description.set(event.currentTarget.value)} />
-      <div>
+      <div class={styles.saving}>
         <Button type="submit" kind="primary" disabled={!can() || name().trim().length < 2 || !(name.changed() || description.changed())}>
           {text.save}
         </Button>
+        <Show when={name.changed() || description.changed()}>
+          <span class="soft small">{text.overview.unsaved}</span>
+        </Show>
       </div>
       <Show when={guild()}>{(one) => <Defaults guild={one()} />}</Show>
     </form>

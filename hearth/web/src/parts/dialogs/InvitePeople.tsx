@@ -1,6 +1,7 @@
 // Creates an invite, to scan, share or copy.
 import { createResource, createSignal, type JSX, Show } from "solid-js";
 import { createInvite } from "../../actions/guilds.ts";
+import { registration } from "../../actions/session.ts";
 import { ownAuthority } from "../../actions/setup.ts";
 import { createTargetedInvite } from "../../actions/welcome.ts";
 import { P, resolve } from "../../core/permissions.ts";
@@ -38,6 +39,8 @@ export default function InvitePeople(props: { channelId: Id; onClose: () => void
       return { code, link: inviteLink(code, location.origin, authority) };
     },
   );
+  const [closed, setClosed] = createSignal(false);
+  registration().then((server) => setClosed([server, ...server.providers].every((way) => way.mode === "closed")), () => {});
   const channel = () => channels[props.channelId];
   const guildId = () => channel()?.guild_id ?? "";
   const community = () => guilds[guildId()]?.name ?? "";
@@ -52,7 +55,7 @@ export default function InvitePeople(props: { channelId: Id; onClose: () => void
   return (
     <Dialog
       title={text.title({ community: community() })}
-      intro={seen() ? text.intro({ channel: `#${channel() ? channelName(channel()!) : ""}` }) : hiddenChannels.landing({ channel: `#${channel()?.name}` })}
+      intro={seen() ? (closed() ? text.introClosed : text.intro)({ channel: `#${channel() ? channelName(channel()!) : ""}` }) : hiddenChannels.landing({ channel: `#${channel()?.name}` })}
       onClose={props.onClose}
       onSubmit={() => void copy(link())}
       actions={

@@ -14,9 +14,11 @@ import { Button } from "../../ui/Button.tsx";
 import { calm, loaded } from "../../ui/loaded.ts";
 import { narrow } from "../../ui/media.ts";
 import { navigate } from "../../ui/router.ts";
+import { isWrittenByPerson } from "../messageMenu.ts";
 import panel from "../Panel.module.css";
 import { Nothing } from "../Panel.tsx";
 import { firstLine } from "../plainText.ts";
+import { systemText } from "../system.ts";
 import { againWhenBack } from "../whenBack.ts";
 import styles from "./Inbox.module.css";
 import { unreadChannels, whereIs } from "./unreadChannels.ts";
@@ -108,7 +110,9 @@ function Card(props: { channel: Channel; onDone: () => void }): JSX.Element {
         <For each={loaded(found)?.messages}>
           {(message) => (
             <p class={styles.line} title={stamp(createdMs(message.id), Date.now())}>
-              <b>{authorName(props.channel.guild_id, message.author)}</b> {firstLine(message, props.channel.guild_id)}
+              <Show when={isWrittenByPerson(message)} fallback={systemText(message, authorName(props.channel.guild_id, message.author), props.channel)}>
+                <b>{authorName(props.channel.guild_id, message.author)}</b> {firstLine(message, props.channel.guild_id)}
+              </Show>
             </p>
           )}
         </For>

@@ -41,6 +41,9 @@ function Frame(): JSX.Element {
   onCleanup(() => proofAnswered(false));
   return (
     <div class={styles.frame} data-listed={listed() || undefined}>
+      <a class={styles.skip} href="#console-page" onClick={(event) => (event.preventDefault(), show())}>
+        {text.skip}
+      </a>
       <nav class={styles.nav} aria-label={text.title}>
         <div class={styles.head}>
           <IconButton icon="back" label={text.close} onClick={close} />
@@ -70,7 +73,7 @@ function Frame(): JSX.Element {
           </For>
         </div>
       </nav>
-      <main ref={main} class={styles.main} tabindex="0" aria-label={page().title}>
+      <main ref={main} id="console-page" class={styles.main} tabindex="0" aria-label={page().title}>
         <Suspense>
           <Dynamic component={page().view} rest={parts().slice(1)} />
         </Suspense>

@@ -33,6 +33,18 @@ function toForm(draft: Draft): Form {
   return { enabled: draft.enabled, description: draft.description, form_fields: [...rules, ...draft.questions.map((one) => ({ ...one, choices: linesOf(one.lines) }))] };
 }
 
+/** The first rule of an empty form turns the form on. Afterwards only the switch does. */
+function RulesField(props: { draft: Draft }): JSX.Element {
+  let isEmpty = !props.draft.rules && !props.draft.questions.length;
+  const write = (rules: string) => {
+    props.draft.rules = rules;
+    props.draft.enabled ||= isEmpty;
+    isEmpty = false;
+  };
+  const hint = () => (props.draft.rules && !props.draft.enabled ? `${text.rulesHint} ${text.off}` : text.rulesHint);
+  return <TextArea label={text.title} hint={hint()} value={props.draft.rules} onInput={(event) => write(event.currentTarget.value)} />;
+}
+
 export default function Rules(props: { guildId: Id }): JSX.Element {
   const save = async (draft: Draft) => {
     const rules = linesOf(draft.rules);
@@ -55,7 +67,7 @@ export default function Rules(props: { guildId: Id }): JSX.Element {
         <>
           <Switch label={text.enabled} hint={draft.questions.length ? text.withQuestions : text.withoutQuestions} checked={draft.enabled} onChange={(on) => (draft.enabled = on)} />
           <TextField label={text.description} maxlength="300" value={draft.description} onInput={(event) => (draft.description = event.currentTarget.value)} />
-          <TextArea label={text.title} hint={text.rulesHint} value={draft.rules} onInput={(event) => (draft.rules = event.currentTarget.value)} />
+          <RulesField draft={draft} />
           <div>
             <h2>{text.questions}</h2>
             <p class="soft small">{text.questionsHint}</p>

@@ -31,7 +31,9 @@ export function Graph(props: {
   };
   const summary = () => {
     if (!known().length) return text.empty;
-    return props.low ? text.lowest({ value: props.write(Math.min(...known())) }) : text.highest({ value: props.write(Math.max(...known())) });
+    // The history can lag behind the present value.
+    const all = props.now === undefined ? known() : [...known(), props.now];
+    return props.low ? text.lowest({ value: props.write(Math.min(...all)) }) : text.highest({ value: props.write(Math.max(...all)) });
   };
   const hover = (event: PointerEvent & { currentTarget: HTMLElement }) => {
     const box = event.currentTarget.getBoundingClientRect();

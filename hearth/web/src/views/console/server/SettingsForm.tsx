@@ -12,6 +12,9 @@ import styles from "./server.module.css";
 
 type Values = Partial<Record<Name, Value>>;
 
+/** For these limits, 0 allows nothing. For their neighbours it means no limit. */
+const UPLOAD_LIMITS: Name[] = ["media.file_bytes", "media.user_bytes_per_hour"];
+
 export interface StoredSettings extends Call<Settings> {
   change: (values: Values) => Promise<void>;
 }
@@ -53,12 +56,14 @@ export function SettingsForm(props: {
     setFaults(found);
     form?.querySelector<HTMLElement>('[aria-invalid="true"]')?.focus();
   };
-  const save = async () => {
+  const save = async (isConfirmed = false): Promise<void> => {
     const names = changed();
     const values = Object.fromEntries(names.map((name) => [name, valueOf(name, of(name), typed(name))]));
     const wrong = names.filter((name) => values[name] === undefined);
-    if (wrong.length) return refuse(Object.fromEntries(wrong.map((name) => [name, text.notNumber])));
+    if (wrong.length) return refuse(Object.fromEntries(wrong.map((name) => [name, /^\s*-\d/.test(typed(name)) ? text.negative : text.notNumber])));
     if (isSending || !names.length) return;
+    setFaults({});
+    if (!isConfirmed && UPLOAD_LIMITS.some((name) => values[name] === 0)) return void ask({ ...text.noUploads, run: () => save(true) });
     isSending = true;
     try {
       await props.settings.change({ ...stored(props.dropped?.(names) ?? []), ...values });
