@@ -18,6 +18,9 @@ PEOPLES = {
 }
 """Errors that Discord gives to its own client and does not document."""
 
+OWN = 990_000
+"""Codes above this one belong to features that only Hearth has."""
+
 
 def letters(text: str) -> str:
     """Return a text or a name without spaces, signs and numbers in brackets."""
@@ -37,5 +40,5 @@ def codes() -> dict[str, int]:
 @pytest.mark.parametrize("name", CODED)
 def test_error_codes_match_the_reference(name: str, codes: dict[str, int]) -> None:
     row: Error = CODED[name]
-    assert (row.code in codes.values()) != (name in PEOPLES)
+    assert (row.code in codes.values()) != (name in PEOPLES or row.code > OWN)
     assert codes.get(letters(row.text), row.code) == row.code

@@ -264,6 +264,6 @@ async def test_the_audit_log_bans_and_invites_can_be_searched(
     await other.page.goto(f"{server.url}/settings/guild/{guild}/overview")
     tabs = other.page.get_by_role("navigation", name="Settings").get_by_role("link")
     await expect(tabs).to_have_text(
-        ["Overview", "Roles", "Emoji", "Stickers", "Soundboard", "Undo"]
+        ["Overview", "Roles", "Undo", "Emoji", "Stickers", "Soundboard"]
     )
     assert reader.faults == other.faults == []

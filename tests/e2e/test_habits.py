@@ -42,8 +42,11 @@ async def test_a_person_chooses_the_language(
     await page.keyboard.press("Escape")
     # The first channels of a new community have German names.
     await page.get_by_role("button", name="Community hinzufügen").click()
-    await page.get_by_role("dialog").get_by_label("Name").fill("Chor")
+    await page.get_by_role("button", name="Beginne mit Kanälen und Rollen").click()
+    await page.get_by_role("radio", name="Nur das Nötigste").check()
+    await page.get_by_label("Name", exact=True).fill("Chor")
     await page.keyboard.press("Enter")
+    await page.get_by_role("button", name="Chor öffnen").click()
     await expect(page.get_by_role("heading", name="Willkommen in #allgemein")).to_be_visible()
     for name in ("Textkanäle", "Sprachkanäle"):
         await expect(page.get_by_role("button", name=name, exact=True)).to_be_visible()
