@@ -50,7 +50,8 @@ _REST, _REST_S = 1.5, 0.005
 """Rest after a transaction of several entries: this multiple of its duration, up to this maximum.
 
 The event loop gets the processor meanwhile, and the next transaction has more entries, which costs
-less for each. A single entry is never followed by a rest.
+less for each. A single entry is never followed by a rest. Neither is a step of an import, which
+rests by itself: posts would wait for it twice.
 """
 
 _UPSTREAM_BYTES = 1 << 20
@@ -175,7 +176,7 @@ class Writer:
             if batch:
                 begun = time.monotonic()
                 tell(self._finish, batch, self._commit(batch))
-                if len(batch) > 1:
+                if len(batch) > 1 and not _is_import(batch):
                     time.sleep(min((time.monotonic() - begun) * _REST, _REST_S))
             if isinstance(item, _Job):
                 try:
@@ -339,6 +340,11 @@ class Writer:
                 self._tables.env.reader_check()
             except lmdb.Error:
                 logger.exception("reader check failed")
+
+
+def _is_import(batch: list[Item]) -> bool:
+    """Return whether a batch is a step of an import, possibly behind one post."""
+    return any(entry.kind is Kind.IMPORT for _, entry in batch[:2])
 
 
 def _size(batch: list[Item]) -> int:
