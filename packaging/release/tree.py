@@ -42,7 +42,11 @@ _UNUSED_IN_WHEELS = (
     "zstandard/_cffi.*",  # The same library once more, for PyPy.
 )
 
-_WITHOUT_SOURCES = ("PIL", "aiohttp", "cryptography", "dns", "pyasn1", "pyasn1_modules", "redis")
+_WITHOUT_SOURCES = (
+    *("PIL", "aiohttp", "aiortc", "cffi", "charset_normalizer", "click", "cryptography", "dns"),
+    *("idna", "pyasn1", "pyasn1_modules", "pycparser", "redis", "requests", "sqlite_utils"),
+    *("urllib3", "webauthn"),
+)
 """Large packages that keep only bytecode, as Python's library does. Their licences allow it."""
 
 
@@ -118,7 +122,7 @@ def _compile_bytecode(build: Build) -> None:
 
 
 def _remove_sources(tree: Path) -> None:
-    """Save 15 MB. Tracebacks still name file and line."""
+    """Save 18 MB. Tracebacks still name file and line."""
     packages = tree / PACKAGES
     for source in [*(tree / LIBRARY).rglob("*.py")]:
         of_python = not source.is_relative_to(packages)
