@@ -1,7 +1,7 @@
 // Builds dist/: hashed chunks, each with its .br and .gz beside it, for hearth/net/rest/static.py.
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import { brotliCompressSync, constants, gzipSync } from "node:zlib";
 import { build, type Plugin } from "vite";
 import solid from "vite-plugin-solid";
@@ -165,16 +165,30 @@ function chunkOf(id: string, graph: Graph): string | null {
 /**
  * Return the files to fetch together with a chunk that is loaded on demand.
  *
- * For the dialogs and panels of the conversations, these lists would add 3 KB to the first page. Those chunks ask
- * for their imports themselves, which costs one more round trip until the service worker has all files.
+ * For settings, the console, and the dialogs and panels of the conversations, these lists would add 4 KB to the first
+ * page. Those chunks ask for their imports themselves, which costs one more round trip until the service worker has all files.
  */
-function preloads(_: string, files: string[], { hostId, hostType }: { hostId: string; hostType: string }): string[] {
+function preloads(chunk: string, files: string[], { hostId, hostType }: { hostId: string; hostType: string }): string[] {
   if (hostType === "html") return files;
-  return hostId.includes("conversations-") ? [] : files.filter((name) => !name.includes("/base-"));
+  return hostId.includes("conversations-") || /\/(Settings|Console|Welcome|UseTemplate)-/.test(chunk) ? [] : files.filter((name) => !name.includes("/base-"));
+}
+
+const SHEETS = readdirSync(join(import.meta.dirname, "src"), { recursive: true, encoding: "utf8" })
+  .filter((name) => name.endsWith(".module.css"))
+  .sort();
+
+/** Name a class by the number of its file and its own name, which is shorter and compresses better than a hash. */
+function classNames(): Plugin {
+  const generateScopedName = (name: string, file: string) => {
+    const number = SHEETS.indexOf(relative(join(import.meta.dirname, "src"), file.split("?")[0] as string));
+    if (number < 0) throw new Error(`${file} is not in src/.`);
+    return `${name}_${number}`;
+  };
+  return { name: "class-names", apply: "build", config: () => ({ css: { modules: { generateScopedName } } }) };
 }
 
 export default defineConfig({
-  plugins: [solid(), preloaded(), early(), precompressed(), rnnoise(), worker()],
+  plugins: [solid(), classNames(), preloaded(), early(), precompressed(), rnnoise(), worker()],
   build: {
     target: "es2024",
     modulePreload: { polyfill: false, resolveDependencies: preloads },
