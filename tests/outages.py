@@ -42,9 +42,13 @@ def three_nodes(
     apart: bool = False,
     roles: Sequence[str] = (),
     regions: Sequence[str] = (),
+    front: int | None = None,
     **env: str,
 ) -> Generator[list[Node]]:
-    """Run a cluster during the block. With `apart`, its nodes can be cut off."""
+    """Run a cluster during the block. With `apart`, its nodes can be cut off.
+
+    `front` is the index of the node whose address is the public one.
+    """
     with ExitStack() as stack, ThreadPoolExecutor() as threads:
         nodes = threads.submit(asyncio.run, cluster(folder, s3)).result()[:3]
         if apart:
@@ -53,6 +57,8 @@ def three_nodes(
             node.env["HEARTH_CLUSTER_ROLES"] = its
         for node, its in zip(nodes, regions, strict=False):
             node.env["HEARTH_CLUSTER_REGION"] = its
+        if front is not None:
+            env["HEARTH_HTTP_PUBLIC_URL"] = nodes[front].url
         for node in nodes:
             node.env |= env
             stack.callback(kill, node)

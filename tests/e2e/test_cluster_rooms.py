@@ -21,7 +21,8 @@ pytestmark = [
 @pytest.fixture
 def server(tmp_path: Path, s3: S3Server) -> Iterator[Server]:
     """A node that cannot become the owner, with ann and bob in a guild."""
-    with three_nodes(tmp_path, s3, roles=("jobs", "voice", "gateway,rest,voice")) as nodes:
+    roles = "jobs", "voice", "gateway,rest,voice"
+    with three_nodes(tmp_path, s3, roles=roles, front=2) as nodes:
         node = nodes[2]
         for name in ("ann", "bob"):
             node.operate("create_user", {"username": name, "password": PASSWORD})
