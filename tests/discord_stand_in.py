@@ -77,7 +77,7 @@ class StandIn:
         self.limit, self.window_s, self.per_second = 50, 0.05, 10_000
         """Requests of one bucket in a window, and of all buckets in a second."""
         self.faults: Iterator[str | None] = iter(())
-        """What goes wrong with the next requests, for files too. None lets one pass."""
+        """The faults of the next requests, for files too. None lets one pass."""
         self.before: Callable[[str, web.Request], None] = lambda operation, request: None
         """Called before each request to the API, with the name of its operation."""
         self.refused: set[int] = set()
