@@ -194,6 +194,10 @@ async def test_a_paused_import_goes_on_where_it_was(move: Move) -> None:
 
 @one_world
 async def test_the_next_owner_goes_on_with_an_interrupted_import(move: Move) -> None:
+    reaction = ForeignReaction(emoji=ForeignEmoji(name="👍"), count=1, users=[ForeignUser(id=EVE)])
+    for number in (16, 17, 18):
+        told = move.old.said[TALK][number]
+        told.pinned, told.reactions = number == 17, [reaction] * (number != 17)
     await move.held_after(2)
     before = await move.world.directory.import_runs()
     await runs.halt_all(move.world)
@@ -202,14 +206,18 @@ async def test_the_next_owner_goes_on_with_an_interrupted_import(move: Move) -> 
     pages = await directory.imported_pages(TALK, 0, 1 << 62)
     await directory.commit(before, [*pages, *await directory.import_cursors(int(move.id))])
     await move.house.call("delete_message", move.owner, channel_id=TALK, message_id=old_id(19))
+    await move.house.call("delete_pin", move.owner, channel_id=TALK, message_id=old_id(17))
+    place = {"channel_id": TALK, "message_id": old_id(18)}
+    await move.house.call("delete_all_message_reactions", move.owner, **place)
     move.old.pages_left = 3
     move.old.held.clear()
     keeper = asyncio.create_task(runs.keep_importing(move.world))
     await move.old.held.wait()
     move.world.importing.indexed = False
     move.old.released.set()
-    assert (await move.rested())["done"]["messages"] == 34
+    assert (await move.rested())["state"] == "done"
     assert await move.ids(TALK) == [old_id(each) for each in range(35) if each != 19]
+    assert [*await move.world.log.attached(TALK, await move.ids(TALK), 0)] == [old_id(16)]
     keeper.cancel()
 
 

@@ -3,10 +3,11 @@
 import asyncio
 import struct
 from collections import defaultdict
-from collections.abc import Container, Iterable
+from collections.abc import AsyncIterator, Container, Iterable
 
+from hearth.actions.messages.consumers.follow import places_of
 from hearth.core.imports.state import Import, ImportedPage, ImportedThing
-from hearth.core.ports.message_log import Kind
+from hearth.core.ports.message_log import JournalRow, Kind
 from hearth.world.world import World
 
 GUILD, PART, THREAD = "guild", "part", "thread"
@@ -14,6 +15,8 @@ GUILD, PART, THREAD = "guild", "part", "thread"
 
 ENTRIES_AT_ONCE = 1_000
 """Entries of the journal that are read between two turns of the event loop."""
+
+_UNMARKING = Kind.UNMARK, Kind.CLEAR, Kind.UNPIN
 
 
 def things(guild_id: int, kind: str, ids: Iterable[int]) -> list[ImportedThing]:
@@ -49,23 +52,36 @@ async def imported_between(world: World, channel_id: int, first: int, last: int)
     return found
 
 
-async def add_deleted(world: World, channel_ids: Container[int]) -> None:
-    """Enter the messages of these channels whose deletion the journal has.
-
-    After a crash or with a full disk, the log has messages that the ledger lacks. If somebody has
-    deleted one of them since, it must not come again.
-    """
-    deleted: defaultdict[int, set[int]] = defaultdict(set)
+async def _journal(world: World) -> AsyncIterator[list[JournalRow]]:
+    """Yield the rows that the journal has now, some at a time."""
     after, last = 0, world.log.last_row()
     while after < last and (
         rows := await world.log.journal(after, ENTRIES_AT_ONCE, ENTRIES_AT_ONCE)
     ):
-        for kind, channel_id, id in (entry for row in rows for entry in row.entries):
-            if kind == Kind.DELETE and channel_id in channel_ids:
-                deleted[channel_id].add(id)
+        yield rows
         after = rows[-1].n
         await asyncio.sleep(0)
-    for channel_id, ids in deleted.items():
+
+
+async def add_changed(world: World, channel_ids: Container[int]) -> None:
+    """Enter the messages of these channels that were deleted, or have lost a reaction or a pin.
+
+    After a crash or with a full disk, the log has messages that the ledger lacks. Writing them
+    again would bring back what somebody has removed since.
+    """
+    changed: defaultdict[int, set[int]] = defaultdict(set)
+    unmarked: set[tuple[int, int]] = set()
+    async for rows in _journal(world):
+        for kind, channel_id, id in (entry for row in rows for entry in row.entries):
+            if kind == Kind.DELETE and channel_id in channel_ids:
+                changed[channel_id].add(id)
+            elif kind in _UNMARKING and channel_id in channel_ids:
+                unmarked.add((channel_id, id))
+    if unmarked:  # An undo counts the messages outside the ledger, so those of members stay out.
+        async for rows in _journal(world):
+            for channel_id, id in unmarked.intersection(places_of(rows, {Kind.IMPORT})):
+                changed[channel_id].add(id)
+    for channel_id, ids in changed.items():
         new: list[int] = []
         had: set[int] = set()
         for id in sorted(ids):  # The pages of the whole range could have millions of IDs.

@@ -48,7 +48,7 @@ async def _round(course: Course, source: Source, pace: Pace, *, is_first: bool) 
     await course.save(phase="threads")
     places += await structure.bring_threads(pace)
     if is_first and not structure.is_new:
-        await ledger.add_deleted(course.world, {each.id for each in places})
+        await ledger.add_changed(course.world, {each.id for each in places})
     await course.save(phase="messages", repeated=structure.repeated_losses())
     await _bring_messages(structure, pace, places)
     await pace.settled()
