@@ -74,7 +74,8 @@ NAMES = {
     "raid.posting": Name("posting", "1,000 joins in a minute", "delivery p99 / without joins", "×"),
     "import": Name("posting", _IMPORT, "duration, with check and search index", "s"),
     "import.memory": Name("posting", _IMPORT, "greatest memory", "MB"),
-    "import.posting": Name("posting", _IMPORT, "confirmation p99 / without import", "×"),
+    "import.posting": Name("posting", _IMPORT, "confirmation p99 / without import, even gaps", "×"),
+    "import.posting.random": Name("posting", _IMPORT, "the same, random gaps", "×"),
     "click": Name("bots", _CLICKS.format("a new message"), "click to answer p99", "ms"),
     "click.update": Name("bots", _CLICKS.format("an edit"), "click to answer p99", "ms"),
     "click.ephemeral": Name(

@@ -50,7 +50,7 @@ def compiled(name: str) -> Path:
             raise Failed("a C compiler is needed: apt-get install gcc")
         BUILD.mkdir(exist_ok=True)
         command = [compiler, "-std=gnu11", "-O2", "-Wall", "-Wextra", "-o", str(program)]
-        subprocess.run([*command, str(source)], check=True)
+        subprocess.run([*command, str(source), "-lm"], check=True)
     return program
 
 

@@ -8,6 +8,8 @@ import random
 import shutil
 import threading
 import time
+from collections import defaultdict
+from itertools import cycle
 from pathlib import Path
 from typing import Any
 
@@ -23,6 +25,9 @@ from hearth.net.ask import ask
 
 MOST_S, MOST_MB, MOST_RATIO = 600, 300, 1.3
 CHANNELS, AUTHORS, SESSIONS, POSTS_PER_S = 20, 2_000, 100, 50
+SEEDS = {"even": 0, "random": 19}
+"""The load generator's seed for each kind of turn. Without one, posts have even gaps."""
+
 BEGIN_MS, YEARS_MS = 1_500_000_000_000, 8 * 365 * 86_400_000
 
 
@@ -94,32 +99,37 @@ def _watch_memory(server: Server, sizes_mb: Values, over: threading.Event) -> No
         sizes_mb.append(harness.rss_bytes(server.pid, "RssAnon") / 1e6)
 
 
-@row("import", "import.memory", "import.posting")
+@row("import", "import.memory", "import.posting", "import.posting.random")
 def imports(scale: Scale) -> list[Figure]:
     """Post in turns: before, during and after an import. It ends once search finds all of it."""
     messages = int(os.environ.get("IMPORT_MESSAGES") or scale.of(1_000_000, 4_000))
     folder, turn_s = _export(messages), scale.of(10, 3)
     made = seed.make(harness.BUILD / "world" / "data", SESSIONS)
     data, over = made.data, threading.Event()
-    p99: dict[str, Values] = {"quiet": [], "import": []}
+    p99: dict[str, Values] = defaultdict(list)
+    kinds = cycle(SEEDS)
     sizes_mb: Values = []
     with loaded(lambda data: peers.crowd(data, ["127.0.0.1"], 1), data) as (server, load):
 
-        def post() -> float:
-            run = {"requests": made.posts, "conns": 4, "expect": SESSIONS}
-            return load.run(rate=POSTS_PER_S, seconds=turn_s, **run)["ack"]["p99"]
+        def post(phase: str) -> None:
+            kind = next(kinds)
+            run = {"requests": made.posts, "conns": 4, "expect": SESSIONS, "seed": SEEDS[kind]}
+            ack = load.run(rate=POSTS_PER_S, seconds=turn_s, sleeps=1, **run)["ack"]
+            p99[f"{phase} {kind}"].append(ack["p99"])
+            say(f"  {phase}, {kind}: {ack['p99']:.1f} ms")
 
         def post_until(state: str) -> dict[str, Any]:
             while True:
-                p99["import"].append(post())
+                post("import")
                 run = _call(data, "show_import", id=import_id)
-                say(f"  {run['state']}, {run['done']['messages']}: {p99['import'][-1]:.1f} ms")
+                say(f"  {run['state']}, {run['done']['messages']} messages")
                 if run["state"] == state:
                     return run
 
         load.open(SESSIONS, made.tokens)
-        post()  # A warm-up.
-        p99["quiet"] += [post() for _ in range(scale.rounds)]
+        post("warm-up")
+        for _ in range(len(SEEDS) * scale.rounds):
+            post("quiet")
         threading.Thread(target=_watch_memory, args=(server, sizes_mb, over), daemon=True).start()
         try:
             began = time.monotonic()
@@ -130,15 +140,22 @@ def imports(scale: Scale) -> list[Figure]:
             taken_s = time.monotonic() - began
         finally:
             over.set()
-        p99["quiet"] += [post() for _ in range(scale.rounds)]
-        say(f"  without the import: {spread(p99['quiet'], 1)} ms")
+        for _ in range(len(SEEDS) * scale.rounds):
+            post("quiet")
     if run["done"]["messages"] != messages:
         raise Failed(f"{run['done']['messages']} messages came over, not {messages}")
-    against, most_mb = [each / median(p99["quiet"]) for each in p99["import"]], max(sizes_mb)
+
+    def posting(key: str, kind: str) -> Figure:
+        quiet, busy = p99[f"quiet {kind}"], p99[f"import {kind}"]
+        against = [each / median(quiet) for each in busy]
+        result = f"{spread(against)}; {median(quiet):.1f} to {median(busy):.1f} ms"
+        detail = {"quiet": quiet, "import": busy}
+        return Figure(key, result, f"≤ {MOST_RATIO}", median(against) <= MOST_RATIO, detail)
+
+    most_mb = max(sizes_mb)
     return [
         Figure("import", f"{taken_s:.0f}", f"≤ {MOST_S}", taken_s <= MOST_S),
         Figure("import.memory", f"{most_mb:.0f}", f"< {MOST_MB}", most_mb < MOST_MB),
-        Figure(
-            "import.posting", spread(against), f"≤ {MOST_RATIO}", median(against) <= MOST_RATIO, p99
-        ),
+        posting("import.posting", "even"),
+        posting("import.posting.random", "random"),
     ]

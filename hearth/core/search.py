@@ -47,7 +47,7 @@ class Phrase(Struct, frozen=True):
     prefix: bool = False
 
 
-class Document(Struct, frozen=True, gc=False):
+class Document(Struct, frozen=True, gc=False, array_like=True):
     """A message as the index keeps it. Tags and words are separated by spaces."""
 
     id: int
@@ -98,11 +98,17 @@ class Search(Protocol):
         ...
 
     async def put(
-        self, documents: Sequence[Document], gone: Iterable[int], progress: Progress
+        self,
+        documents: Sequence[Document],
+        gone: Iterable[int],
+        progress: Progress,
+        *,
+        bulk: bool = False,
     ) -> None:
         """Remove the messages `gone`, add or replace documents, and store the progress.
 
-        All of it is one transaction. Raises `StorageFull`.
+        All of it is one transaction. With `bulk`, it takes longer, but hardly delays posts. Raises
+        `StorageFull`.
         """
         ...
 

@@ -4,7 +4,8 @@ import ctypes
 import gc
 from collections.abc import Callable
 
-YOUNG, MIDDLE, NEVER = 700, 10, 1_000_000
+YOUNG, MIDDLE, NEVER = 3_000, 1, 1_000_000
+"""Thresholds of the collector. A page of messages in work stays below the first one."""
 
 MANY = 4
 """Collect after this many automatic passes, to keep the pause at a few milliseconds."""

@@ -10,11 +10,12 @@ import pickle
 import signal
 import sys
 from asyncio.subprocess import PIPE, Process
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, BinaryIO
 
+import msgspec
 from msgspec import Struct
 
 from hearth.core.imports.foreign import (
@@ -28,17 +29,20 @@ from hearth.core.imports.foreign import (
 )
 from hearth.core.ports.imports import Source, SourceFailed
 from hearth.edge.parent import end_with
+from hearth.edge.priority import use_spare_time
 from hearth.store.imports.archive import Archive
 
 LARGE_BYTES = 2 << 20
 """Size of an export's JSON files from which on a process of its own reads them."""
 
-NICENESS = 10
-
 PIECE = 25
-"""Items of a page in one frame. The event loop gets a turn after each frame."""
+"""Items of a page in one frame. Calls of clients can pass after each frame."""
 
 _SIZE_BYTES = 4
+_decode_messages = msgspec.msgpack.Decoder(list[ForeignMessage]).decode
+
+Share = Callable[[], Awaitable[None]]
+"""Lets the calls of clients pass."""
 
 
 class Reading(Struct, frozen=True, kw_only=True):
@@ -69,12 +73,12 @@ def source_of(archive: Archive, reading: Reading) -> Source:
     return HearthExport(archive)
 
 
-async def open_export(archive: Archive, reading: Reading) -> Source:
+async def open_export(archive: Archive, reading: Reading, share: Share) -> Source:
     """Return the source of an export. A large one is read by another process."""
     here = source_of(archive, reading)
     if await asyncio.to_thread(_json_bytes, archive) < LARGE_BYTES:
         return here
-    return Apart(here, reading)
+    return Apart(here, reading, share)
 
 
 def _json_bytes(archive: Archive) -> int:
@@ -87,8 +91,8 @@ class Apart:
     Files need no parsing, so they come from `here`, a source of the same export in this process.
     """
 
-    def __init__(self, here: Source, reading: Reading) -> None:
-        self._here, self._reading = here, reading
+    def __init__(self, here: Source, reading: Reading, share: Share) -> None:
+        self._here, self._reading, self._share = here, reading, share
         self._process: Process | None = None
         self._is_asked = False
         """Whether an answer is still to be read."""
@@ -168,7 +172,7 @@ class Apart:
         while True:
             try:
                 size = int.from_bytes(await answers.readexactly(_SIZE_BYTES))
-                said = _unpickled(await answers.readexactly(size))
+                said = _value(await answers.readexactly(size))
             except asyncio.IncompleteReadError:
                 raise SourceFailed("reader_ended") from None
             if isinstance(said, SourceFailed):
@@ -177,7 +181,7 @@ class Apart:
                 self._losses += said.losses
                 return items
             items += said
-            await asyncio.sleep(0)
+            await self._share()
 
 
 class _End(Struct):
@@ -187,13 +191,26 @@ class _End(Struct):
 
 
 def _frame(value: object) -> bytes:
-    # Unlike MessagePack, this keeps the broken texts and the huge numbers that exports can have.
-    data = pickle.dumps(value)
+    data = _packed(value) or pickle.dumps(value)
     return len(data).to_bytes(_SIZE_BYTES) + data
 
 
-def _unpickled(data: bytes) -> Any:
-    return pickle.loads(data)  # noqa: S301 - both ends of the pipe are this module
+def _packed(value: Any) -> bytes | None:
+    """Return messages as MessagePack, which the server reads four times as fast as a pickle.
+
+    Return None for other values, and for the broken texts and huge numbers that exports can have.
+    """
+    with suppress(msgspec.MsgspecError, UnicodeError, OverflowError, TypeError, RecursionError):
+        data = msgspec.msgpack.encode(value)
+        if _decode_messages(data) == value:
+            return data
+    return None
+
+
+def _value(data: bytes) -> Any:
+    if data.startswith(pickle.PROTO):  # No list in MessagePack begins with this byte.
+        return pickle.loads(data)  # noqa: S301 - both ends of the pipe are this module
+    return _decode_messages(data)
 
 
 # The other process
@@ -204,15 +221,14 @@ def main() -> None:
     for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
         signal.signal(number, signal.SIG_IGN)
     if end_with(int(sys.argv[1])):
-        with suppress(OSError):  # Some containers forbid it.
-            os.nice(NICENESS)
+        use_spare_time()
         with suppress(EOFError, BrokenPipeError):
             asyncio.run(_serve(sys.stdin.buffer, sys.stdout.buffer))
 
 
 async def _serve(asked: BinaryIO, answers: BinaryIO) -> None:
     def heard() -> Any:
-        return _unpickled(asked.read(int.from_bytes(asked.read(_SIZE_BYTES))))
+        return _value(asked.read(int.from_bytes(asked.read(_SIZE_BYTES))))
 
     reading: Reading = heard()
     source: Source | None = None

@@ -41,4 +41,4 @@ async def open_source(
         slack_files=config.imports.slack_files,
         proxy=config.outside.proxy,
     )
-    return await open_export(archive, reading)
+    return await open_export(archive, reading, world.calls.share)

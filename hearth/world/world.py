@@ -199,7 +199,7 @@ class World:
         """The home of calls that belong to no guild, channel or user."""
         self.receivers: list[Receiver] = []
         self.storing = 0
-        """The number of entries that wait for the message log."""
+        """The number of entries that wait for the message log, without patient ones."""
         self.logging_hooks: list[Committed] = []
         """Called with each batch of the message log, before its events are published."""
         self.logged_hooks: list[Callable[[], None]] = []
@@ -452,12 +452,12 @@ class World:
             self.log.put(entry)
         except StorageFull as error:
             raise error.refused() from error
-        self.storing += 1
+        self.storing += not entry.patient
         return done
 
     def logged(self, results: Sequence[tuple[Entry, Exception | None]]) -> None:
         """Publish the events of a batch that the log has written, and wake those who posted it."""
-        self.storing -= len(results)
+        self.storing -= sum([not entry.patient for entry, _ in results])
         for begin in self.logging_hooks:
             begin(results)
         for entry, error in results:

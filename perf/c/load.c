@@ -15,13 +15,15 @@
  * xmpp n= [posters=4 window=64 wait=120]
  *     opens n occupants of the room "room" of conference.localhost, of whom so many post.
  * run requests= [conns=1 expect=0 count= | seconds= | rate= seconds=] [size=400 wait=30]
- *     [side= side_conns=0] [capture=] [times=]
+ *     [side= side_conns=0] [capture=] [times=] [sleeps=0] [seed=0]
  *     sends messages over `conns` keep-alive HTTP connections. `requests` is a file of lines
  *     "METHOD PATH AUTHORIZATION", used in turn; a POST carries a message whose content of `size`
  *     bytes begins with a mark. Closed loop (no rate): a connection sends its next when its last
  *     was answered and delivered `expect` times. Open loop: one message each 1/rate s, whether or
  *     not the earlier ones are done; all times then count from the moment it was due.
  *     `side` is a second file whose requests go out without pause until the run is over.
+ *     With a `seed`, messages come at random moments, like those of independent people.
+ *     sleeps=1 leaves the core to others until something is due or arrives.
  *     `times` is a file that gets the time of each answer in ns, one a line.
  *     `capture` stores one frame as delivered. "gaps" counts deliveries whose `s` did not follow
  *     the last one of their session (all of them with a floor, which never counts). With irc and xmpp
@@ -37,6 +39,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <math.h>
 #include <netinet/tcp.h>
 #include <signal.h>
 #include <stdint.h>
@@ -142,7 +145,7 @@ static double number(const char *key, double otherwise) {
 
 static void finish(const char *error) {
     job.what = NOTHING;
-    job.calm = 0;
+    job.calm = job.sleeps = 0;
     printf("{\"ok\":%s", error || job.trouble[0] ? "false" : "true");
     if (error)
         printf(",\"error\":\"%s\"", error);
@@ -230,6 +233,9 @@ static void begin_run(void) {
     if (job.size < MARK_BYTES || job.size > 4000)
         fail("size");
     job.rate = (int64_t)number("rate", 0);
+    job.sleeps = (int)number("sleeps", 0);
+    job.seed = (long)number("seed", 0);
+    srand48(job.seed);
     double seconds = number("seconds", 0);
     job.count = job.rate ? (int64_t)((double)job.rate * seconds) : (int64_t)number("count", 0);
     snprintf(job.capture, sizeof job.capture, "%s", word("capture", ""));
@@ -254,13 +260,20 @@ static void begin_run(void) {
     for (int i = 0; i < job.side_conns; i++)
         job.sides[i] = dial(SIDE);
     job.what = RUNNING;
-    job.begun = job.last_done = now_ns();
+    job.begun = job.due = job.last_done = now_ns();
     job.until = job.begun + (int64_t)(seconds * 1e9);
     job.deadline = job.until + (int64_t)(number("wait", 30) * 1e9);
     for (int i = 0; i < job.side_conns; i++)
         send_side(job.sides[i]);
     for (int i = 0; i < job.conns && !job.rate && may_send(job.begun); i++)
         send_message(job.senders[i], now_ns());
+}
+
+/* The moment of the next message in an open loop. Random gaps are those of a Poisson process. */
+static int64_t next_due(void) {
+    if (job.seed)
+        return job.due + (int64_t)(-log(1 - drand48()) * 1e9 / (double)job.rate);
+    return job.begun + (int64_t)((double)job.sent * 1e9 / (double)job.rate);
 }
 
 static void hang_up(conn *c) {
@@ -388,14 +401,16 @@ static int64_t tick(void) {
         /* In turn: a connection that nothing is asked on is closed after a while. */
         static int turn;
         for (int i = 0; job.rate && i < job.conns && job.sent < job.count; i++) {
-            int64_t due = job.begun + (int64_t)((double)job.sent * 1e9 / (double)job.rate);
+            int64_t due = job.due;
             if (due > now) {
                 wake = due < wake ? due : wake;
                 break;
             }
             turn = (turn + 1) % job.conns;
-            if (job.senders[turn]->message < 0)
+            if (job.senders[turn]->message < 0) {
                 send_message(job.senders[turn], due);
+                job.due = next_due();
+            }
         }
         int over = job.count ? job.sent == job.count : now >= job.until;
         if (over && job.done == job.sent)
@@ -453,7 +468,7 @@ int main(int argc, char **argv) {
         /* While a job runs it never sleeps: waking this process, which no real client's machine is
          * part of, would be charged to whichever server writes, and most to the one that is slow
          * enough to let it fall asleep. */
-        if (job.what != NOTHING && !job.calm)
+        if (job.what != NOTHING && !job.calm && !job.sleeps)
             most = (struct timespec){0};
         /* Calm, it looks at intervals. Otherwise each frame would wake this process on a core that the
          * server needs, and take turns with it for every frame. */

@@ -12,7 +12,7 @@ from hearth.core.models.messages import Message
 from hearth.core.models.search import ChannelSearchQuery
 from hearth.core.search import Document, Progress, document, wanted
 from hearth.core.words import words
-from hearth.store import search_fts
+from hearth.store import search_tables
 from hearth.store.search_fts import FtsSearch
 
 SCRIPTS = [
@@ -69,7 +69,7 @@ def test_search_works_while_an_upgrade_rebuilds_the_index(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def run() -> None:
-        monkeypatch.setattr(search_fts, "FORMAT", 1)
+        monkeypatch.setattr(search_tables, "FORMAT", 1)
         index = await FtsSearch.open(tmp_path / "search.db")
         await index.put([message("hello")], [], Progress(5, built=True))
         await index.close()

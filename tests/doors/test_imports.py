@@ -15,12 +15,13 @@ from hearth.actions.imports.course import closing
 from hearth.core.ports.imports import SourceFailed
 from hearth.server.import_reader import Apart, Reading, source_of
 from hearth.store.imports.archive import Archive
+from hearth.world.calls import Calls
 from tests import cassandra, postgres
 from tests.command import hearth
 from tests.dce_export import GUILD_ID, write_export
 from tests.discord_sample import sample
 from tests.discord_stand_in import stand_in
-from tests.harness import PAUSE_S, Server
+from tests.harness import PAUSE_S, Server, until
 from tests.nodes import cluster, linked, owner
 from tests.s3_server import S3Server
 
@@ -78,7 +79,7 @@ async def test_another_process_reads_an_export_as_this_one_does(tmp_path: Path) 
     first, second = write_export(tmp_path, 900, channels=2, people=5)
     reading = Reading(path=tmp_path, kind="dce")
     here = source_of(Archive(tmp_path), reading)
-    async with closing(Apart(here, reading)) as apart:
+    async with closing(Apart(here, reading, Calls().share)) as apart:
         assert await apart.survey() == await here.survey()
         assert await anext(apart.messages(first, 0)) == await anext(here.messages(first, 0))
         pages = [page async for page in here.messages(second, 0)]
@@ -138,6 +139,37 @@ def test_a_killed_import_goes_on_by_itself(
             assert server.operate("show_stats")["messages"] == 0
             assert_whole(server, started(server, tmp_path / "export"), messages)
     finally:
+        server.kill()
+    assert "Traceback" not in server.log.read_text()
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(600)
+@pytest.mark.parametrize("storage", ["local", "workers", "cassandra"], indirect=True)
+async def test_people_post_through_an_import_and_a_kill(
+    tmp_path: Path, storage: dict[str, str]
+) -> None:
+    write_export(tmp_path / "export", 20_000, channels=4, people=30, file_every=5_000)
+    server = Server(tmp_path / "data", **storage).start()
+    ann, posted = server.person("ann"), 0
+    try:
+        path = f"/channels/{server.guild('Den', 'ann')[1]}/messages"
+        import_id = started(server, tmp_path / "export")
+        for goal in (12_000, 20_000):
+            while server.operate("show_import", {"id": import_id})["done"]["messages"] < goal:
+                assert (await ann.post(path, {"content": "meanwhile"})).status == 200
+                posted += 1
+                await asyncio.sleep(PAUSE_S)
+            await ann.close()
+            server.kill()
+            server.start()
+        reached(server, import_id, "done")
+        total = 20_000 + posted
+        await until(lambda: server.operate("show_stats")["search"]["documents"] == total)
+        assert server.operate("show_stats")["messages"] == total
+        assert server.operate("check_storage")["faults"] == []
+    finally:
+        await ann.close()
         server.kill()
     assert "Traceback" not in server.log.read_text()
 

@@ -189,6 +189,7 @@ class Authors:
         async with self._world.claiming.writing(self._guild_id):
             named = {id for each in messages for id in people.named_in(each) if id <= MAX_ID}
             erased = await directory.erased_authors(self._guild_id, named)
+            await self._world.calls.share()
             claims = await directory.claims(self._guild_id, named)
             claimers = {each.author_id: each.user_id for each in claims}
             kept = [each for each in messages if each.author_id not in erased]

@@ -78,7 +78,9 @@ async def messages(
             or "<@" in each.content
         ):
             named += people_in(each)
+    await world.calls.share()
     people, out = await authors(named)
+    await world.calls.share()
     snapshot = (await world.home(converter.guild_id)).snapshot
     if snapshot is None:
         raise SourceFailed("community_deleted")
@@ -97,6 +99,7 @@ async def messages(
     losses.add("author_stays_out", count=len(told) - len(kept))
     parts = await copier.parts([each for each in kept if not _is_plain(each)], forwards)
     for each in kept:
+        await world.calls.share()
         if (record := recorder.record(each, parts.get(each.id, NO_PARTS))) is not None:
             made.messages.append(record)
             if record.attachments or record.poll:

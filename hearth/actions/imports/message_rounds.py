@@ -1,8 +1,9 @@
 """Brings the messages of one channel into the message log, in small steps."""
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from itertools import chain, islice
 
 from hearth.actions.imports import convert_messages, ledger
 from hearth.actions.imports.pace import Pace
@@ -24,14 +25,17 @@ from hearth.core.ports.message_log import Entry, Exists, Kind, Missing, TooMany
 from hearth.core.record import encode
 from hearth.world.upkeep import purge, unknown_channels
 
-SAVE_MESSAGES, SAVE_S = 1_000, 2.0
+SAVE_MESSAGES, SAVE_S = 4_000, 2.0
 """Messages and time after which the progress is stored. A crash repeats this much work."""
 
 AHEAD_MS = 60_000
 """Time by which the clock of a source may be ahead of ours."""
 
-MARKS_AT_ONCE = 200
-"""Maximum reactions and votes of one step. A single message can have thousands."""
+STEP = 100
+"""Maximum messages that are converted together. Each step asks the database a few questions."""
+
+ENTRIES = 10
+"""Entries that the log gets before calls of clients can pass."""
 
 
 class ChannelCopy:
@@ -72,7 +76,7 @@ class ChannelCopy:
                 break
             unwanted, start = await self._unwanted(page), 0
             while start < len(page):
-                some = page[start : start + self._pace.step]
+                some = page[start : start + STEP]
                 start += len(some)
                 await self._step(channel, some, unwanted)
                 if self._read >= SAVE_MESSAGES or self._world.clock.now() > self._saved_at + SAVE_S:
@@ -103,8 +107,10 @@ class ChannelCopy:
         if not ids:
             return found
         # Some tables and the search index know a message by its ID alone.
+        await world.calls.share()
         taken = await world.directory.messages_elsewhere(ids, channel_id)
         if world.search is not None:
+            await world.calls.share()
             taken |= await world.search.elsewhere(ids, channel_id)
         found |= dict.fromkeys(taken, "message_id_taken")
         if self._newest is None:
@@ -146,28 +152,33 @@ class ChannelCopy:
     async def _write(self, page: convert_messages.Page) -> None:
         """Write converted messages. After a crash, the log has some of them already."""
         world, channel_id = self._world, self._place.id
-        await world.calls.let_pass()
+        await world.calls.share()
         async with self._structure.authors.writing(page.messages) as messages:
             ids = {each.id for each in messages}
             if rows := _rows(page, messages):
                 await world.write(rows)
-            entries = [Entry(Kind.IMPORT, channel_id, each.id, encode(each)) for each in messages]
+            entries = (Entry(Kind.IMPORT, channel_id, each.id, encode(each)) for each in messages)
             marks = [each for each in page.marks if each.id in ids]
             self._has_written = True
-            await self._post([*entries, *marks[:MARKS_AT_ONCE]])
-            for start in range(MARKS_AT_ONCE, len(marks), MARKS_AT_ONCE):
-                await self._post(marks[start : start + MARKS_AT_ONCE])
+            await self._post(chain(entries, marks), len(messages) + len(marks))
         self._ids += ids
         sizes = [file.size for each in messages for file in each.attachments]
         self._files += len(sizes)
         self._file_bytes += sum(sizes)
 
-    async def _post(self, entries: Sequence[Entry]) -> None:
-        home = await self._structure.home()
-        await self._world.calls.let_pass()
+    async def _post(self, entries: Iterator[Entry], count: int) -> None:
+        """Give `count` entries to the log, a few at a time, and wait until all are stored.
+
+        On a server in use, they share the flush of the next post.
+        """
+        world, home = self._world, await self._structure.home()
         posted: list[asyncio.Future[None]] = []
         try:
-            posted.extend(self._world.post(home, each) for each in entries)
+            while some := list(islice(entries, ENTRIES)):
+                await world.calls.share()
+                for each in some:
+                    each.patient = len(posted) + 1 < count or world.calls.in_use
+                    posted.append(world.post(home, each))
         finally:
             # The log answers in order, so one wait is enough.
             if posted:

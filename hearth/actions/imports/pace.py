@@ -12,18 +12,15 @@ from hearth.core.ports.failures import StorageFull
 from hearth.world.world import World
 
 QUIET_STEP, BUSY_STEP = 200, 25
-"""Messages of one step: on a quiet server, and while people use it."""
+"""Work of one step with members or threads, in messages: on a quiet server, and in use."""
 
-BUSY_CALLS_PER_S = 3.0
-"""Calls from which on a server is in use. A page that watches the import makes fewer."""
-
-BUSY_MESSAGES_PER_S = 3_000
+BUSY_MESSAGES_PER_S = 2_400
 """Maximum speed while people use the server."""
 
 LOOK_S = 1.0
-"""Time between two looks at the calls and the disk."""
+"""Time between two looks at the disk."""
 
-BACKLOG = 8_000
+BACKLOG = 12_000
 """Messages that the search index may be behind. New messages of people wait behind them."""
 
 INDEX_S, LONGEST_INDEX_S = 0.05, 30.0
@@ -50,18 +47,12 @@ class Pace:
 
     def __init__(self, world: World) -> None:
         self._world = world
-        self._busy = False
-        self._looked_at, self._calls = time.monotonic(), world.calls.begun
+        self._looked_at = time.monotonic()
         self._due = 0.0
         """The time from which on the next step keeps the speed limit."""
         self._unindexed: deque[tuple[int, int]] = deque()
         """Journal rows that the index may lack, each with the messages since the one before."""
         self._backlog = 0
-
-    @property
-    def step(self) -> int:
-        """The number of messages for the next step."""
-        return BUSY_STEP if self._busy else QUIET_STEP
 
     def require_room(self) -> None:
         """Raise `StorageFull` if the disk is nearly full."""
@@ -72,19 +63,18 @@ class Pace:
         """Wait before a step with this number of messages. Raises `StorageFull`."""
         now, calls = time.monotonic(), self._world.calls
         if now - self._looked_at >= LOOK_S:
-            self._busy = calls.begun - self._calls >= BUSY_CALLS_PER_S * (now - self._looked_at)
-            self._looked_at, self._calls = now, calls.begun
+            self._looked_at = now
             self.require_room()
-        if self._busy:
+        if calls.in_use:
             begin = max(self._due, now)
             self._due = begin + messages / BUSY_MESSAGES_PER_S
             await asyncio.sleep(begin - now)
-        await calls.let_pass()
+        await calls.share()
 
     async def steps(self, items: Sequence[T], cost: int) -> AsyncIterator[Sequence[T]]:
         """Yield a few items at a time, each time after a rest. One item costs `cost` messages."""
-        start = 0
-        while some := items[start : start + self.step // cost]:
+        start, calls = 0, self._world.calls
+        while some := items[start : start + (BUSY_STEP if calls.in_use else QUIET_STEP) // cost]:
             await self.rest(len(some) * cost)
             yield some
             start += len(some)

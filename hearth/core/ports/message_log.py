@@ -64,6 +64,8 @@ class Entry(Struct, gc=False):
     label: bytes = b""
     row: int = 0
     """The row of the journal, which the log notes in the last entry of each transaction."""
+    patient: bool = False
+    """Whether the entry may wait a moment for an urgent one, and share its flush to disk."""
 
 
 class Tally(Struct, frozen=True, gc=False):

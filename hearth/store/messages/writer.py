@@ -5,8 +5,9 @@ import logging
 import struct
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from functools import partial
+from itertools import chain
 from queue import Empty, SimpleQueue
 
 import lmdb
@@ -50,9 +51,11 @@ _REST, _REST_S = 1.5, 0.005
 """Rest after a transaction of several entries: this multiple of its duration, up to this maximum.
 
 The event loop gets the processor meanwhile, and the next transaction has more entries, which costs
-less for each. A single entry is never followed by a rest. Neither is a step of an import, which
-rests by itself: posts would wait for it twice.
+less for each. A single entry is never followed by a rest, and neither are patient ones.
 """
+
+_LINGER_S = 0.025
+"""Time for which a transaction of patient entries stays open, unless an urgent entry comes."""
 
 _UPSTREAM_BYTES = 1 << 20
 """Size of records above which a transaction is divided, if it is stored elsewhere first."""
@@ -100,6 +103,8 @@ class Writer:
         self._reserve_bytes = reserve_bytes
         self._loop = asyncio.get_running_loop()
         self._queue: SimpleQueue[Item | _Job] = SimpleQueue()
+        self._job: _Job | None = None
+        """The job that has ended the collection of a batch."""
         self._running = True
         self._disk_at = self._readers_at = self._full_at = 0.0
         self._sweep = b""
@@ -173,27 +178,54 @@ class Writer:
                 if len(batch) == BATCH or queue.empty():
                     break
                 item = queue.get_nowait()
-            if batch:
+            else:
+                self._job = item
+            if batch and self._may_linger(batch):
+                tell(self._finish, batch, self._commit(batch, self._linger(batch)))
+            elif batch:
                 begun = time.monotonic()
                 tell(self._finish, batch, self._commit(batch))
-                if len(batch) > 1 and not _is_import(batch):
+                if len(batch) > 1 and not batch[-1][1].patient:
                     time.sleep(min((time.monotonic() - begun) * _REST, _REST_S))
-            if isinstance(item, _Job):
+            if (job := self._job) is not None:
+                self._job = None
                 try:
-                    result = item.run()
+                    result = job.run()
                 except Exception as error:  # noqa: BLE001 - the caller gets it
-                    tell(_fail, item.future, self._meaning(error))
+                    tell(_fail, job.future, self._meaning(error))
                 else:
-                    tell(_resolve, item.future, result)
+                    tell(_resolve, job.future, result)
             self._keep_house()
 
-    def _commit(self, batch: list[Item]) -> Outcome:
-        """Write a batch durably. If that fails as a whole, write one entry at a time."""
+    def _may_linger(self, batch: list[Item]) -> bool:
+        """Return whether nobody waits for a batch. With an upstream, its size must be known."""
+        is_free = self._job is None and self._upstream is None
+        return is_free and all(entry.patient for _, entry in batch)
+
+    def _linger(self, batch: list[Item]) -> Iterator[Item]:
+        """Yield further entries up to the first urgent one, and add them to `batch`.
+
+        An urgent entry finds an open transaction then, instead of a flush that it must wait for.
+        """
+        until = time.monotonic() + _LINGER_S
+        while len(batch) < BATCH and batch[-1][1].patient:
+            try:
+                item = self._queue.get(timeout=max(until - time.monotonic(), 0.0))
+            except Empty:
+                return
+            if isinstance(item, _Job):
+                self._job = item
+                return
+            batch.append(item)
+            yield item
+
+    def _commit(self, batch: list[Item], more: Iterable[Item] = ()) -> Outcome:
+        """Write a batch and `more` durably. If that fails as a whole, write one entry at a time."""
         if self._upstream is not None and len(batch) > 1 and _size(batch) > _UPSTREAM_BYTES:
             half = len(batch) // 2
             return [*self._commit(batch[:half]), *self._commit(batch[half:])]
         try:
-            outcome = self._transact(batch)
+            outcome = self._transact(chain(batch.copy(), more))
         except StorageAway as error:
             self.low = error
             return [(entry, error) for _, entry in batch]
@@ -213,7 +245,7 @@ class Writer:
             return outcome
         return [self._commit([item])[0] for item in batch]
 
-    def _transact(self, batch: list[Item]) -> Outcome:
+    def _transact(self, batch: Iterable[Item]) -> Outcome:
         """Write one transaction with one row of the journal. It is on disk when this returns."""
         tables = self._tables
         messages = tables.messages
@@ -260,7 +292,7 @@ class Writer:
                 tables.newest.refresh(txn, moved, n)
             if self._unpruned >= _PRUNE_AFTER:
                 self._prune(txn)
-        batch[-1][1].row = n
+        outcome[-1][0].row = n
         return outcome
 
     def _prune(self, txn: "lmdb.Transaction[bytes]") -> None:
@@ -340,11 +372,6 @@ class Writer:
                 self._tables.env.reader_check()
             except lmdb.Error:
                 logger.exception("reader check failed")
-
-
-def _is_import(batch: list[Item]) -> bool:
-    """Return whether a batch is a step of an import, possibly behind one post."""
-    return any(entry.kind is Kind.IMPORT for _, entry in batch[:2])
 
 
 def _size(batch: list[Item]) -> int:

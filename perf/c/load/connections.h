@@ -108,8 +108,10 @@ static struct {
     int token_count;
     /* running */
     char **lines, **side_lines;
-    int line_count, side_count, conns, side_conns, size, expect;
+    int line_count, side_count, conns, side_conns, size, expect, sleeps;
     int64_t count, sent, acked, done, delivered, surplus, late, gaps, rate, until, last_done;
+    int64_t due;
+    long seed;
     message *messages;
     int64_t room;
     conn **senders, **sides;

@@ -18,14 +18,11 @@ ROWS = 1_000
 ENTRIES = 1_000
 """Maximum entries in one step. A single row may have more, up to 1,024."""
 
+GROUP = 200
+"""Entries that can be sorted by their kind without a noticeable pause."""
+
 STEP = 25
 """Entries that are processed before the event loop gets its turn."""
-
-WORK_S, LONGEST_WORK_S = 0.0002, 0.005
-"""Time after which a consumer stops for other work: on a quiet event loop, and on a busy one."""
-
-YIELD_S = 0.001
-"""Length of that stop while a call runs. The log's writer needs the interpreter meanwhile."""
 
 PAUSE_S = 1.0
 """Pause between two rounds, so that new entries are processed together."""
@@ -114,17 +111,24 @@ def places_of(rows: list[JournalRow], kinds: Container[int]) -> dict[Place, None
     return {entry[1:]: None for row in rows for entry in row.entries if entry[0] in kinds}
 
 
+async def in_groups(world: World, rows: list[JournalRow]) -> AsyncIterator[list[JournalRow]]:
+    """Yield rows with about `GROUP` entries at a time. Calls of clients pass in between."""
+    start = entries = 0
+    for end, row in enumerate(rows, 1):
+        entries += len(row.entries)
+        if entries >= GROUP or end == len(rows):
+            if start:
+                await world.calls.share()
+            yield rows[start:end]
+            start, entries = end, 0
+
+
 async def messages_at(world: World, places: Iterable[Place]) -> AsyncIterator[list[Message]]:
     """Yield the messages that still exist, a few at a time. Calls of clients pass in between."""
     wanted = list(places)
-    until = time.monotonic() + WORK_S
     for start in range(0, len(wanted), STEP):
-        now = time.monotonic()
-        if now > until:
-            await asyncio.sleep(YIELD_S if world.calls.running else 0)
-            # A busy event loop returns late. Work longer then, or the backlog would only grow.
-            back = time.monotonic()
-            until = back + min(max((back - now) / 4, WORK_S), LONGEST_WORK_S)
+        if start:
+            await world.calls.share(patient=False)
         yield all_readable(world.log.get_many(wanted[start : start + STEP]))
 
 

@@ -12,7 +12,13 @@ from collections.abc import Container, Sequence
 
 from msgspec.structs import replace
 
-from hearth.actions.messages.consumers.follow import STEP, messages_at, next_rows, places_of, rest
+from hearth.actions.messages.consumers.follow import (
+    in_groups,
+    messages_at,
+    next_rows,
+    places_of,
+    rest,
+)
 from hearth.actions.messages.reading import all_readable, author_ids, readable
 from hearth.core.models.messages import WRITTEN, Message
 from hearth.core.ports.failures import StorageFull
@@ -29,9 +35,19 @@ PAGE = 1_000
 PAUSE_S = 1.0
 """Pause between two rounds, so that new messages are indexed together."""
 
+PIECE = 4
+"""Messages that become documents before calls of clients can pass."""
+
+BULK, MOST_BULK = 500, 4_000
+"""Imported messages that make a bulk on a server in use, and the size at which it is written.
+
+Larger changes write fewer bytes for each message.
+"""
+
 FAILED_S = 5.0
 TIDY_S = 3600.0
 
+_NEW = Kind.CREATE, Kind.IMPORT
 _CHANGES = ADDITIONS | {Kind.UPDATE, Kind.DELETE, Kind.PIN, Kind.UNPIN}
 
 
@@ -77,7 +93,7 @@ async def catch_up(world: World) -> None:
     while more:
         begun = time.monotonic()
         _, more = await _step(world)
-        if more:
+        if more and world.calls.crowded:
             await rest(begun)
     world.indexing.ready = True
 
@@ -104,10 +120,10 @@ async def _step(world: World) -> tuple[int, bool]:
             await search.clear()
             return 1, True
         since, indexing.since = indexing.since, None
-        rows, more = await next_rows(world, progress.cursor)
+        rows, more, bulk = await _next_rows(world, progress.cursor)
         if rows:
             progress = replace(progress, cursor=rows[-1].n)
-            await _take(world, search, rows, progress)
+            await search.put(*await _changes(world, rows), progress, bulk=bulk)
         if more and indexing.since is None:
             indexing.since = since
         if progress.built:
@@ -125,17 +141,41 @@ async def _has_gap(world: World, progress: Progress) -> bool:
     return progress.built and bool(last) and last[0].n != 1
 
 
-async def _take(world: World, search: Search, rows: list[JournalRow], progress: Progress) -> None:
-    """Index the messages that these rows changed."""
-    touched = places_of(rows, _CHANGES)
-    # A pin has its own entry, so new messages without one need no lookup.
-    unpinned = places_of(rows, {Kind.CREATE, Kind.IMPORT}).keys() - places_of(rows, {Kind.PIN})
-    may_be_pinned = {id for _, id in touched.keys() - unpinned}
-    documents: list[Document] = []
-    async for messages in messages_at(world, touched):
-        documents += await _documents(world, messages, may_be_pinned)
-    gone = {id for _, id in touched} - {each.id for each in documents}
-    await search.put(documents, gone, progress)
+async def _next_rows(world: World, after: int) -> tuple[list[JournalRow], bool, bool]:
+    """Return the rows for one step, whether there are more, and whether they are a bulk."""
+    rows, more = await next_rows(world, after)
+    imported = _imported(rows) if world.calls.in_use else 0
+    if imported < BULK:
+        return rows, more, False
+    further = rows
+    while more and imported < MOST_BULK and _imported(further):
+        await world.calls.share()
+        further, more = await next_rows(world, rows[-1].n)
+        rows, imported = [*rows, *further], imported + _imported(further)
+    return rows, more, True
+
+
+def _imported(rows: list[JournalRow]) -> int:
+    return [entry[0] for row in rows for entry in row.entries].count(Kind.IMPORT)
+
+
+async def _changes(world: World, rows: list[JournalRow]) -> tuple[list[Document], set[int]]:
+    """Return the documents of the messages that these rows changed, and the IDs without one."""
+    documents: dict[int, Document] = {}
+    gone: set[int] = set()
+    async for some in in_groups(world, rows):
+        touched = places_of(some, _CHANGES)
+        # A pin has its own entry, so new messages without one need no lookup.
+        unpinned = places_of(some, _NEW).keys() - places_of(some, {Kind.PIN})
+        may_be_pinned = {id for _, id in touched.keys() - unpinned}
+        found: dict[int, Document] = {}
+        async for messages in messages_at(world, touched):
+            found |= {each.id: each for each in await _documents(world, messages, may_be_pinned)}
+        for id in {id for _, id in touched} - found.keys():
+            gone.add(id)
+            documents.pop(id, None)
+        documents |= found
+    return [*documents.values()], gone
 
 
 async def _documents(
@@ -145,8 +185,8 @@ async def _documents(
     found: list[Document] = []
     await world.load_users(author_ids(messages))
     for i, message in enumerate(messages):
-        if i and not i % STEP:
-            await asyncio.sleep(0)
+        if i % PIECE == 1:
+            await world.calls.share()
         if message.type not in WRITTEN:
             continue
         channel_id = message.channel_id

@@ -1,0 +1,197 @@
+"""Writes large changes of the search index in a process of its own, without delaying posts.
+
+SQLite flushes megabytes at once, and the flush of a post would wait behind them. This process
+sends them to the disk in small pieces first. It also uses spare processor time only, which a thread
+of the server cannot do safely. Linux only.
+"""
+
+import asyncio
+import ctypes
+import logging
+import os
+import select
+import signal
+import sys
+import time
+from asyncio.subprocess import PIPE, Process
+from contextlib import suppress
+from pathlib import Path
+from typing import BinaryIO
+
+import msgspec
+
+from hearth.edge.parent import end_with
+from hearth.edge.priority import use_spare_time
+from hearth.store.search_tables import Change, apply
+from hearth.store.sql.database import Connection
+from hearth.store.sql.sqlite import Sqlite
+
+logger = logging.getLogger(__name__)
+
+PATIENCE_S = 8.0
+"""Time after which a change is taken away from the process. The machine has no spare time then."""
+
+SHUNNED_S = 300.0
+"""Time for which no process is started after one has failed."""
+
+UNUSED_S = 30.0
+"""Time without changes after which the process gets no more. It ends after twice this time."""
+
+PIECE_BYTES = 128 << 10
+"""Size of the part of a file that goes to the disk at once."""
+
+WRITE_S = 0.0002
+"""Time of writing after which the process leaves the disk to others."""
+
+MOST_S = 2.0
+"""Time after which the rest of a file is flushed at once. A slow disk must not stop the index."""
+
+_CLEAN_S = 0.00005
+"""A piece that takes less time had nothing to write."""
+
+_WRITE_AND_WAIT = 7
+"""The three flags of sync_file_range(2)."""
+
+_SIZE_BYTES = 4
+_DONE = b"."
+
+
+class BulkWriter:
+    """The server's side of the process. Nobody else may write while one of its methods runs."""
+
+    def __init__(self, path: Path) -> None:
+        self._path = path
+        self._process: Process | None = None
+        self._is_flushing = False
+        """Whether the process still works on the files after a commit."""
+        self._used_at = self._shunned_until = 0.0
+
+    async def put(self, change: Change) -> bool:
+        """Commit a change. If this returns False, the caller must write the change itself."""
+        await self.settle()
+        if time.monotonic() < self._shunned_until:
+            return False
+        if self._process is None:
+            words = [sys.executable, "-m", __name__, str(os.getpid()), str(self._path)]
+            try:
+                self._process = await asyncio.create_subprocess_exec(
+                    *words, stdin=PIPE, stdout=PIPE
+                )
+            except OSError as error:
+                self._shun(error)
+                return False
+        assert self._process.stdin is not None
+        if not self._process.stdin.is_closing():
+            data = msgspec.msgpack.encode(change)
+            self._process.stdin.writelines([len(data).to_bytes(_SIZE_BYTES), data])
+        self._is_flushing = await self._heard()
+        self._used_at = time.monotonic()
+        return self._is_flushing
+
+    async def settle(self) -> None:
+        """Wait until others may write. End a process that has had nothing to do for a while."""
+        if self._is_flushing:
+            await self._heard()
+            self._is_flushing = False
+        if time.monotonic() > self._used_at + UNUSED_S:
+            await self.close()
+
+    async def close(self) -> None:
+        """End the process."""
+        if (process := self._process) is None:
+            return
+        with suppress(ProcessLookupError):
+            process.kill()
+        await process.communicate()
+        if self._is_flushing:
+            # The next write reuses SQLite's log, so the main file must be on the disk by then.
+            # Opening that file here would end SQLite's locks on it.
+            await asyncio.to_thread(os.sync)
+        self._process, self._is_flushing = None, False
+
+    async def _heard(self) -> bool:
+        """Return whether the process has finished its next step. If not, it has been ended."""
+        assert self._process is not None
+        assert self._process.stdout is not None
+        self._is_flushing = True
+        try:
+            async with asyncio.timeout(PATIENCE_S):
+                await self._process.stdout.readexactly(len(_DONE))
+        except (TimeoutError, asyncio.IncompleteReadError) as error:
+            self._shun(error)
+            await self.close()
+            return False
+        except asyncio.CancelledError:
+            await self.close()
+            raise
+        return True
+
+    def _shun(self, error: Exception) -> None:
+        logger.info("search index is written by the server reason=%s", type(error).__name__)
+        self._shunned_until = time.monotonic() + SHUNNED_S
+
+
+# The other process
+
+
+def main() -> None:
+    """Write the server's changes until they stop coming."""
+    for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
+        signal.signal(number, signal.SIG_IGN)
+    if end_with(int(sys.argv[1])):
+        use_spare_time()
+        # After a failure, the server writes the change itself, and then reports the reason.
+        with suppress(Exception):
+            _serve(Path(sys.argv[2]), sys.stdin.buffer, sys.stdout.buffer)
+    os._exit(0)  # Closing the connection could flush everything at once.
+
+
+def _serve(path: Path, asked: BinaryIO, answers: BinaryIO) -> None:
+    connection = Sqlite(path).connect(write=True)
+    connection.execute("PRAGMA wal_autocheckpoint = 0")
+    connection.execute("PRAGMA cache_size = -16000")
+    # Both stay open: closing a file ends all locks of this process on it.
+    main_file, log_file = os.open(path, os.O_RDWR), os.open(f"{path}-wal", os.O_RDWR)
+    while select.select([asked], [], [], 2 * UNUSED_S)[0]:
+        data = asked.read(int.from_bytes(asked.read(_SIZE_BYTES)))
+        connection.execute("PRAGMA synchronous = NORMAL")
+        connection.begin(write=True)
+        apply(connection, msgspec.msgpack.decode(data, type=Change))
+        connection.commit()
+        os.write(answers.fileno(), _DONE)
+        _checkpoint(connection, main_file, log_file)
+        os.write(answers.fileno(), _DONE)
+
+
+def _checkpoint(connection: Connection, main_file: int, log_file: int) -> None:
+    """Move SQLite's log into the main file. The two flushes are SQLite's own, in its order."""
+    _flush_slowly(log_file, main_file)
+    connection.execute("PRAGMA synchronous = OFF")
+    connection.all("PRAGMA wal_checkpoint(PASSIVE)")
+    _flush_slowly(main_file, log_file)
+
+
+def _flush_slowly(file: int, clean_file: int) -> None:
+    """Make a file durable, with pauses in which the disk is free.
+
+    Flushing `clean_file` only empties the disk's cache, which the next post would have to do.
+    """
+    write = ctypes.CDLL(None).sync_file_range
+    write.argtypes = ctypes.c_int, ctypes.c_int64, ctypes.c_int64, ctypes.c_uint
+    until, spent_s = time.monotonic() + MOST_S, 0.0
+    for start in range(0, os.fstat(file).st_size, PIECE_BYTES):
+        begun = time.monotonic()
+        if begun > until:
+            break
+        write(file, start, PIECE_BYTES, _WRITE_AND_WAIT)
+        if (taken_s := time.monotonic() - begun) > _CLEAN_S:
+            spent_s += taken_s
+        if spent_s > WRITE_S:
+            os.fdatasync(clean_file)
+            time.sleep(2 * (time.monotonic() - begun))
+            spent_s = 0.0
+    os.fdatasync(file)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,148 @@
+"""The tables of the search index, and the changes to them.
+
+The table `documents` keeps the indexed text, because FTS5 needs it again to remove a message.
+"""
+
+from collections.abc import Sequence
+from itertools import chain
+
+import msgspec
+from msgspec import Struct
+
+from hearth.core.search import Document, Progress
+from hearth.store.sql.database import Connection
+
+FORMAT = 2
+"""Version of the indexed words and tags. Raise it when `core.words` or `core.search` change them.
+
+At the next start, all messages are indexed again. Meanwhile the old words are searched.
+"""
+
+_BUILDING, _BUILT, _RENEWING = range(3)
+"""Values of the column `built`."""
+
+_SCHEMA = (
+    "CREATE TABLE documents (id INTEGER NOT NULL, channel_id INTEGER NOT NULL,"
+    " tags TEXT NOT NULL, words TEXT NOT NULL) STRICT",
+    "CREATE INDEX documents_by_id ON documents (id, channel_id)",
+    "CREATE TABLE channels (id INTEGER PRIMARY KEY) STRICT",
+    "CREATE TABLE state (format INTEGER NOT NULL, documents INTEGER NOT NULL,"
+    " cursor INTEGER NOT NULL, built INTEGER NOT NULL,"
+    " channel_id INTEGER NOT NULL, message_id INTEGER NOT NULL) STRICT",
+    "CREATE VIRTUAL TABLE found USING fts5(tags, words, content='documents', content_rowid='id',"
+    " tokenize='ascii', columnsize=0)",
+)
+"""Rows of `documents` lie in the order of their arrival. In the order of their IDs, each step of an
+import would rewrite pages all over the table. Older files have that order, and work all the same.
+"""
+
+
+class Change(Struct):
+    """Documents to add or replace, the IDs of those to remove, and the progress afterwards."""
+
+    documents: Sequence[Document]
+    gone: list[int]
+    progress: Progress
+
+
+def progress(connection: Connection) -> Progress:
+    """Return the state of the index."""
+    row = connection.one("SELECT cursor, built, channel_id, message_id FROM state")
+    assert row is not None
+    return Progress(row[0], row[1] == _BUILT, row[2], row[3], row[1] == _RENEWING)
+
+
+def apply(connection: Connection, change: Change) -> None:
+    """Write a change in the open transaction. A repetition changes nothing."""
+    documents, gone, progress = change.documents, change.gone, change.progress
+    rows = sorted([(each.id, each.channel_id, each.tags, each.words) for each in documents])
+    ids = {each.id for each in documents}.union(gone)
+    # All rows go into a few statements, because each statement waits for the interpreter.
+    away = msgspec.json.encode(sorted(ids)).decode()
+    channels = msgspec.json.encode({each.channel_id for each in documents}).decode()
+    left = 0
+    if ids:
+        connection.execute(
+            "INSERT INTO found (found, rowid, tags, words)"
+            " SELECT 'delete', id, tags, words FROM documents"
+            " WHERE id IN (SELECT value FROM json_each(?))",
+            (away,),
+        )
+        connection.execute(
+            "DELETE FROM documents WHERE id IN (SELECT value FROM json_each(?))", (away,)
+        )
+        row = connection.one("SELECT changes()")
+        left = 0 if row is None else row[0]
+    if rows:
+        _insert(connection, rows)
+        connection.execute(
+            "INSERT INTO found (rowid, tags, words) SELECT id, tags, words FROM documents"
+            " WHERE id IN (SELECT value FROM json_each(?)) ORDER BY id",
+            (away,),
+        )
+        connection.execute(
+            "INSERT OR IGNORE INTO channels SELECT value FROM json_each(?)", (channels,)
+        )
+    connection.execute(
+        "UPDATE state SET documents = documents + ?, cursor = ?, built = ?,"
+        " channel_id = ?, message_id = ?",
+        (
+            len(rows) - left,
+            progress.cursor,
+            _state(progress),
+            progress.channel_id,
+            progress.message_id,
+        ),
+    )
+
+
+def _insert(connection: Connection, rows: Sequence[tuple[int, int, str, str]]) -> None:
+    """Add rows to `documents`. Statements have only three sizes, because each one is cached."""
+    start = 0
+    for size in (128, 16, 1):
+        sql = "INSERT INTO documents VALUES " + ",".join(["(?,?,?,?)"] * size)  # noqa: S608
+        while start + size <= len(rows):
+            connection.execute(sql, list(chain.from_iterable(rows[start : start + size])))
+            start += size
+
+
+def _state(progress: Progress) -> int:
+    if progress.built:
+        return _BUILT
+    return _RENEWING if progress.renewing else _BUILDING
+
+
+def bring_up(connection: Connection) -> None:
+    """Create the tables, or note that their words are those of an earlier version."""
+    # After a loss of power, the cursor is as old as the data, so the rest is indexed again.
+    connection.execute("PRAGMA synchronous = NORMAL")
+    made = connection.one("SELECT count(*) FROM sqlite_master WHERE name = 'state'")
+    if made is not None and made[0]:
+        row = connection.one("SELECT format, built FROM state")
+        if row is not None and row[0] == FORMAT:
+            return
+        renews = row is not None and row[0] < FORMAT and row[1] != _BUILDING
+    else:
+        renews = False
+    connection.begin(write=True)
+    try:
+        if renews:
+            connection.execute(
+                "UPDATE state SET format = ?, built = ?, channel_id = 0, message_id = 0",
+                (FORMAT, _RENEWING),
+            )
+        else:
+            make(connection)
+        connection.commit()
+    except BaseException:
+        connection.rollback()
+        raise
+
+
+def make(connection: Connection) -> None:
+    """Replace all tables by empty ones."""
+    for name in ("found", "documents", "channels", "state"):
+        connection.execute(f"DROP TABLE IF EXISTS {name}")
+    for statement in _SCHEMA:
+        connection.execute(statement)
+    connection.execute("INSERT INTO state VALUES (?, 0, 0, 0, 0, 0)", (FORMAT,))

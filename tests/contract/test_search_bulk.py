@@ -1,0 +1,97 @@
+"""Large changes of the search index, which another process writes, and older index files."""
+
+import asyncio
+import os
+import signal
+import sqlite3
+from collections.abc import AsyncIterator
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from hearth.core.search import Document, Phrase, Progress, Wanted
+from hearth.store import search_bulk
+from hearth.store.search_fts import FtsSearch
+
+KEYED_BY_ID = (
+    "DROP TABLE documents",
+    "CREATE TABLE documents (id INTEGER PRIMARY KEY, channel_id INTEGER NOT NULL,"
+    " tags TEXT NOT NULL, words TEXT NOT NULL) STRICT",
+)
+"""Makes the tables those of commit 2f5ea710 and earlier."""
+
+
+@pytest.fixture
+async def index(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[FtsSearch]:
+    monkeypatch.setattr(search_bulk, "PATIENCE_S", 100)  # Other tests leave little spare time.
+    index = await FtsSearch.open(tmp_path / "search.db")
+    yield index
+    assert await index.check() == []
+    await index.close()
+
+
+def said(words: str, *ids: int) -> list[Document]:
+    return [Document(id, 1, "g1 c1", words) for id in ids]
+
+
+async def found(index: FtsSearch, word: str, *, by_relevance: bool = False) -> list[int]:
+    wanted = Wanted(home=1, channels=[1], phrases=[Phrase((word,))], by_relevance=by_relevance)
+    return [id for _, id in (await index.find(wanted)).found]
+
+
+def writers(tmp_path: Path) -> list[int]:
+    """Return the IDs of this test's own processes that write the index."""
+    own = Path(f"/proc/self/task/{os.getpid()}/children").read_text().split()
+    return [int(id) for id in own if str(tmp_path) in Path(f"/proc/{id}/cmdline").read_text()]
+
+
+async def test_bulks_and_small_changes_take_turns(index: FtsSearch, tmp_path: Path):
+    await index.put(said("old", 5, 3, 1), [], Progress(1, True), bulk=True)
+    assert await found(index, "old") == [5, 3, 1]
+    await index.put(said("new", 3, 4), [], Progress(2, True))
+    await index.put(said("new", 2), [5], Progress(3, True), bulk=True)
+    assert (await found(index, "old"), await found(index, "new")) == ([1], [4, 3, 2])
+    assert (await index.progress(), await index.count()) == (Progress(3, True), 4)
+    (writer,) = writers(tmp_path)
+    assert os.sched_getscheduler(writer) == os.SCHED_IDLE
+    await index.clear()
+    await index.put(said("old", 7), [], Progress(4), bulk=True)
+    assert (await found(index, "old"), writers(tmp_path)) == ([7], [writer])
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGSTOP])
+async def test_the_server_writes_what_the_process_does_not(
+    index: FtsSearch, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, number: int
+):
+    await index.put(said("old", 1), [], Progress(1, True), bulk=True)
+    monkeypatch.setattr(search_bulk, "PATIENCE_S", 0.1)
+    os.kill(*writers(tmp_path), number)
+    await index.put(said("old", 2), [], Progress(2, True), bulk=True)
+    assert (await found(index, "old"), writers(tmp_path)) == ([2, 1], [])
+
+
+@pytest.mark.soak
+async def test_a_cancelled_bulk_is_not_taken_for_the_next(index: FtsSearch):
+    await index.put(said("old", 1), [], Progress(1, True), bulk=True)
+    await index.put([], [], Progress(1, True))
+    with pytest.raises(TimeoutError):
+        async with asyncio.timeout(0.001):
+            await index.put(said("lost", *range(10, 20_000)), [], Progress(2, True), bulk=True)
+    await index.put(said("old", 2), [], Progress(3, True), bulk=True)
+    assert (await found(index, "old"), await index.progress()) == ([2, 1], Progress(3, True))
+
+
+async def test_an_index_with_rows_in_the_order_of_ids_goes_on(tmp_path: Path):
+    path = tmp_path / "search.db"
+    await (await FtsSearch.open(path)).close()
+    with closing(sqlite3.connect(path)) as connection:
+        connection.executescript(";".join(KEYED_BY_ID))
+    index = await FtsSearch.open(path)
+    await index.put([*said("a word", 2, 3), *said("word", 1)], [], Progress(1, True))
+    await index.put(said("other", 2), [], Progress(2, True))
+    assert await found(index, "word") == [3, 1]
+    assert await found(index, "word", by_relevance=True) == [1, 3]
+    assert await index.check() == []
+    await index.close()
