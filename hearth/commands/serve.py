@@ -24,6 +24,7 @@ def serve(config: Path | None, data: str | None, listen: tuple[str, ...]) -> Non
     """Run the server until SIGTERM or SIGINT."""
     # These modules take a second to load, and other commands do not need them.
     from hearth.commands.workers import serve_with_workers, workers_of
+    from hearth.server.remains import wait_for_remains
     from hearth.server.restart import restarting
     from hearth.server.run import run
     from hearth.server.run import serve as serve_until_stopped
@@ -45,6 +46,8 @@ def serve(config: Path | None, data: str | None, listen: tuple[str, ...]) -> Non
         require_expected_data(chosen)
         count = workers_of(chosen)
         follows = is_successor() or is_trial()
+        if not follows:
+            wait_for_remains(chosen)
         if not follows and offers_setup(chosen, own_settings(*given)):
             if code := serve_with_setup(lambda: settings(*given), ready, claim):
                 sys.exit(code)

@@ -14,8 +14,9 @@ from pathlib import Path
 import aiohttp
 import pytest
 
+from hearth.store.lock import lock
 from tests.command import hearth
-from tests.harness import Gateway, Held, Server
+from tests.harness import Gateway, Held, Server, until
 
 
 def ask(family: socket.AddressFamily, address: object, path: str = "/healthz") -> bytes:
@@ -95,6 +96,23 @@ def test_an_unused_unix_socket_is_replaced(tmp_path: Path) -> None:
     assert (other.returncode, other.stdout) == (1, "")
     assert other.stderr == f"Error: unix:{path}: Address already in use.\n"
     assert b'{"status":"ok"}' in ask(socket.AF_UNIX, str(path))
+    assert server.stop() == 0
+
+
+@pytest.mark.parametrize("held", ["port", "lock"])
+async def test_a_start_waits_for_the_workers_of_a_killed_server(tmp_path: Path, held: str) -> None:
+    """Workers end some milliseconds after their launcher. This test stands in for a slow one."""
+    server = Server(tmp_path / "data", HEARTH_LOG_LEVEL="debug").start()
+    server.kill()
+    if held == "port":
+        descriptor = socket.create_server(("127.0.0.1", server.port)).detach()
+    else:
+        descriptor = lock(server.data)
+    server.env["HEARTH_SERVER_WORKERS"] = "2"
+    starting = asyncio.create_task(asyncio.to_thread(server.start))
+    await until(lambda: starting.done() or "an earlier server" in server.log.read_text())
+    os.close(descriptor)
+    await starting
     assert server.stop() == 0
 
 
