@@ -316,8 +316,12 @@ class Member:
         return await (patiently(connect) if has_data(self._data) else connect())
 
     async def _check_new(self, places: PostgresPlaces) -> None:
-        """Refuse to replace a server whose data directory is on another machine."""
-        if await places.has_server():
+        """Refuse to replace a server whose data directory is on another machine.
+
+        If a node has become the owner, it will share the server in a moment. This node then waits.
+        """
+        self._too_late = await places.has_server()
+        if self._too_late and not await places.had_owner():
             raise Unusable(
                 "The database has a server that is no cluster yet. Start Hearth first on the"
                 " machine whose data directory belongs to it, with the same section [cluster]."

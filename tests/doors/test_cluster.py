@@ -15,13 +15,15 @@ import pytest
 
 from hearth.commands.stored_settings import with_console
 from hearth.config import load
+from hearth.core.cluster.nodes import Address
+from hearth.store.sql.postgres_places import PostgresPlaces
 from tests import apart
 from tests.command import hearth
 from tests.components import button, row
 from tests.doors.maintenance import change, task
 from tests.doors.personal_data import downloaded, export_with, has_indexed
 from tests.doors.test_interactions import EPHEMERAL, callback, hook
-from tests.harness import Client, Gateway, until
+from tests.harness import Client, Gateway, Server, until
 from tests.nodes import KEY, Node, cluster, insist, linked, owner, put_apart, tried
 from tests.s3_server import S3Server
 
@@ -364,3 +366,31 @@ async def test_settings_of_the_console_reach_all_nodes_and_the_next_owner(
     assert (await asyncio.to_thread(second.operate, "show_figures"))["now"]["memory_bytes"]
     assert "cannot restart a cluster" in (await task(second, "restart"))[0]["text"]
     await talk.end()
+
+
+@pytest.mark.soak
+async def test_a_node_waits_while_the_first_owner_creates_the_server(
+    tmp_path: Path, s3: S3Server
+) -> None:
+    """The database has the server's tables before the owner shares the server with other nodes."""
+    first, second, third, _ = await cluster(tmp_path, s3)
+    alone = {name: value for name, value in first.env.items() if "_CLUSTER_" not in name}
+    assert Server(first.data, **alone).start().stop() == 0
+    with pytest.raises(RuntimeError, match="no cluster yet"):
+        second.start()
+    assert second.stop() == 1
+
+    places = await PostgresPlaces.open(first.env["HEARTH_STORAGE_METADATA"], 1)
+    voters, [place] = await places.read()
+    assert await places.take(place, 1, Address(*first.place), voters.n)
+    await places.close()
+    nodes = [second, third, first]
+    try:
+        for node in nodes:
+            await asyncio.to_thread(node.start)
+        await linked(nodes)
+        assert await owner(nodes) is first
+    finally:
+        for node in nodes:
+            if node.process is not None:
+                node.kill()

@@ -209,6 +209,14 @@ class PostgresPlaces:
 
         return await self._database.read(read)
 
+    async def had_owner(self) -> bool:
+        """Return whether a node has ever taken a slot."""
+
+        def read(connection: Connection) -> bool:
+            return bool(connection.all("SELECT 1 FROM hearth_places WHERE epoch > 0"))
+
+        return await self._database.read(read)
+
     async def close(self) -> None:
         """Close the connections."""
         await self._database.close()
