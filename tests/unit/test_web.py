@@ -15,7 +15,7 @@ from tests.conformance import web_vectors
 WEB = Path(__file__).resolve().parents[2] / "hearth" / "web"
 SOURCES = sorted(path for path in (WEB / "src").rglob("*") if path.suffix in (".ts", ".tsx"))
 DIST = WEB / "dist"
-BUDGET_BYTES = 115 * 1024
+BUDGET_BYTES = 115_000
 
 # Layers that each layer may import, besides itself and the catalogues of texts. `ui` knows nothing
 # of chat.

@@ -1,4 +1,4 @@
-// Voice wherever the reader is: joining, the connection and its problems, calls, and people in voice.
+// Voice wherever the reader is: joining, the connection and its problems, and people in voice.
 import { texts } from "./index.ts";
 
 export const voice = texts("voice", {
@@ -47,34 +47,6 @@ export const voice = texts("voice", {
     noAnswer: { text: "The voice server doesn't answer.", way: "Try again. If that doesn't help, tell the person who runs this server." },
     noRoute: { text: "Voice is blocked by your network.", way: "Try another network, or turn off your VPN." },
   },
-  device: {
-    blocked: {
-      microphone: "The microphone is blocked.",
-      camera: "The camera is blocked.",
-      screen: "Screen sharing is blocked.",
-      way: "Click the icon next to the address, allow access, and try again.",
-    },
-    busy: {
-      microphone: "Another program is using the microphone.",
-      camera: "Another program is using the camera.",
-      screen: "This screen can't be shared right now.",
-      way: "Close the other program, or choose another device in the voice settings.",
-    },
-    missing: {
-      microphone: "No microphone found.",
-      camera: "No camera found.",
-      screen: "There is nothing to share.",
-      way: "Connect one, or choose another device in the voice settings.",
-    },
-    failed: {
-      microphone: "The microphone couldn't be opened: {reason}.",
-      camera: "The camera couldn't be opened: {reason}.",
-      screen: "The screen couldn't be shared: {reason}.",
-      way: "Try again, or use another browser.",
-    },
-    unknown: "unknown error",
-    names: { microphone: "Microphone {number}", speaker: "Speaker {number}", camera: "Camera {number}" },
-  },
   feature: {
     https: {
       listen: "Voice needs https.",
@@ -102,28 +74,5 @@ export const voice = texts("voice", {
     muted: "muted",
     camera: "camera on",
     screen: "sharing a screen",
-  },
-  card: {
-    where: "In voice · {channel}",
-    call: "a call",
-    volume: "Volume for you {volume}",
-    muted: "muted",
-    percent: "{number}%",
-    slider: "Volume of {name} for you, in percent",
-    muteForYou: "Mute for you",
-    toAudience: "Move to the audience",
-    inviteToSpeak: "Invite to speak",
-    muteForAll: "Mute for everyone",
-    deafenForAll: "Deafen for everyone",
-    move: "Move to",
-    stay: "Choose a channel",
-    disconnect: "Disconnect from voice",
-  },
-  ring: {
-    label: "{name} is calling you",
-    text: "is calling you",
-    somebody: "Someone",
-    decline: "Decline",
-    answer: "Answer",
   },
 });

@@ -2,7 +2,7 @@
 import { For, type JSX } from "solid-js";
 import { call, decline } from "../actions/voice.ts";
 import type { Id } from "../core/types.ts";
-import { voice } from "../i18n/voice.ts";
+import { ringing as text } from "../i18n/ringing.ts";
 import { channelName, channels } from "../store/channels.ts";
 import { setPane } from "../store/place.ts";
 import { ringing, voicesIn } from "../store/voice.ts";
@@ -11,8 +11,6 @@ import { navigate } from "../ui/router.ts";
 import { attempt } from "../ui/toast.tsx";
 import { Face } from "./Face.tsx";
 import styles from "./Ringing.module.css";
-
-const text = voice.ring;
 
 export default function Ringing(): JSX.Element {
   return (

@@ -1,6 +1,6 @@
 // The voice part of a profile: the person's volume, and actions of moderators.
 import { createMemo, type JSX, Show } from "solid-js";
-import { voice } from "../i18n/voice.ts";
+import { voiceCard as text } from "../i18n/voiceCard.ts";
 import { homeOf, isSpeaker, isStage, myChannel, own, voiceOf } from "../store/voice.ts";
 import { changeVolume, setsVolume, volumeOf } from "../store/voiceDevice.ts";
 import { moderateVoice } from "../actions/voice.ts";
@@ -13,8 +13,6 @@ import { Button } from "../ui/Button.tsx";
 import { SelectField, Switch } from "../ui/Field.tsx";
 import { attempt } from "../ui/toast.tsx";
 import styles from "./VoiceCard.module.css";
-
-const text = voice.card;
 
 export default function VoiceCard(props: { id: Id; guildId?: Id }): JSX.Element {
   const mine = () => props.id === myId();

@@ -1,9 +1,7 @@
 // Microphones, speakers, cameras and screens: listing them, opening them, and explaining failures.
-import { voice } from "../i18n/voice.ts";
+import { voiceDevices as text } from "../i18n/voiceDevices.ts";
 import { obstacle, type Task } from "./features.ts";
 import type { Failure } from "./machine.ts";
-
-const text = voice.device;
 
 export interface Device {
   id: string;

@@ -3,6 +3,7 @@ import type { Wire } from "../gateway/driver.ts";
 import { Line } from "../gateway/line.ts";
 import { voice } from "../i18n/voice.ts";
 import type { Told, Word } from "./direct.ts";
+import { NO_ANSWER } from "./failures.ts";
 
 const text = voice.failure;
 
@@ -95,8 +96,6 @@ const FINAL: Record<number, Failure> = {
   4021: { ...text.tooMuch, again: true },
   4022: { ...text.callEnded, again: false },
 };
-export const NO_ANSWER: Failure = { ...text.noAnswer, again: true };
-export const NO_ROUTE: Failure = { ...text.noRoute, again: true, check: true };
 
 /** One connection to one channel. Times are monotonic milliseconds. `random` returns 0 ≤ x < 1. */
 export class Machine {

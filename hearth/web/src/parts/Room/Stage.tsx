@@ -5,6 +5,7 @@ import type { Channel, VoiceState } from "../../core/types.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
 import { room } from "../../i18n/room.ts";
 import { voice } from "../../i18n/voice.ts";
+import { voiceCard } from "../../i18n/voiceCard.ts";
 import { may } from "../../store/channels.ts";
 import { nameIn } from "../../store/guilds.ts";
 import { myId } from "../../store/session.ts";
@@ -106,7 +107,7 @@ export function StageControls(props: { channel: Channel; speaks: JSX.Element }):
     <Switch>
       <Match when={state() && isSpeaker(state() as VoiceState)}>
         {props.speaks}
-        <IconButton icon="down" label={voice.card.toAudience} tip="above" class={styles.control} onClick={() => void attempt(() => setOnStage(props.channel, false))} />
+        <IconButton icon="down" label={voiceCard.toAudience} tip="above" class={styles.control} onClick={() => void attempt(() => setOnStage(props.channel, false))} />
       </Match>
       <Match when={state() && isInvited(state() as VoiceState)}>
         <p class={styles.invited} role="status">
