@@ -1,4 +1,4 @@
-"""A real Redis for tests. `HEARTH_TEST_VALKEY` can name another program, such as valkey-server."""
+"""A real Valkey for tests, or Redis if there is none. `HEARTH_TEST_VALKEY` can name the program."""
 
 import os
 import shutil
@@ -17,12 +17,13 @@ class Valkey:
     """A server with a password, which keeps nothing on disk. It runs during a `with` block."""
 
     def __init__(self, folder: Path, *options: str | int | Path) -> None:
-        program = shutil.which(os.environ.get("HEARTH_TEST_VALKEY", "redis-server"))
+        usual = shutil.which("valkey-server") or "redis-server"
+        program = shutil.which(os.environ.get("HEARTH_TEST_VALKEY", usual))
         self.port = own_port()
         self._folder = folder / f"valkey-{self.port}"
         self._folder.mkdir()
         self._command = [
-            program or missing("Redis"), "--bind", "127.0.0.1", "--port", str(self.port),
+            program or missing("Valkey or Redis"), "--bind", "127.0.0.1", "--port", str(self.port),
             "--save", "", "--requirepass", PASSWORD, "--masterauth", PASSWORD,
             "--repl-diskless-sync-delay", "0", *map(str, options),
         ]  # fmt: skip

@@ -1,5 +1,6 @@
 """A server with Valkey or Redis: counters and sessions survive a restart, and nothing needs it."""
 
+import asyncio
 import json
 import signal
 from collections.abc import Iterator
@@ -12,6 +13,8 @@ from tests.doors.conftest import Den
 from tests.doors.test_bucket import send
 from tests.doors.test_workers import connections
 from tests.harness import Client, Gateway, Server, until
+from tests.nodes import cluster, linked, owner
+from tests.s3_server import S3Server
 from tests.valkey import Valkey, address
 
 
@@ -56,6 +59,32 @@ async def test_counters_survive_a_crash(den: Den, server: Server, valkey: Valkey
     assert (await den.bob.post(f"/channels/{den.channel}/messages", {"content": "x"})).status == 429
     assert (await send(den.ann, den.channel, bytes(600))).status == 429
     assert (await den.ann.post("/guilds", {"name": "Two"})).headers["X-RateLimit-Remaining"] == "8"
+
+
+@pytest.mark.soak
+async def test_counters_survive_a_takeover(tmp_path: Path, s3: S3Server, valkey: Valkey) -> None:
+    nodes = (await cluster(tmp_path, s3))[:3]
+    try:
+        for node in nodes:
+            node.env["HEARTH_STORAGE_COUNTERS"] = address(valkey.port)
+            node.env |= {"HEARTH_MEDIA_USER_BYTES_PER_HOUR": "1000", "HEARTH_LIMITS_SCALE": "1"}
+            await asyncio.to_thread(node.start)
+        await linked(nodes)
+        first = await owner(nodes)
+        ann = first.person("ann")
+        _, channel = first.guild("Den", "ann")
+        assert (await send(ann, channel, bytes(600))).status == 200
+        await until(lambda: valkey.keys("counters"))
+        first.kill()
+        await ann.close()
+        ann.server = second = await owner([each for each in nodes if each is not first])
+        await until(lambda: "counters loaded" in second.log.read_text())
+        assert (await send(ann, channel, bytes(600))).status == 429
+        await ann.close()
+    finally:
+        for node in nodes:
+            if node.process is not None:
+                node.kill()
 
 
 @pytest.mark.parametrize("server", ["2"], indirect=True)
