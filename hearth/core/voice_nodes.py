@@ -27,6 +27,9 @@ SILENT_S = 1.125
 ALONE_S = 3.0
 """The same if all other nodes fall silent together. An owner that is cut off ends before."""
 
+HUNG_S = 1.375
+"""Time without a heartbeat after which a node counts as hung. A stall of a second is shorter."""
+
 FIRST_S = 2.0
 """Time for nodes with rooms to find a new owner."""
 
@@ -134,6 +137,14 @@ class VoiceNodes:
     def working(self) -> list[VoiceNode]:
         """Return the nodes that can carry rooms."""
         return [each.node for i, each in self._heard.items() if self._keeps(i)]
+
+    def hangs(self, name: str) -> bool:
+        """Return whether the node with this name has fallen silent without a notice."""
+        known = (each for each in self._heard.values() if each.node.name == name)
+        last = max(known, key=lambda each: each.last, default=None)
+        if last is None or last.node.leaving:
+            return False
+        return not self._within(last, HUNG_S) and not self._is_alone()
 
     def regions(self) -> list[str]:
         """Return the regions that have a node, or had one a moment ago."""

@@ -4,7 +4,15 @@ from msgspec.structs import replace
 
 from hearth.core.commits import Commit
 from hearth.core.models.voice import VoiceState
-from hearth.core.voice_nodes import ADOPT_S, FORGET_S, STEADY_S, TICK_S, VoiceNode, VoiceNodes
+from hearth.core.voice_nodes import (
+    ADOPT_S,
+    BEAT_S,
+    FORGET_S,
+    STEADY_S,
+    TICK_S,
+    VoiceNode,
+    VoiceNodes,
+)
 
 
 def node(name: str, region: str = "west") -> VoiceNode:
@@ -100,3 +108,21 @@ def test_a_new_owner_brings_nobody_back_who_has_left() -> None:
     assert (nodes.adopts(ann), nodes.adopts(bob)) == (False, True)
     run(nodes, ADOPT_S)
     assert (nodes.adopts(ann), nodes.adopts(bob)) == (False, False)
+
+
+def test_a_node_hangs_only_after_more_than_a_second_without_notice() -> None:
+    nodes = steady(OWN, ONE, TWO, FAR)
+    nodes.hear(replace(FAR, leaving=True))
+    nodes.hear(ONE)
+    run(nodes, 1 + BEAT_S, OWN, TWO)
+    assert not nodes.hangs("one")
+    run(nodes, TICK_S, OWN, TWO)
+    assert [name for name in ("one", "two", "far", "unknown") if nodes.hangs(name)] == ["one"]
+    nodes.hear(replace(ONE, id="restarted"))
+    assert not nodes.hangs("one")
+
+
+def test_an_owner_that_hears_nobody_blames_no_node() -> None:
+    nodes = steady(OWN, ONE, TWO)
+    run(nodes, 2, OWN)
+    assert not nodes.hangs("one")

@@ -37,6 +37,9 @@ SERVICE = "workers"
 ARRIVE_S = 2.0
 """Time in which all workers find a new owner. Before, a missing session can still appear."""
 
+LOOK_S = 0.03
+"""Interval at which a search for a session checks whether a call waits for a node that hangs."""
+
 
 class Joining(Struct, frozen=True):
     """A worker that connects to the owner, and its node."""
@@ -191,11 +194,41 @@ class ClusterOwner(Owner):
 
     async def _find(self, session_id: str, asking: Wire | None) -> bytes:
         wait_s = self._began + ARRIVE_S - self._world.clock.now()
-        found = await super()._find(session_id, asking)
+        found = await self._search(session_id, asking)
         if found or wait_s <= 0:
             return found
         await asyncio.sleep(wait_s)
-        return await super()._find(session_id, asking)
+        return await self._search(session_id, asking)
+
+    async def _search(self, session_id: str, asking: Wire | None) -> bytes:
+        """Ask the workers for a session. Give it up if it blocks a call (decision 0120)."""
+        search = asyncio.ensure_future(super()._find(session_id, asking))
+        try:
+            while True:
+                await asyncio.wait((search,), timeout=LOOK_S)
+                if search.done():
+                    return search.result()
+                if self._blocks_call(session_id):
+                    logger.info("session given up for its call session=%s", session_id)
+                    return b""
+        finally:
+            search.cancel()
+
+    def _blocks_call(self, session_id: str) -> bool:
+        """Return whether a session's node hangs, and holds back a voice token for the session."""
+        nodes, place = self._world.voice_nodes, self._sessions.get(session_id)
+        if nodes is None or place is None:
+            return False
+        user_id, wire = place
+        if wire not in self.workers or not nodes.hangs(self.workers[wire].name):
+            return False
+        for key in (key for key, users in nodes.homes.items() if user_id in users):
+            home = self._world.homes.get(key)
+            if home is not None and home.snapshot is not None:
+                state, ticket = home.snapshot.voice_states.get(user_id), home.tickets.get(user_id)
+                if state and ticket and state.session == session_id and not ticket.used:
+                    return True
+        return False
 
     def _heirs(self) -> list[Wire]:
         heirs = [each for each in super()._heirs() if "gateway" in self.workers[each].roles]

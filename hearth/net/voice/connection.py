@@ -165,7 +165,8 @@ class VoiceConnection(VoiceSocket):
                         "modes": MODES,
                         # discordgo reads the interval here, not in HELLO.
                         "heartbeat_interval": int(conversation.HEARTBEAT_S * 1000),
-                        "experiments": [],
+                        # Browsers then notice a node that hangs (decision 0120).
+                        "experiments": ["cluster"] if wish.video and self.door.node else [],
                         "streams": wish.streams[:8] if wish.video else [],
                         "ice_servers": relays,
                     }

@@ -14,7 +14,7 @@ import * as store from "../store/session.ts";
 import { VOICE_DEVICE } from "../store/voiceDevice.ts";
 import { flush } from "./send.ts";
 
-let connection: Connection | null = null;
+export let connection: Connection | null = null;
 
 // After a long outage, the gateway's next attempt may be 15 seconds away. An answer to any request ends the pause.
 whenAnswered(() => connection?.hurry());

@@ -12,7 +12,7 @@ import { NO_ANSWER, NO_ROUTE } from "../voice/failures.ts";
 import { obstacle } from "../voice/features.ts";
 import type { Failure } from "../voice/machine.ts";
 import type { TalkListener } from "../voice/talk.ts";
-import { command } from "./session.ts";
+import { command, connection } from "./session.ts";
 import { ask, currentTalk, differs, playSound, replaceTalk, wishes } from "./voiceTalk.ts";
 import { hide } from "./voiceVideo.ts";
 
@@ -195,7 +195,7 @@ async function connect(server: store.Server): Promise<void> {
   if (mine && differs(mine)) ask(voice.channel_id, guildId);
   sessionId = voice.session_id;
   const identity = { server_id: server.home, channel_id: voice.channel_id, user_id: myId(), session_id: voice.session_id, token: server.token };
-  replaceTalk(new Talk(`${location.origin.replace(/^http/, "ws")}/voice?v=8`, identity, wishes(), store.own, listener()));
+  replaceTalk(new Talk(`${location.origin.replace(/^http/, "ws")}/voice?v=8`, identity, wishes(), store.own, listener(), connection));
 }
 
 createRoot(() => {

@@ -16,9 +16,10 @@ interface Machine<Payload, Output> {
 export class Driver<Payload, Output extends { do: string }> {
   private readonly machine: Machine<Payload, Output | Wire>;
   private readonly other: (output: Exclude<Output, Wire>) => void;
-  private socket: WebSocket | null = null;
+  socket: WebSocket | null = null;
   private timer: ReturnType<typeof setTimeout> | undefined;
-  private early: Opened | null;
+  /** The socket for the next connection, if one was opened before. */
+  early: Opened | null;
 
   /** `other` receives all outputs that are not for the socket. The first connection uses `early`, if there is one. */
   constructor(machine: Machine<Payload, Output | Wire>, other: (output: Exclude<Output, Wire>) => void, early: Opened | null = null) {

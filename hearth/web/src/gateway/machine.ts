@@ -40,11 +40,11 @@ export class Machine {
   state: State = "waiting";
   /** Whether the person is in voice. A lost session is then replaced without a pause, because sound may depend on it. */
   urgent = false;
-  private readonly url: string;
+  readonly url: string;
   private readonly identify: Record<string, unknown>;
   private readonly random: () => number;
   private session: string | null = null;
-  private seq: number | null = null;
+  seq: number | null = null;
   private readonly line: Line;
   private identifyAt: number | null = null;
 
@@ -135,7 +135,8 @@ export class Machine {
     return [{ do: "close", code: 1000 }, { do: "state", state: "over" }];
   }
 
-  private connect(now: number): Output[] {
+  /** Replace the socket. The session is resumed on the new one. */
+  connect(now: number): Output[] {
     this.line.connecting(now);
     return [...this.turn("connecting"), { do: "connect", url: this.url + GATEWAY_FORM }];
   }

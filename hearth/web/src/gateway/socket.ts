@@ -14,9 +14,9 @@ export interface Listener {
 
 /** The connection of one person from log-in to log-out. */
 export class Connection {
-  private readonly machine: Machine;
+  readonly machine: Machine;
   private readonly listener: Listener;
-  private readonly driver: Driver<Payload, Output>;
+  readonly driver: Driver<Payload, Output>;
 
   constructor(token: string, listener: Listener) {
     this.machine = new Machine(gatewayUrl(), introduction(token), Math.random);

@@ -45,6 +45,8 @@ export interface Failure {
 export interface Ready {
   ssrc: number;
   ice_servers?: RTCIceServer[];
+  /** Contains "cluster" if the room can move to another machine. */
+  experiments?: string[];
 }
 
 /** A camera or a screen, named by its SSRC in the room. */

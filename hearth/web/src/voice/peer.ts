@@ -172,6 +172,11 @@ export class Peer {
     return this.slots.audio;
   }
 
+  /** Return a text that changes whenever sound arrives. This costs much less than statistics. */
+  pulse(): string {
+    return this.slots.audio.map((slot) => slot.receiver.getSynchronizationSources().map((one) => one.rtpTimestamp)).join();
+  }
+
   /** Return the statistics since the last call, and all video. */
   async count(now: number): Promise<{ counted: Counted; pictures: Carried[] }> {
     return this.counting.read(await this.pc.getStats(), now);

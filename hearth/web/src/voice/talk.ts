@@ -1,5 +1,7 @@
 // One stay in one voice channel: signalling, media, microphone and playback together.
 import { Driver, type Wire } from "../gateway/driver.ts";
+import type { Connection } from "../gateway/socket.ts";
+import { Spare } from "../gateway/spare.ts";
 import { voice as text } from "../i18n/voice.ts";
 import type { Treatment } from "./devices.ts";
 import { marksOf } from "./direct.ts";
@@ -58,6 +60,8 @@ const ROUTE_MS = 12_000;
 const ANSWER_MS = 40_000;
 const COUNT_MS = 2_000;
 const WANT_MS = 250;
+/** Interval at which a call in a cluster checks whether sound arrives. */
+const PULSE_MS = 100;
 /** How long unwanted video is still sent, until a viewer's smaller version has started. */
 const LOWER_MS = 1_000;
 const MOST_RESTARTS = 3;
@@ -73,6 +77,9 @@ export class Talk {
   private readonly speaking: Speaking;
   private route: ReturnType<typeof setTimeout> | undefined;
   private counting: ReturnType<typeof setInterval> | undefined;
+  private watching: ReturnType<typeof setInterval> | undefined;
+  private readonly gateway: Connection | null;
+  private roundTripMs = 0;
   private wanting: ReturnType<typeof setTimeout> | undefined;
   private pixels: Record<string, number> = {};
   private readonly pictures = new Pictures();
@@ -87,7 +94,8 @@ export class Talk {
   private flows = false;
   private over = false;
 
-  constructor(url: string, identity: Identity, wishes: Wishes, shows: Shows, listener: TalkListener) {
+  constructor(url: string, identity: Identity, wishes: Wishes, shows: Shows, listener: TalkListener, gateway: Connection | null) {
+    this.gateway = gateway;
     this.machine = new Machine(url, identity, Math.random);
     this.driver = new Driver<Payload, Output>(this.machine, (output) => this.obtain(output));
     this.me = identity.user_id;
@@ -149,6 +157,7 @@ export class Talk {
     clearTimeout(this.wanting);
     clearTimeout(this.lowering);
     clearInterval(this.counting);
+    clearInterval(this.watching);
     this.pairing.close();
     this.speaking.close();
     this.hearing.close();
@@ -182,6 +191,17 @@ export class Talk {
     this.counting = setInterval(() => void this.count(), COUNT_MS);
   }
 
+  /** Check the main gateway while no sound arrives. If the room moves, the new token must get through. */
+  private watch(gateway: Connection): void {
+    let [last, still] = ["", 0];
+    this.watching = setInterval(() => {
+      const pulse = this.peer?.pulse() ?? "";
+      still = pulse === last ? still + 1 : 0;
+      last = pulse;
+      if (still > 1) Spare.of(gateway).check(this.roundTripMs);
+    }, PULSE_MS);
+  }
+
   private awaitRoute(ms = ROUTE_MS, failure = NO_ROUTE): void {
     clearTimeout(this.route);
     // If the whole server is away, the route to its media is not to blame.
@@ -210,6 +230,7 @@ export class Talk {
   private async count(): Promise<void> {
     const found = await this.peer?.count(performance.now());
     if (!found || this.over) return;
+    this.roundTripMs = found.counted.roundTripMs ?? this.roundTripMs;
     const direct = await this.pairing.direct?.count(performance.now());
     if (this.over) return;
     this.listener.quality(judge(direct?.counted ?? found.counted, Boolean(direct)), { ...this.pictures.figures(found.pictures), ...direct?.figures });
@@ -291,6 +312,7 @@ export class Talk {
         if (output.state === "ready") this.peer?.again();
         return this.allow();
       case "ready":
+        if (this.gateway && output.ready.experiments?.includes("cluster")) this.watch(this.gateway);
         return this.begin(output.ready.ice_servers ?? []);
       case "answer":
         void this.peer?.answer(output.sdp).then(

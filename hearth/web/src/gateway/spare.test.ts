@@ -1,0 +1,113 @@
+// The spare socket of a real connection, with the browser's sockets and clock replaced.
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { Connection } from "./socket.ts";
+import { Spare } from "./spare.ts";
+
+let sockets: Socket[] = [];
+
+class Socket extends EventTarget {
+  static readonly OPEN = 1;
+  readyState = 0;
+  code: number | undefined;
+  readonly sent: number[] = [];
+  onopen?: () => void;
+  onmessage?: (event: { data: string }) => void;
+
+  constructor() {
+    super();
+    sockets.push(this);
+  }
+
+  send(text: string): void {
+    this.sent.push((JSON.parse(text) as { op: number }).op);
+  }
+
+  close(code?: number): void {
+    this.readyState = 3;
+    this.code = code;
+  }
+
+  say(payload: object): void {
+    this.onmessage?.({ data: JSON.stringify(payload) });
+    this.dispatchEvent(new Event("message"));
+  }
+
+  async greet(): Promise<void> {
+    this.readyState = 1;
+    this.onopen?.();
+    await Promise.resolve();
+    this.say({ op: 10, d: { heartbeat_interval: 1e12 } });
+  }
+}
+
+beforeEach(() => {
+  sockets = [];
+  vi.useFakeTimers();
+  const nothing = () => {};
+  const events = { addEventListener: nothing, removeEventListener: nothing };
+  const page = { WebSocket: Socket, window: {}, location: { origin: "https://chat" }, document: { visibilityState: "visible", ...events }, ...events };
+  for (const [name, value] of Object.entries(page)) vi.stubGlobal(name, value);
+});
+
+afterEach(() => {
+  vi.useRealTimers();
+  vi.unstubAllGlobals();
+});
+
+/** Return a ready connection, its socket, and a function that lets a silent call go on. */
+async function inCall(roundTripMs = 0): Promise<[Connection, Socket, (ms: number) => void]> {
+  const connection = new Connection("token", { dispatch() {}, state() {}, void() {} });
+  const first = sockets[0] as Socket;
+  await first.greet();
+  first.say({ op: 0, t: "READY", s: 1, d: { session_id: "one" } });
+  const silence = (ms: number) => {
+    for (let passed = 0; passed < ms; passed += 100) {
+      Spare.of(connection).check(roundTripMs);
+      vi.advanceTimersByTime(100);
+    }
+  };
+  return [connection, first, silence];
+}
+
+test("a connection that answers gets 40 heartbeats a minute, and no other socket", async () => {
+  const [, first, silence] = await inCall();
+  for (let i = 0; i < 600; i += 1) {
+    silence(100);
+    first.say({ op: 11 });
+  }
+  expect([first.sent.filter((op) => op === 1).length, sockets.length]).toEqual([40, 1]);
+});
+
+test("the session is resumed on the first spare socket that opens", async () => {
+  const [connection, first, silence] = await inCall();
+  silence(600);
+  expect(sockets.map((one) => one.readyState)).toEqual([1, 3, 0]);
+  const spare = sockets[2] as Socket;
+  await spare.greet();
+  spare.say({ op: 0, t: "RESUMED", s: 2, d: {} });
+  vi.advanceTimersByTime(60_000);
+  expect([first.code, spare.sent, spare.readyState, connection.machine.state]).toEqual([4000, [6], 1, "ready"]);
+});
+
+test("a late answer keeps the connection", async () => {
+  const [, first, silence] = await inCall();
+  silence(2_000);
+  first.say({ op: 11 });
+  expect(sockets.map((one) => one.readyState)).toEqual([1, 3, 3, 3, 3]);
+});
+
+test("a slow network gets more time, and a dead one few sockets", async () => {
+  const [, first, silence] = await inCall(300);
+  silence(800);
+  expect(sockets.length).toBe(1);
+  silence(30_000);
+  expect([sockets.length, first.readyState]).toEqual([5, 1]);
+});
+
+test("a connection that has ended stays closed", async () => {
+  const [connection, , silence] = await inCall();
+  silence(300);
+  connection.stop();
+  await sockets[1]?.greet();
+  expect([connection.machine.state, sockets.map((one) => one.readyState)]).toEqual(["over", [3, 3]]);
+});

@@ -1,0 +1,74 @@
+// Moves the main gateway away from a machine that hangs (decision 0120). Only calls load this file.
+import { GATEWAY_FORM } from "../core/early.ts";
+import type { Connection } from "./socket.ts";
+
+const HEARTBEAT = 1;
+/** Minimum time between two extra heartbeats. They take at most a third of the gateway's rate limit. */
+const CHECK_MS = 1_500;
+/** Time for the answer to a heartbeat, and for the first handshake, on top of the network's round trips. */
+const ANSWER_MS = 250;
+/** Maximum spare sockets for one unanswered heartbeat. Each one gets twice the time of the one before. */
+const MOST_SOCKETS = 4;
+/** Pause after spare sockets were needed, so that a slow server gets few of them. */
+const REST_MS = 10_000;
+
+const spares = new WeakMap<Connection, Spare>();
+
+/** Opens another socket if a connection does not answer. The connection stays unless the other socket is faster. */
+export class Spare {
+  private readonly connection: Connection;
+  /** The earliest time of the next check. */
+  private nextAt = 0;
+
+  private constructor(connection: Connection) {
+    this.connection = connection;
+  }
+
+  /** Return the only one of a connection, so that its pauses outlast a call. */
+  static of(connection: Connection): Spare {
+    const spare = spares.get(connection) ?? new Spare(connection);
+    spares.set(connection, spare);
+    return spare;
+  }
+
+  /** Send a heartbeat, unless the last one was a moment ago. Without an answer, try other sockets. */
+  check(roundTripMs: number): void {
+    const { machine, driver } = this.connection;
+    const [old, began] = [driver.socket, performance.now()];
+    if (!old || machine.state !== "ready" || began < this.nextAt) return;
+    this.nextAt = Infinity;
+    let spare: WebSocket | null = null;
+    let tries = 0;
+    const current = () => driver.socket === old && machine.state === "ready";
+
+    const end = () => {
+      clearTimeout(timer);
+      old.removeEventListener("message", end);
+      spare?.close();
+      this.nextAt = tries ? performance.now() + REST_MS : began + CHECK_MS;
+    };
+
+    const adopt = () => {
+      if (spare && current()) {
+        driver.early = { socket: spare, frames: [] };
+        spare = null;
+        driver.run(machine.connect(performance.now()));
+      }
+      end();
+    };
+
+    // The proxy may choose the same machine again. Browsers open one socket at a time, so the last one must end first.
+    const attempt = () => {
+      if (tries === MOST_SOCKETS || !current()) return end();
+      spare?.close();
+      spare = new WebSocket(machine.url + GATEWAY_FORM);
+      spare.onopen = adopt;
+      timer = setTimeout(attempt, (ANSWER_MS + 4 * roundTripMs) * 2 ** tries);
+      tries += 1;
+    };
+
+    let timer = setTimeout(attempt, ANSWER_MS + 2 * roundTripMs);
+    old.addEventListener("message", end);
+    this.connection.send(HEARTBEAT, machine.seq);
+  }
+}

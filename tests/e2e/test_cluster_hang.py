@@ -1,0 +1,135 @@
+"""A browser in a call, whose gateway connection leads through a proxy to a node that hangs."""
+
+import asyncio
+import signal
+from collections.abc import AsyncGenerator, Iterator
+from contextlib import ExitStack, asynccontextmanager
+from pathlib import Path
+
+import pytest
+from playwright.async_api import Browser
+
+from hearth.core.voice_nodes import HUNG_S, SILENT_S, TICK_S
+from tests.callers import calling, hear
+from tests.e2e.people import CHROMIUM
+from tests.e2e.test_voice import Speaker
+from tests.harness import PASSWORD, until, until_yes
+from tests.nodes import Node, linked, owner
+from tests.outages import away, three_nodes
+from tests.proxies import Proxy, Recipe, haproxy, nginx
+from tests.s3_server import S3Server
+
+pytestmark = [
+    pytest.mark.soak,
+    pytest.mark.timeout(400),
+    pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
+]
+
+GIVEN_UP = "session given up for its call"
+
+GATEWAYS = "sockets.filter(({ url }) => url.includes('/gateway'))"
+
+COUNT_STARTS = """() => {
+  const starts = window.starts = [];
+  window.WebSocket = class extends WebSocket {
+    constructor(...words) {
+      super(...words);
+      this.addEventListener('message', ({ data }) => {
+        const { t } = JSON.parse(data);
+        if (t === 'READY' || t === 'RESUMED') starts.push(t);
+      });
+    }
+  };
+}"""
+"""Notes in `starts` how each gateway connection began."""
+
+SOUND = """(async () => [...(await connections.at(-1).getStats()).values()]
+  .some((one) => one.type === 'inbound-rtp' && one.packetsReceived))()"""
+"""Whether sound has arrived over the newest connection."""
+
+
+@pytest.fixture
+def nodes(tmp_path: Path, s3: S3Server) -> Iterator[list[Node]]:
+    regions = "east", "north", "west"
+    with three_nodes(
+        tmp_path, s3, regions=regions, HEARTH_HTTP_TRUSTED_PROXIES="127.0.0.1"
+    ) as made:
+        yield made
+        assert not any("Traceback" in each.log.read_text() for each in made)
+
+
+@asynccontextmanager
+async def in_call(
+    browser: Browser, nodes: list[Node], recipe: Recipe, *, with_room: bool
+) -> AsyncGenerator[tuple[Speaker, Node, Proxy]]:
+    """Yield a browser in a call, and the node of its gateway connection, which is not the owner.
+
+    With `with_room`, that node carries the call, and two bots talk. Otherwise the call is silent.
+    """
+    await linked(nodes)
+    owning = await owner(nodes)
+    own, other = (each for each in nodes if each is not owning)
+    ann, bob, _ = (other.person(name, PASSWORD) for name in ("ann", "bob", "cat"))
+    guild, _ = other.guild("Den", "ann")
+    for name in ("bob", "cat"):
+        other.join(guild, name)
+    made = await ann.post(f"/guilds/{guild}/channels", {"name": "Kitchen", "type": 2})
+    channel, room = int(made.body["id"]), own if with_room else other
+
+    async def chosen() -> bool:
+        body = {"rtc_region": room.env["HEARTH_CLUSTER_REGION"]}
+        return (await ann.patch(f"/channels/{channel}", body)).status == 200
+
+    await until_yes(chosen)
+    with ExitStack() as stack:
+        proxy = Proxy(recipe, own.data.parent, *nodes)
+        stack.callback(proxy.stop)
+        while True:
+            cat = await Speaker.come(
+                browser, other, "cat", 440, COUNT_STARTS, url=proxy.url, ignore_https_errors=True
+            )
+            if await own.metric("hearth_gateway_connections"):
+                break
+            await cat.page.context.close()
+        async with calling(guild, channel, *((ann, bob) if with_room else ())) as bots:
+            await hear(bots, room.host)
+            await cat.join("Kitchen")
+            yield cat, own, proxy
+            await cat.page.context.close()
+    await ann.close()
+
+
+@pytest.mark.parametrize("recipe", [haproxy, nginx])
+async def test_the_call_goes_on_before_the_proxy_notices(
+    browser: Browser, nodes: list[Node], recipe: Recipe
+) -> None:
+    async with in_call(browser, nodes, recipe, with_room=True) as (cat, own, proxy):
+        await cat.until(SOUND)
+        before, log = await cat.connections(), (await owner(nodes)).log
+        async with away(own, "freeze"):
+            await cat.until(f"connections.length > {before} && {SOUND}")
+            assert f"gateway/{own.data.name} is DOWN" not in proxy.log.read_text()
+            assert GIVEN_UP in log.read_text()
+            await cat.is_in()
+
+
+async def test_a_stall_of_another_node_costs_neither_call_nor_session(
+    browser: Browser, nodes: list[Node]
+) -> None:
+    async with in_call(browser, nodes, haproxy, with_room=False) as (cat, own, _):
+        log = (await owner(nodes)).log
+        changes = log.read_text().count("voice nodes changed")
+        before, starts = await cat.connections(), await cat.page.evaluate("starts.length")
+        await cat.page.evaluate(f"window.first = {GATEWAYS}.at(-1)")
+        own.signal(signal.SIGSTOP)
+        try:
+            await cat.until("first.readyState > WebSocket.OPEN")
+            await until(lambda: log.read_text().count("voice nodes changed") > changes)
+            # The stall outlasts the time after which a node counts as hung.
+            await asyncio.sleep(HUNG_S - SILENT_S + TICK_S)
+        finally:
+            own.signal(signal.SIGCONT)
+        await cat.until(f"starts.length > {starts}")
+        assert await cat.page.evaluate("starts.at(-1)") == "RESUMED"
+        await cat.is_in()
+        assert await cat.connections() == before
