@@ -106,13 +106,20 @@ def erase_author(operator: Operator, guild: str, name: str, yes: bool) -> None:
 
 
 @author.command("object")
-@click.argument("foreign_id", metavar="ID", type=int)
+@click.argument("foreign_id", metavar="ID")
 @click.option("--lift", is_flag=True, help="Take the objection back. Nothing is restored.")
 @irrevocable
 @by_operator
-def object_to_imports(operator: Operator, foreign_id: int, lift: bool, yes: bool) -> None:
-    """Keep the person with this ID at the old service out of all imports, also earlier ones."""
+def object_to_imports(operator: Operator, foreign_id: str, lift: bool, yes: bool) -> None:
+    """Keep the person with this ID at the old service out of all imports, also earlier ones.
+
+    ID is a number, or a member ID of Slack such as U012AB3CD.
+    """
+    try:
+        named: dict[str, int | str] = {"id": int(foreign_id)}
+    except ValueError:
+        named = {"slack_id": foreign_id}
     be_sure(f"Delete all imported messages of {foreign_id} for good?", yes or lift)
-    value = operator.call("record_objection", {"id": foreign_id, "lift": lift})
+    value = operator.call("record_objection", {**named, "lift": lift})
     done = f"Imports leave this person out. Guilds that had the person: {value['guilds']}."
     operator.show(value, "The objection is lifted." if lift else done)

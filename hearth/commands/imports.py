@@ -29,6 +29,9 @@ POLL_S, QUICK_POLL_S = 1.0, 0.05
 _WORKING = frozenset({"checking", "running", "undoing"})
 
 _by_id = click.argument("import_id", metavar="ID", type=int)
+_new_token = click.option(
+    "--new-token", is_flag=True, help="Read a new bot token from standard input."
+)
 _detachable = click.option("--detach", is_flag=True, help="Return at once, and show no progress.")
 
 
@@ -103,7 +106,7 @@ def pause(operator: Operator, import_id: int) -> None:
 
 @imports.command()
 @_by_id
-@click.option("--new-token", is_flag=True, help="Read a new bot token from standard input.")
+@_new_token
 @_detachable
 @by_operator
 def resume(operator: Operator, import_id: int, new_token: bool, detach: bool) -> None:
@@ -113,11 +116,12 @@ def resume(operator: Operator, import_id: int, new_token: bool, detach: bool) ->
 
 @imports.command()
 @_by_id
+@_new_token
 @_detachable
 @by_operator
-def finish(operator: Operator, import_id: int, detach: bool) -> None:
+def finish(operator: Operator, import_id: int, new_token: bool, detach: bool) -> None:
     """End an import. If it follows its source, it fetches the last messages first."""
-    _steer(operator, import_id, "finish", detach)
+    _steer(operator, import_id, "finish", detach, token=_token() if new_token else None)
 
 
 @imports.command()

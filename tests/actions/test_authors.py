@@ -1,5 +1,7 @@
 """Imported authors: their accounts, the moves of their messages, and their deletion."""
 
+from pathlib import Path
+
 import pytest
 from msgspec.structs import replace
 
@@ -25,11 +27,15 @@ from hearth.core.models.members import Member
 from hearth.core.models.roles import Role
 from hearth.core.models.users import User
 from hearth.core.permissions import EVERYONE, P
+from hearth.store.imports.archive import Archive
+from hearth.store.imports.slack.source import SlackSource
 from tests.actions.console import command
 from tests.actions.house import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, House
 from tests.actions.imported import EVE, GUS, Imported, fault, one_world
 from tests.actions.test_search import found
 from tests.actions.undoing import undo
+from tests.slack_export import said, write_export
+from tests.sources import read_all
 
 OTHER, OTHER_TEXT = 3000, 3001
 
@@ -277,3 +283,19 @@ async def test_an_undo_of_a_moderator_brings_no_erased_author_back(house: House)
     await undo(house, user_id=str(ANN))
     assert await old.writers(thread) == ["gus"]
     assert (await old.writers(HIDDEN))[1:] == ["gus"]  # After the notice of the thread.
+
+
+@one_world
+async def test_a_person_of_slack_is_kept_out_by_member_id(house: House, tmp_path: Path) -> None:
+    day = [said(1, "out", "U012AB3CD"), said(2, "in", "U045EF6GH")]
+    write_export(tmp_path, {"general/2021-03-04": day})
+    found = await read_all(SlackSource(Archive(tmp_path), None))
+    await command(house, "record_objection", slack_id="U012AB3CD")
+    old = await Imported.open(house)
+    for each in found.of("general"):
+        await old.write(each.author, each.content)
+    assert [each["content"] for each in await old.read()] == ["in"]
+    assert (
+        await fault(command(house, "record_objection", slack_id="ursulabee")) == "SLACK_ID_INVALID"
+    )
+    assert await fault(command(house, "record_objection")) == "BASE_TYPE_REQUIRED"

@@ -1,18 +1,21 @@
 """The console's operations on people, communities, reports, invites and the operator log."""
 
 import asyncio
+from pathlib import Path
 from typing import Any
+from zipfile import is_zipfile
 
 import pytest
 
 from hearth.actions.people.letters import deliver
 from hearth.core.console_errors import LAST_OPERATOR, NOT_IN_CONSOLE
-from hearth.core.errors import INVALID_FORM, UNKNOWN_CASE, UNKNOWN_USER, Refused
+from hearth.core.errors import INVALID_FORM, ROUTE_NOT_FOUND, UNKNOWN_CASE, UNKNOWN_USER, Refused
 from hearth.core.models.attachments import StoredFile
 from hearth.core.models.users import User
-from tests.actions.accounts import do, join, log_in
+from tests.actions.accounts import PASSWORD, do, join, log_in, refused
 from tests.actions.console import Console, command
 from tests.actions.house import ANN, BOB, CAT, GUILD, MODS, TEXT, House
+from tests.actions.imported import EVE, GUS, Imported
 from tests.actions.test_emails import ADDRESS, box, confirmed  # noqa: F401
 from tests.mailbox import Mailbox, text_of
 
@@ -96,6 +99,52 @@ async def test_the_last_operator_stays(house: House) -> None:
     await dan.refused(INVALID_FORM, "recover_user", user="dan", remove={"password": True})
     for name in ("dan", "bob"):
         await command(house, "remove_operator", user=name)
+
+
+async def test_the_last_operator_cannot_delete_their_own_account(house: House) -> None:
+    dan, proof = await Console.open(house), {"password": PASSWORD}
+    await refused(house, LAST_OPERATOR, dan.token, "delete_my_account", proof)
+    await dan.call("add_operator", user="bob")
+    await do(house, dan.token, "delete_my_account", proof)
+    assert [each.id for each in await house.owner.directory.operators()] == [BOB]
+
+
+async def test_an_operator_manages_authors_without_being_a_member(house: House) -> None:
+    console, old = await Console.open(house), await Imported.open(house)
+    await old.write(EVE)
+    await old.write(GUS)
+
+    async def steer(step: str, **more: str) -> Any:
+        name = "steer_author_as_operator"
+        return await console.call(name, guild="Den", author="eve", step=step, **more)
+
+    assert "#as=" in (await steer("link"))["url"]
+    await old.claim(CAT, "request")
+    await steer("decline", user="cat")
+    await steer("assign", user="bob")
+    assert await old.writers() == ["bob", "gus"]
+    listed = await console.call("list_authors_as_operator", guild="Den", claimed=True)
+    assert ([each["id"] for each in listed["authors"]], listed["requests"]) == ([str(EVE.id)], [])
+    assert (await steer("restore"))["given"] == ["mods"]
+    await steer("release")
+    await steer("erase")
+    assert await old.writers() == ["gus"]
+    lines = (await log(console))[:6]
+    verbs = ["Delete", "Undo", "Give", "Give", "Decline", "Create"]
+    assert [each.split()[0] for each in lines] == verbs
+    assert lines[3].startswith("Give bob the old messages of ")
+    assert "eve" not in " ".join(lines)  # The log keeps no name of an erased author.
+
+
+async def test_an_operator_downloads_an_export(house: House, tmp_path: Path) -> None:
+    house.owner.settings.data = house.entry.settings.data = tmp_path
+    console = await Console.open(house)
+    url = (await console.call("export_guild_for_download", guild="Den"))["download_url"]
+    ticket = url.rpartition("/")[2]
+    assert is_zipfile((await do(house, None, "download_guild_export", ticket=ticket))["path"])
+    assert (await log(console))[0] == "Export Den"
+    await command(house, "remove_operator", user="dan")
+    await refused(house, ROUTE_NOT_FOUND, None, "download_guild_export", None, ticket=ticket)
 
 
 @pytest.mark.parametrize("name", ["remove_operator", "suspend_user", "delete_user"])

@@ -16,6 +16,7 @@ from hearth.core.errors import (
     UNKNOWN_MEMBER,
     Refused,
 )
+from hearth.core.models.accounts import DISABLED, SUSPENDED, Account
 from hearth.core.models.guilds import Guild
 from hearth.core.models.members import Member
 from hearth.core.models.roles import Role
@@ -179,6 +180,12 @@ async def test_bots_cannot_own_guilds(house: House) -> None:
     await house.owner.save([robot])
     await house.owner.save([Member(guild_id=GUILD, user_id=1009, joined_at_ms=1)], home=GUILD)
     assert await wrong(house, owner_id="1009") == {"owner_id": "USER_IS_BOT"}
+
+
+@pytest.mark.parametrize("state", [DISABLED, SUSPENDED])
+async def test_disabled_members_cannot_get_a_guild(house: House, state: int) -> None:
+    await house.owner.write([Account(user_id=CAT, disabled=state)])
+    assert await wrong(house, owner_id=str(CAT)) == {"owner_id": "USER_IS_DISABLED"}
 
 
 async def test_members_can_leave_but_the_owner_cannot(house: House) -> None:

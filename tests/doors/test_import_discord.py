@@ -253,7 +253,8 @@ async def test_a_community_comes_over_through_a_revocation_and_follows(
 
         discord.say("general", "Last call!")
         discord.say("old kettle", "It boils again.")
-        done = await move.step("finish", "done")
+        discord.revoke()
+        done = await move.step("finish", "done", token=discord.token)
         assert (done["done"]["messages"], lost(done)) == (it.message_count, [])
         await assert_arrived(owner, it)
     await assert_table(server, it)

@@ -233,3 +233,11 @@ async def test_the_next_owner_of_a_cluster_goes_on(tmp_path: Path, s3: S3Server)
         for node in nodes:
             if node.process is not None:
                 node.kill()
+
+
+@pytest.mark.soak
+def test_an_objection_takes_a_number_or_a_member_id_of_slack(server: Server) -> None:
+    words = "admin", "--data", server.data, "author", "object", "--yes"
+    for id in ("123", "U012AB3CD"):
+        assert "leave this person out" in hearth(*words, id).stdout
+    assert "no user ID" in hearth(*words, "ursula").stderr

@@ -1122,6 +1122,7 @@ SOCKET: dict[str, dict[str, Any]] = {
     "create_bot": {"username": "madebot", "owner": "victim"},
     "find_guild": {"guild": "House"},
     "export_guild": {"guild": "Run"},
+    "export_guild_for_download": {"guild": "Run"},
     "join_guild": {"user": "stranger"},
     "join_bot": {"user": "madebot", "permissions": 8},
     "check_storage": {},

@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 from shutil import copytree
+from zipfile import is_zipfile
 
 import pytest
 from playwright.async_api import Browser, Page, expect
@@ -75,8 +76,14 @@ async def test_a_personal_link_leads_through_account_and_claim(
 ) -> None:
     await move(server, discord)
     wish = {"guild": "Tea Garden", "author": "dan", "step": "link"}
-    dan = await visitor(browser, server.operate("steer_author_as_operator", wish)["url"])
+    dan = await visitor(browser, "about:blank")
     page = dan.page
+    await page.route("**/greeting", lambda route: route.abort())
+    await page.goto(server.operate("steer_author_as_operator", wish)["url"])
+    await expect(page.get_by_role("heading", name="couldn't be checked")).to_be_visible()
+    await page.unroute("**/greeting")
+    dan.faults.clear()
+    await click(page, "Try again")
     await expect(page.get_by_role("heading", name="Welcome back, Dan")).to_be_visible()
     await click(page, "Continue")
     await expect(page.get_by_label("Username", exact=True)).to_have_value("dan")
@@ -196,6 +203,68 @@ async def test_every_proof_and_the_page_of_administrators(
     await admin.get_by_label("password").fill(PASSWORD)
     await admin.keyboard.press("Enter")
     await expect(page.locator("article", has_text="Tea at five")).to_have_count(0)
+
+
+@pytest.mark.soak
+async def test_an_operator_manages_authors_in_the_console(
+    server: Server, browser: Browser, discord: StandIn
+) -> None:
+    """The operator is no member of the community, and has a phone."""
+    await move(server, discord)
+    server.operate("add_operator", {"user": "bob"})
+    page = (await Reader.open(browser, server, "bob", viewport={"width": 390, "height": 800})).page
+    await page.goto(f"{server.url}/console/imports")
+    await page.get_by_role("table").get_by_role("link").click()
+    await click(page, "Manage authors")
+    await click(page, "Actions for Cat")
+    await click(page, "Assign to a member", "menuitem")
+    await expect(page.get_by_role("dialog")).to_contain_text("private channels")
+    await page.get_by_label("Member", exact=True).fill("ann")
+    await look(page, "Give the old messages of Cat")
+    await click(page, "Assign")
+    await page.get_by_label("password").fill(PASSWORD)
+    await page.keyboard.press("Enter")
+    await expect(page.get_by_text("Assigned to ann")).to_be_visible()
+    await click(page, "Give old roles")
+    await look(page, "Give ann the old roles of Cat?")
+    await click(page, "Give old roles")
+    await expect(page.get_by_text("Given back")).to_be_visible()
+    await click(page, "Actions for Cat")
+    await click(page, "Undo claim", "menuitem")
+    await click(page, "Undo claim")
+    await expect(page.get_by_text("Assigned to ann")).to_have_count(0)
+    await click(page, "Actions for Dan")
+    await click(page, "Create personal link", "menuitem")
+    await expect(page.get_by_label("Link", exact=True)).to_have_value(re.compile("#as="))
+    await click(page, "Cancel")
+
+    ann = await Reader.open(browser, server, "ann")
+    await ann.page.goto(f"{server.url}/channels/{discord.guild_id}")
+    await ann.page.get_by_role("link", name="general").click()
+    await ann.page.locator("article").get_by_role("button", name="Dan").last.click()
+    await click(ann.page, "This is me")
+    await click(ann.page, "Ask an administrator")
+    await ann.page.keyboard.press("Enter")
+    await expect(ann.page.get_by_text("An administrator will look")).to_be_visible()
+    await page.get_by_role("link", name="Overview").last.click()
+    await click(page, "Export")
+    async with page.expect_download() as download:
+        await click(page, "Export")
+    assert is_zipfile(await (await download.value).path())
+    await click(page, "Authors", "link")
+    await look(page, "Requests")
+    await click(page, "Approve")
+    await look(page, "Give the old messages of Dan to ann?")
+    await click(page, "Approve")
+    await expect(page.get_by_text("Assigned to ann")).to_be_visible()
+
+    await page.goto(f"{server.url}/console/imports")
+    await click(page, "Keep a person out")
+    await page.keyboard.type("U012AB3CD")
+    await page.keyboard.press("Enter")
+    await page.get_by_label("password").fill(PASSWORD)
+    await page.keyboard.press("Enter")
+    await expect(page.get_by_text("Imports leave this person out")).to_be_visible()
 
 
 async def has_direct(discord: StandIn) -> bool:

@@ -1,14 +1,15 @@
 """The first evening of a community: its creation, the invite, the checklist and the settings."""
 
+import asyncio
 import re
 from collections.abc import Callable
 
 import pytest
-from playwright.async_api import Browser, expect
+from playwright.async_api import Browser, Route, expect
 
 from hearth.core.permissions import P
 from tests.e2e.people import CHROMIUM, Reader
-from tests.harness import Client, Server
+from tests.harness import PASSWORD, Client, Server
 
 pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
@@ -75,3 +76,50 @@ async def test_a_starter_set_becomes_a_community_with_a_checklist(
     assert saved["system_channel_id"] == channels["news"]["id"]
     assert saved["default_message_notifications"] == 1
     assert ann.faults == other.faults == []
+
+
+async def test_the_invite_and_the_welcome_channel_show_what_holds(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    api = clients("ann")
+    guild = (await api.get("/users/@me/guilds")).body[0]["id"]
+    channel = (await api.patch(f"/guilds/{guild}", {"system_channel_flags": 5})).body
+    ann = await Reader.open(browser, server, "ann", script=SHARING)
+    page = ann.page
+    await ann.go("Den")
+    await page.get_by_role("button", name="Den", exact=True).last.click()
+    await page.get_by_role("menuitem", name="Invite people").click()
+    dialog = page.get_by_role("dialog")
+    await expect(dialog.get_by_role("button", name="Share")).to_be_enabled()
+    held: asyncio.Queue[Route] = asyncio.Queue()
+    await page.route("**/channels/*/invites", held.put)
+    await dialog.get_by_label("Maximum uses").select_option("1")
+    for name in ("Share", "Copy link"):
+        await expect(dialog.get_by_role("button", name=name)).to_be_disabled()
+    await expect(dialog.locator("img[src^='/qr/']")).to_have_count(0)
+    await (await held.get()).continue_()
+    await dialog.get_by_role("button", name="Share").click()
+    code = (await page.evaluate("shared")).split("/")[-1]
+    invites = (await api.get(f"/guilds/{guild}/invites")).body
+    assert [each["max_uses"] for each in invites if each["code"] == code] == [1]
+
+    await page.goto(f"{server.url}/settings/guild/{guild}")
+    await expect(page.get_by_label("Welcome channel")).to_have_value("")
+    async with page.expect_response(re.compile(rf"/guilds/{guild}$")):
+        await page.get_by_label("Welcome channel").select_option(channel["system_channel_id"])
+    assert (await api.get(f"/guilds/{guild}")).body["system_channel_flags"] == 4
+    assert ann.faults == []
+
+
+@pytest.mark.soak
+async def test_the_last_operator_learns_why_the_account_stays(
+    server: Server, browser: Browser
+) -> None:
+    server.operate("add_operator", {"user": "bob"})
+    page = (await Reader.open(browser, server, "bob")).page
+    await page.goto(f"{server.url}/settings/account")
+    await page.get_by_role("button", name="Delete account").click()
+    await page.get_by_role("dialog").get_by_label("bob").fill("bob")
+    await page.get_by_role("dialog").get_by_label("Password").fill(PASSWORD)
+    await page.keyboard.press("Enter")
+    await expect(page.get_by_role("dialog")).to_contain_text("You're the only operator")

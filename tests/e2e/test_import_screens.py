@@ -142,9 +142,12 @@ async def test_an_import_by_bot_pauses_follows_and_is_undone(
             await expect(page.get_by_role("table")).to_contain_text("Paused")
             await eye.look(page, "list")
             await page.get_by_role("table").get_by_role("link").press("Enter")
+            discord.revoke()
+            await _press(page, "Resume")
+            await _prove(page)
+            await page.get_by_label("New bot token").fill(discord.token)
             await _press(page, "Finish import")
             await _press(page, "Finish import", in_dialog=True)
-            await _prove(page)
             await _shows(page, "The import is done")
             await eye.look(page, "done")
             async with page.expect_download() as report:
@@ -156,6 +159,9 @@ async def test_an_import_by_bot_pauses_follows_and_is_undone(
             await _press(page, "Undo import")
             await _press(page, "Delete community")
             await _shows(page, "The import was undone")
+            await _press(page, "Remove from the list")
+            await expect(page).to_have_url(f"{server.url}/console/imports")
+            assert server.operate("list_imports", {})["imports"] == []
             assert _faults(ann) == eye.faults == []
         finally:
             assert server.stop() == 0

@@ -9,12 +9,12 @@ from aiohttp import web
 from aiohttp.test_utils import RawTestServer
 
 from hearth.core.ids import created_ms
+from hearth.core.imports.slack_ids import created_id, slot_of, timeless_id
 from hearth.core.permissions import P
 from hearth.core.ports.imports import FileLost, SourceFailed
 from hearth.net.outside.slack_files import SlackFiles
 from hearth.store.imports.archive import Archive
 from hearth.store.imports.slack import history
-from hearth.store.imports.slack.ids import created_id, slot_of, timeless_id
 from hearth.store.imports.slack.source import SlackSource
 from tests.slack_export import GENERAL, START_S, channel, said, ts, write_export
 from tests.sources import Read, read_all

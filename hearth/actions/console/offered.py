@@ -11,11 +11,13 @@ from msgspec import Struct
 from hearth.actions.operator.maintenance import task_summary
 from hearth.actions.operator.server_settings import change_summary
 
+Summary = str | Mapping[str, str] | Callable[[Any], str]
+
 
 class Offer(Struct, frozen=True):
     """How the console runs an operation. With a `summary`, the call needs a proof and is logged."""
 
-    summary: str | Callable[[Any], str] | None = None
+    summary: Summary | None = None
     options: Mapping[str, str] = {}
 
 
@@ -23,12 +25,13 @@ READS = Offer()
 """An operation that changes nothing. If it shows messages, it must write the log itself."""
 
 
-def changes(summary: str | Callable[[Any], str], options: Mapping[str, str] | None = None) -> Offer:
+def changes(summary: Summary, options: Mapping[str, str] | None = None) -> Offer:
     """Return the offer of an operation that needs a proof, and an entry in the operator log.
 
-    `summary` is a template with fields of the request, or a function of the request. It must name
-    no secret. In a template, `{user}` and `{owner}` become the person, and `{guild}`, `{channel}`,
-    `{role}`, `{emoji}` and `{sticker}` become names. `options` has words for fields that are set.
+    `summary` is a template with fields of the request, a template for each `step`, or a function of
+    the request. It must name no secret. In a template, `{user}`, `{owner}` and `{author}` become
+    the person, and `{guild}`, `{channel}`, `{role}`, `{emoji}` and `{sticker}` become names.
+    `options` has words for fields that are set.
     """
     return Offer(summary, options or {})
 
@@ -78,6 +81,7 @@ OFFERED: dict[str, Offer] = {
     "create_guild": changes("Create the community {name} for {owner}"),
     "add_member": changes("Add {user} to {guild}", {"permissions": "with a role"}),
     "transfer_guild": changes("Transfer {guild} to {user}"),
+    "export_guild_for_download": changes("Export {guild}"),
     "erase_deleted_as_operator": changes("Erase the deleted things of {guild}"),
     "delete_guild_as_operator": changes("Delete the community {guild}"),
     "grant_role": changes("Give {user} the role {role} in {guild}"),
@@ -107,6 +111,16 @@ OFFERED: dict[str, Offer] = {
     "start_task": changes(task_summary),
     # Imported authors
     "list_authors_as_operator": READS,
+    "steer_author_as_operator": changes(
+        {
+            "assign": "Give {user} the old messages of {author} in {guild}",
+            "decline": "Decline the request of {user} for {author} in {guild}",
+            "release": "Undo the claim on {author} in {guild}",
+            "restore": "Give the old roles of {author} in {guild}",
+            "link": "Create a personal link for {author} in {guild}",
+            "erase": "Delete the old messages of {author} in {guild}",
+        }
+    ),
     "record_objection": changes(
         lambda body: "Lift an objection to imports" if body.lift else "Keep a person out of imports"
     ),
@@ -130,13 +144,12 @@ LEFT_OUT: dict[str, str] = {
     "create_user": "prints a token; `create_person` gives a link instead",
     "create_bot": "prints a token; `create_bot_for` leaves that to the bot's owner",
     "create_claim_link": "creates an operator without a name; the console adds operators by name",
-    "export_guild": "writes to the disk of the server; owners export in the community's settings",
+    "export_guild": "returns a path on the server; `export_guild_for_download` gives a link",
     "export_user": "writes the private messages of a person to a file",
     "read_messages": "reads private channels too; `read_guild_messages` does not",
     "show_message": "reads private channels too; `read_guild_messages` does not",
     "join_guild": "needs the guild in its path; `add_member` runs it",
     "join_bot": "needs the guild in its path; `add_member` runs it",
-    "steer_author_as_operator": "can make a personal link; a community's settings have all steps",
     "report_push": "belongs to `hearth doctor`; people test their devices in their own settings",
     "show_stats": "takes long; `start_task` runs it",
     "check_storage": "takes long; `start_task` does the same",

@@ -1,10 +1,12 @@
 """The words with which the operator log describes a change in the console."""
 
 import string
+from collections.abc import Mapping
 from operator import attrgetter
 from typing import Any
 
 from hearth.actions.console.offered import Offer
+from hearth.actions.imports.author_admin import find_author_id
 from hearth.actions.operator.admin import find_guild_id, find_user
 from hearth.core.letters import one_line
 from hearth.core.models.imports import ImportStep
@@ -19,6 +21,8 @@ async def summary_of(world: World, offer: Offer, form: Any) -> str:
     if callable(offer.summary):
         return plain(offer.summary(form), 10 * FIELD_CHARACTERS)
     template = offer.summary or ""
+    if isinstance(template, Mapping):
+        template = template[form.step]
     names = [name for _, name, _, _ in string.Formatter().parse(template) if name]
     text = template.format_map({name: await _field(world, form, name) for name in names})
     chosen = [words for path, words in offer.options.items() if attrgetter(path)(form)]
@@ -32,6 +36,8 @@ async def _field(world: World, form: Any, name: str) -> str:
         return "none"
     if name in ("user", "owner"):
         return f"<@{(await find_user(world, text)).id}>"
+    if name == "author":
+        return f"<@{await find_author_id(world, await find_guild_id(world, form.guild), text)}>"
     if isinstance(form, ImportStep):
         return text.capitalize() if name == "step" else await _import(world, form.id)
     if name == "channel" and isinstance(value, int):

@@ -20,6 +20,7 @@ from hearth.core.errors import (
 )
 from hearth.core.events.guilds import GuildMemberRemove, GuildUpdate
 from hearth.core.limits import Rate
+from hearth.core.models.accounts import ACTIVE
 from hearth.core.models.audit import AuditAction
 from hearth.core.models.channels import Channel, ChannelType, OverwriteType
 from hearth.core.models.discovery import LISTED
@@ -109,7 +110,7 @@ async def update_guild(here: InGuild, body: GuildPatch) -> GuildObject:
     if owner_id == before.owner_id or values or pictured or body.features is not UNSET:
         here.require(P.MANAGE_GUILD)
     if owner_id != before.owner_id:
-        _may_give_away(here, owner_id)
+        await _may_give_away(here, owner_id)
         values["owner_id"] = owner_id
     if body.features is not UNSET:
         values["features"] = _features(here, body.features or ())
@@ -232,13 +233,17 @@ async def _delete(here: InGuild) -> None:
     purge(here.world, channels)
 
 
-def _may_give_away(here: InGuild, owner_id: int) -> None:
+async def _may_give_away(here: InGuild, owner_id: int) -> None:
     if here.member is not None and here.member.user_id != here.guild.owner_id:
         raise Refused(MISSING_PERMISSIONS)
     if owner_id not in here.snapshot.members:
         raise Refused(UNKNOWN_MEMBER)
     if here.home.user(owner_id).bot:
         raise invalid_form((("owner_id",), "USER_IS_BOT", "A bot cannot own a guild."))
+    account = await here.world.directory.account(owner_id)
+    if account is not None and account.disabled != ACTIVE:
+        text = "This member's account is disabled. Choose another member."
+        raise invalid_form((("owner_id",), "USER_IS_DISABLED", text))
 
 
 def _features(here: InGuild, wanted: Any) -> tuple[str, ...]:

@@ -8,13 +8,14 @@ import logging
 from asyncio import to_thread
 from contextlib import suppress
 
+from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.imports.export_writer import write_guild
 from hearth.actions.operator.admin import GuildNamed, find_guild_id
 from hearth.actions.operator.export_files import folder_of, path_of, remove, store
 from hearth.actions.operator.exports import ExportMade
-from hearth.actions.operator.operator_log import write_down
+from hearth.actions.operator.operator_log import person_of, write_down
 from hearth.actions.people import tickets
 from hearth.actions.people.auth import prove
 from hearth.core.errors import (
@@ -26,6 +27,7 @@ from hearth.core.errors import (
     rate_limited,
 )
 from hearth.core.limits import Rate
+from hearth.core.models.accounts import ACTIVE
 from hearth.core.models.audit import AuditAction
 from hearth.core.models.exports import (
     COMPLETED,
@@ -53,7 +55,14 @@ LINK_S = 600
 """Time in which a download must begin after its address was signed."""
 
 _LINK = "download of a guild's export"
+_CONSOLE_LINK = "download of an operator's export"
 _PATH = "/guilds/{guild_id}/export"
+
+
+class ExportLink(Struct):
+    """The path from which an operator downloads an export."""
+
+    download_url: str
 
 
 class AsGuildOwner(InGuild):
@@ -109,20 +118,52 @@ def _wait_s(world: World, last: GuildExport) -> float:
 
 @operation("GET", "/guild-exports/{ticket}")
 async def download_guild_export(here: Open, ticket: str) -> File:
-    """Return the file of an export. The address is the proof, while its reader owns the guild."""
+    """Return the file of an export. The address is the proof, while its reader owns the guild.
+
+    An address from the console works while its reader is an operator.
+    """
     world = here.world
+    if of_console := tickets.read(world, _CONSOLE_LINK, ticket, tuple[int, int, int]):
+        guild_id, id, operator_id = of_console
+        account = await world.directory.account(operator_id)
+        if account is None or not account.operator or account.disabled != ACTIVE:
+            raise Refused(ROUTE_NOT_FOUND)
+        return _file(world, guild_id, id)
     guild_id, id, owner_id = tickets.read(world, _LINK, ticket, tuple[int, int, int]) or (0, 0, 0)
     export = await world.directory.guild_export(guild_id)
     if export is None or export.id != id or export.status != COMPLETED:
         raise Refused(ROUTE_NOT_FOUND)
     if guild_id not in await world.directory.guilds_owned_by(owner_id):
         raise Refused(ROUTE_NOT_FOUND)
+    return _file(world, guild_id, id)
+
+
+def _file(world: World, guild_id: int, id: int) -> File:
     return File(path=str(path_of(world, id)), name=f"community-{guild_id}.zip", export_id=id)
 
 
 @operation()
 async def export_guild(here: AsOperator, body: GuildNamed) -> ExportMade:
     """Write a guild to a file. The operator log and the guild's audit log record it first."""
+    _, id = await _export_now(here, body)
+    return ExportMade(str(path_of(here.world, id)))
+
+
+@operation()
+async def export_guild_for_download(here: AsOperator, body: GuildNamed) -> ExportLink:
+    """Export a guild for an operator in the console. The server deletes the file after a day."""
+    guild_id, id = await _export_now(here, body)
+    try:
+        await store(here.world, id)
+    except StorageFull as error:
+        await remove(here.world, id)
+        raise error.refused() from error
+    ticket = tickets.issue(here.world, _CONSOLE_LINK, (guild_id, id, person_of(here)), LINK_S)
+    return ExportLink(f"/api/v10/guild-exports/{ticket}")
+
+
+async def _export_now(here: AsOperator, body: GuildNamed) -> tuple[int, int]:
+    """Record and write an operator's export. Return the IDs of the guild and of the export."""
     world = here.world
     folder = folder_of(world)
     guild_id = await find_guild_id(world, body.guild)
@@ -140,7 +181,7 @@ async def export_guild(here: AsOperator, body: GuildNamed) -> ExportMade:
                 raise Refused(STORAGE_FULL) from error
             full = StorageFull(f"The disk of {folder} has no room for this export.")
             raise full.refused() from full
-    return ExportMade(str(path_of(world, id)))
+    return guild_id, id
 
 
 @operation()

@@ -141,11 +141,10 @@ async def _after(world: World, run: Import, body: ImportStep) -> list[Import]:
     if any(each.state in _WRITING for each in others):
         raise Refused(IMPORT_RUNNING)
     running = replace(run, state=State.RUNNING.value, reason="", subject="")
-    if body.step == "finish":
-        return [replace(running, follow=False)]
-    if body.step == "resume":
-        has_new = body.token is not None and run.kind == "discord"
-        return [replace(running, token=sealed(world, body.token or "")) if has_new else running]
+    if body.step in ("finish", "resume"):
+        if body.token is not None and run.kind == "discord":
+            running = replace(running, token=sealed(world, body.token))
+        return [replace(running, follow=run.follow and body.step == "resume")]
     gone = (await world.home(run.guild_id or 0)).snapshot is None
     if run.again and gone:
         return [replace(run, state=State.FAILED.value, reason="community_deleted", token=None)]

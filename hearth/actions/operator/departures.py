@@ -66,10 +66,11 @@ async def disable_my_account(here: AsPerson, body: PasswordGiven) -> None:
 async def delete_my_account(here: AsPerson, body: PasswordGiven) -> None:
     """Delete the caller's account and bots. Their messages stay, without a name.
 
-    Refused while the caller owns guilds: transfer or delete them first.
+    Refused while the caller owns guilds: transfer or delete them first. The server's last active
+    operator must make another person an operator first.
     """
     await prove(here, body.password)
-    await _delete(here.world, here.home, here.who.user_id)
+    await _delete(here.world, here.home, here.who.user_id, keep_one=True)
 
 
 # Operations of the operator

@@ -7,6 +7,14 @@ from itertools import groupby
 from msgspec import Struct
 
 from hearth.core.imports.foreign import ForeignChannel, ForeignThreadState
+from hearth.core.imports.slack_ids import (
+    SLOT_MASK,
+    SPARE,
+    is_before_ids,
+    message_id,
+    micros_of,
+    slot_of,
+)
 from hearth.core.ports.imports import SourceFailed
 from hearth.core.webhooks.fitting import cut
 from hearth.core.wire import timestamp
@@ -16,14 +24,6 @@ from hearth.store.imports.file_source import Tally
 from hearth.store.imports.json_lists import JsonList
 from hearth.store.imports.merging import Run, ascending, merged
 from hearth.store.imports.slack.forms import Message
-from hearth.store.imports.slack.ids import (
-    SLOT_MASK,
-    SPARE,
-    is_before_ids,
-    message_id,
-    micros_of,
-    slot_of,
-)
 from hearth.store.imports.slack.workspace import Conversation, Workspace
 
 KEPT_BYTES = 8 << 20

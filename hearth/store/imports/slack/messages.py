@@ -13,6 +13,7 @@ from hearth.core.imports.foreign import (
     ForeignReaction,
     ForeignUser,
 )
+from hearth.core.imports.slack_ids import micros_of, timeless_id
 from hearth.core.webhooks.fitting import address, fitted
 from hearth.core.webhooks.slack import MAX_BLOCKS, SlackAttachment, SlackBlock, embed_of
 from hearth.core.wire import timestamp
@@ -21,7 +22,6 @@ from hearth.store.imports.entries import Entry
 from hearth.store.imports.file_source import Tally
 from hearth.store.imports.slack.emoji import emoji_named
 from hearth.store.imports.slack.forms import File, Message
-from hearth.store.imports.slack.ids import micros_of, timeless_id
 from hearth.store.imports.slack.markup import Markup
 from hearth.store.imports.slack.workspace import Conversation, Workspace
 

@@ -3,11 +3,11 @@
 from collections.abc import AsyncIterator, Iterator
 
 from hearth.core.imports.foreign import ForeignMessage, Loss, Survey
+from hearth.core.imports.slack_ids import STARTER
 from hearth.core.ports.imports import FileHost, FileLost, SourceFailed
 from hearth.store.imports.archive import Archive
 from hearth.store.imports.file_source import FileSource, Tally
 from hearth.store.imports.slack.history import History
-from hearth.store.imports.slack.ids import STARTER
 from hearth.store.imports.slack.messages import Messages
 from hearth.store.imports.slack.workspace import Workspace
 

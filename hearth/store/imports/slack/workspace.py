@@ -15,6 +15,7 @@ from hearth.core.imports.foreign import (
     ForeignRole,
     ForeignUser,
 )
+from hearth.core.imports.slack_ids import created_id, timeless_id
 from hearth.core.permissions import EVERYONE, P
 from hearth.core.ports.imports import SourceFailed
 from hearth.store.imports.archive import Archive, folded, spellings
@@ -22,7 +23,6 @@ from hearth.store.imports.entries import Entry
 from hearth.store.imports.file_source import Tally
 from hearth.store.imports.json_lists import JsonList
 from hearth.store.imports.slack.forms import Channel, Profile, User
-from hearth.store.imports.slack.ids import created_id, timeless_id
 from hearth.store.imports.slack.markup import Markup
 
 _TEXT, _CATEGORY = 0, 4

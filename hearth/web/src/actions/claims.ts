@@ -84,8 +84,16 @@ export async function listAuthors(guildId: Id, query: { query: string; claimed?:
   return page;
 }
 
-export function steerAuthor(guildId: Id, id: Id, step: "assign" | "decline" | "release" | "restore" | "link" | "erase", userId?: Id) {
-  return request<{ url: string | null; given: string[]; skipped: string[] }>("POST", `/guilds/${guildId}/imported-authors/${id}`, { body: { step, user_id: userId } });
+export type AuthorStep = "assign" | "decline" | "release" | "restore" | "link" | "erase";
+
+export interface AuthorStepped {
+  url: string | null;
+  given: string[];
+  skipped: string[];
+}
+
+export function steerAuthor(guildId: Id, id: Id, step: AuthorStep, userId?: Id) {
+  return request<AuthorStepped>("POST", `/guilds/${guildId}/imported-authors/${id}`, { body: { step, user_id: userId } });
 }
 
 export function steerInvitation(guildId: Id, body: { step: "create" | "post" | "set_bot" | "forget_bot"; channel_id?: Id; content?: string; token?: string }) {

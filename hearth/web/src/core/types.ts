@@ -203,6 +203,7 @@ export interface Guild {
   owner_id: Id;
   description: string | null;
   system_channel_id: Id | null;
+  system_channel_flags: number;
   member_count: number;
   large: boolean;
   joined_at: string;

@@ -70,6 +70,7 @@ export const claims = texts("claims", {
     failedIntro: "You can try again under “Your old messages” in the community's menu.",
     open: "Open the community",
     leave: "Go to Hearth",
+    unchecked: "Your link couldn't be checked",
   },
   invitation: {
     title: "Invite everyone",
@@ -145,7 +146,7 @@ export const claims = texts("claims", {
     title: "People who object",
     intro: "If somebody doesn't want their messages on this server, you can keep them out, also before an import.",
     id: "User ID at the old service",
-    idHint: "In Discord, turn on developer mode, right-click the person and copy their user ID.",
+    idHint: "In Discord, turn on developer mode, right-click the person and copy their user ID. In Slack, copy the member ID from their profile, such as U012AB3CD.",
     add: {
       title: "Keep a person out",
       intro: "Their imported messages are deleted for good in all communities, and later imports leave them out.",

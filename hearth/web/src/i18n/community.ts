@@ -34,6 +34,7 @@ export const community = texts("community", {
     question: "Transfer {community} to {name}?",
     warning: "Only {name} can undo this.",
     action: "Transfer",
+    disabled: "This member's account is disabled. Choose another member.",
   },
   roles: {
     title: "Roles",

@@ -17,6 +17,7 @@ export const consoleCommunities = texts("consoleCommunities", {
   tabs: {
     overview: "Overview",
     members: "Members",
+    authors: "Authors",
     roles: "Roles",
     bans: "Bans",
     invites: "Invites",
@@ -24,8 +25,24 @@ export const consoleCommunities = texts("consoleCommunities", {
     messages: "Messages",
     why: "Permissions",
   },
+  authors: {
+    assign: "Assign to a member",
+    member: "Member",
+    assignTitle: "Give the old messages of {name} to a member?",
+    approveTitle: "Give the old messages of {name} to {member}?",
+    assignText: "The member gets all of them, also those in private channels, and can edit or delete them. With the old roles, which you give separately, they also get access to this author's private channels.",
+    assignAction: "Assign",
+    restoreTitle: "Give {member} the old roles of {name}?",
+    restoreText: "The member gets access to this author's private channels and threads, and all permissions of the old roles. This can include Administrator.",
+  },
   manage: "Manage the community",
+  export: {
+    action: "Export",
+    title: "Export {name}?",
+    text: "You get a zip file with all channels, messages and files, also the private ones. The community's audit log records the export. Keep this page open until the download begins.",
+  },
   transfer: {
+    disabled: "This member's account is disabled. Choose another member.",
     action: "Transfer",
     title: "Transfer {name}?",
     text: "The new owner must be a member, and gets every permission. The former owner stays a member.",

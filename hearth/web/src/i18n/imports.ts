@@ -169,6 +169,7 @@ export const imports = texts("imports", {
     finishEarly: "It ends with the things that have come over so far. A later import can bring the rest.",
     again: "Run again",
     newer: "Use another export",
+    discard: "Remove from the list",
     nothingNew: "The source had no new messages, channels or roles.",
   },
   next: {
@@ -176,6 +177,7 @@ export const imports = texts("imports", {
     intro: "Messages show their authors' old names and pictures until they claim them.",
     foreign: "The community's owner invites people in the community's settings.",
     invite: "Invite people",
+    authors: "Manage authors",
     open: "Open {name}",
   },
   report: {

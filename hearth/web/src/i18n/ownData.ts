@@ -19,5 +19,6 @@ export const ownData = texts("ownData", {
     warning: "Nobody can undo this. If you want to keep your data, download an export first.",
     action: "Delete for good",
     done: "Your account is deleted.",
+    lastOperator: "You're the only operator of this server. Make another person an operator first, under People in the server console.",
   },
 });

@@ -33,6 +33,7 @@ function shown(d: Whole): Guild {
     owner_id: d.owner_id,
     description: d.description ?? null,
     system_channel_id: d.system_channel_id ?? null,
+    system_channel_flags: d.system_channel_flags,
     member_count: d.member_count ?? 0,
     large: d.large ?? false,
     joined_at: d.joined_at ?? new Date().toISOString(),

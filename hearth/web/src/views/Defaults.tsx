@@ -10,6 +10,8 @@ import styles from "./Settings.module.css";
 
 const text = community.defaults;
 const WRITTEN: number[] = [ChannelType.TEXT, ChannelType.ANNOUNCEMENT];
+/** The bit of `system_channel_flags` that turns join messages off. Imports, templates and bots can set it. */
+const NO_JOIN_MESSAGES = 1;
 
 export function Defaults(props: { guild: Guild }): JSX.Element {
   /** A menu that saves at once. It shows the saved value again if the server refuses. */
@@ -20,16 +22,19 @@ export function Defaults(props: { guild: Guild }): JSX.Element {
     };
     return <SelectField label={label} hint={hint} value={saved()} options={options()} disabled={!mayIn(props.guild.id, "MANAGE_GUILD")} onChange={(event) => void save(event.currentTarget)} />;
   };
+  const flags = () => props.guild.system_channel_flags;
+  const welcome = () => (flags() & NO_JOIN_MESSAGES ? "" : (props.guild.system_channel_id ?? ""));
+  const choose = (id: string) => (id ? { system_channel_id: id, system_channel_flags: flags() & ~NO_JOIN_MESSAGES } : { system_channel_id: null });
   const channels = (): [string, string][] => {
     const seen = channelTree(props.guild.id).flatMap((branch) => branch.channels).filter((one) => WRITTEN.includes(one.type));
-    const chosen = props.guild.system_channel_id;
+    const chosen = welcome();
     const hidden: [string, string][] = chosen && !seen.some((one) => one.id === chosen) ? [[chosen, text.hidden]] : [];
     return [["", text.none], ...hidden, ...seen.map((one): [string, string] => [one.id, `#${one.name}`])];
   };
   return (
     <section class={styles.part}>
       <h2>{text.title}</h2>
-      {menu(text.channel, text.channelHint, () => props.guild.system_channel_id ?? "", channels, (id) => ({ system_channel_id: id || null }))}
+      {menu(text.channel, text.channelHint, welcome, channels, choose)}
       {menu(text.notifications, text.notificationsHint, () => String(props.guild.default_message_notifications), () => [["0", text.all], ["1", text.mentions]], (level) => ({ default_message_notifications: Number(level) }))}
     </section>
   );

@@ -1,6 +1,7 @@
 // The export of the own data, and the deletion of the own account.
 import { createEffect, createSignal, type JSX, onCleanup, Show } from "solid-js";
 import { deleteAccount, type Export, exportedFile, FAILED, lastExport, requestExport } from "../actions/ownData.ts";
+import { addCodeWords } from "../core/refusals.ts";
 import { longDate } from "../core/time.ts";
 import { dialogs } from "../i18n/dialogs.ts";
 import { ownData } from "../i18n/ownData.ts";
@@ -14,6 +15,8 @@ import { sending } from "../ui/sending.ts";
 import { saveFile } from "../ui/saveFile.ts";
 import { say } from "../ui/toast.tsx";
 import styles from "./Settings.module.css";
+
+addCodeWords({ 990005: ownData.deletion.lastOperator });
 
 /** Time between two looks at an export that the server still writes. */
 const LOOK_MS = 1500;

@@ -1,6 +1,7 @@
 // Gives a community to another member. Its owner must do that before they can leave or delete their account.
 import { type JSX, Show } from "solid-js";
 import { changeGuild } from "../actions/guilds.ts";
+import { addFieldWords } from "../core/refusals.ts";
 import type { Id } from "../core/types.ts";
 import { community } from "../i18n/community.ts";
 import { confirm } from "../parts/dialogs.ts";
@@ -10,6 +11,7 @@ import { myId } from "../store/session.ts";
 import styles from "./Settings.module.css";
 
 const text = community.transfer;
+addFieldWords({ USER_IS_DISABLED: text.disabled });
 
 export function Transfer(props: { guildId: Id }): JSX.Element {
   const owner = () => guilds[props.guildId]?.owner_id ?? "";

@@ -50,7 +50,8 @@ export default function InvitePeople(props: { channelId: Id; onClose: () => void
     const newcomer = { user: { id: "" }, roles: roleIds(), communication_disabled_until: null };
     return !world || (resolve(world, newcomer, channel() ?? null, 0) & P.VIEW_CHANNEL) !== 0n;
   };
-  const shown = () => (invite.error || (invite.loading && file()) ? undefined : invite.latest);
+  // The earlier link has other limits than the fields show, so nobody may pass it on.
+  const shown = () => (invite.error || invite.loading ? undefined : invite.latest);
   const link = () => shown()?.link ?? "";
   return (
     <Dialog

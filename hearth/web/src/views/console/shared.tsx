@@ -36,6 +36,7 @@ export interface Community {
 
 export interface CommunityDetails extends Community {
   roles: number;
+  features: string[];
   channel_list: { id: Id; name: string; type: number }[];
 }
 

@@ -1,12 +1,11 @@
-// One imported author in the administrators' list, with everything that can be done for them.
+// An imported author and a request for one, with everything that administrators and operators can do for them.
 import { createSignal, type JSX, Show } from "solid-js";
-import { type Author, steerAuthor } from "../../actions/claims.ts";
+import type { Author, AuthorStep, AuthorStepped, ClaimRequest } from "../../actions/claims.ts";
 import type { Id, User } from "../../core/types.ts";
 import { claims } from "../../i18n/claims.ts";
 import styles from "../../parts/claims/claims.module.css";
 import { OldSelf } from "../../parts/claims/OldSelf.tsx";
 import { confirm } from "../../parts/dialogs.ts";
-import { roles } from "../../store/guilds.ts";
 import { userName } from "../../store/users.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { copy } from "../../ui/clipboard.ts";
@@ -16,32 +15,44 @@ import { attempt, say } from "../../ui/toast.tsx";
 
 const text = claims.authors;
 
-export function AuthorRow(props: { guildId: Id; author: Author; onChange: () => void }): JSX.Element {
+interface Props {
+  author: Author;
+  roleName: (id: Id) => string | undefined;
+  steer: (step: AuthorStep) => Promise<AuthorStepped>;
+  onChange: () => void;
+  /** A first item in the menu of an unclaimed author. */
+  assign?: MenuItem;
+  /** Asks before `run` gives the old roles. */
+  askToRestore?: (member: User, run: () => Promise<void>) => void;
+}
+
+export function AuthorRow(props: Props): JSX.Element {
   const [menu, setMenu] = createSignal<Spot | null>(null);
   const name = () => userName(props.author.user);
-  const oldRoles = () => props.author.roles.flatMap((id) => roles[props.guildId]?.[id]?.name ?? []).join(", ");
-  const steer = async (step: Parameters<typeof steerAuthor>[2]) => {
-    const result = await steerAuthor(props.guildId, props.author.id, step);
+  const oldRoles = () => props.author.roles.flatMap((id) => props.roleName(id) ?? []).join(", ");
+  const steer = async (step: AuthorStep) => {
+    const result = await props.steer(step);
     props.onChange();
     return result;
   };
   const link = async () => {
-    const url = (await steerAuthor(props.guildId, props.author.id, "link")).url ?? "";
+    const url = (await props.steer("link")).url ?? "";
     const details = () => <TextField label={text.linkLabel} readOnly value={url} onFocus={(event) => event.currentTarget.select()} />;
     confirm({ title: text.linkTitle({ name: name() }), text: text.linkText, action: text.linkCopy, harmless: true, details, run: () => copy(url) });
   };
-  const restore = async () => {
+  const give = async () => {
     const { given, skipped } = await steer("restore");
     if (skipped.length) say(text.skipped({ names: skipped.join(", ") }), true);
     else say(given.length ? text.given({ names: given.join(", ") }) : text.nothingGiven);
   };
+  const restore = () => (props.askToRestore ? props.askToRestore(props.author.claimed_by as User, give) : void attempt(give));
   const release = (by: User) => confirm({ title: text.releaseTitle({ name: by.username }), text: text.releaseText({ name: name() }), action: text.release, harmless: true, run: () => steer("release") });
   const erase = () => confirm({ title: claims.mine.erase.title({ name: name() }), text: text.eraseText, action: claims.mine.erase.action, typed: props.author.user.username, run: () => steer("erase") });
   const items = (): MenuItem[] => {
     const by = props.author.claimed_by;
     const first: MenuItem[] = by
-      ? [{ text: text.restore, icon: "shield", run: () => void attempt(restore) }, { text: text.release, icon: "reply", run: () => release(by) }]
-      : [{ text: text.link, icon: "link", run: () => void attempt(link) }];
+      ? [{ text: text.restore, icon: "shield", run: restore }, { text: text.release, icon: "reply", run: () => release(by) }]
+      : [...(props.assign ? [props.assign] : []), { text: text.link, icon: "link", run: () => void attempt(link) }];
     return [...first, { text: text.erase, icon: "trash", bad: true, apart: true, run: erase }];
   };
   const state = () => {
@@ -58,12 +69,38 @@ export function AuthorRow(props: { guildId: Id; author: Author; onChange: () => 
         <Show when={oldRoles()}>{(names) => ` · ${text.roles({ names: names() })}`}</Show>
       </OldSelf>
       <Show when={props.author.claimed_by && !props.author.restored && props.author.roles.length}>
-        <Button class={styles.restore} onClick={() => void attempt(restore)}>
+        <Button class={styles.restore} onClick={restore}>
           {text.restore}
         </Button>
       </Show>
       <IconButton icon="dots" label={text.more({ name: name() })} aria-haspopup="menu" aria-expanded={menu() !== null} onClick={(event) => setMenu(below(event.currentTarget, true))} />
       <Show when={menu()}>{(at) => <Menu label={text.more({ name: name() })} at={at()} items={items()} onClose={() => setMenu(null)} />}</Show>
     </li>
+  );
+}
+
+/** `name` shows the member who asks. */
+export function RequestCard(props: { request: ClaimRequest; name: JSX.Element; answer: (step: "assign" | "decline") => void }): JSX.Element {
+  const { author, user, note, proof } = props.request;
+  const words = claims.requests;
+  return (
+    <div class={styles.card}>
+      <p>{words.asks({ name: props.name, username: user.username })}</p>
+      <OldSelf user={author.user}>{proof ? words.proven : words.unproven}</OldSelf>
+      <Show when={note}>
+        <p class={styles.note} dir="auto">
+          {note}
+        </p>
+      </Show>
+      <Show when={author.banned}>
+        <p class={styles.warn}>{words.banned}</p>
+      </Show>
+      <div class={styles.buttons}>
+        <Button onClick={() => props.answer("assign")}>{words.approve}</Button>
+        <Button kind="quiet" onClick={() => props.answer("decline")}>
+          {words.decline}
+        </Button>
+      </div>
+    </div>
   );
 }

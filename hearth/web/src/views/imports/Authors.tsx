@@ -1,22 +1,22 @@
 // The page for administrators of an imported community: requests, the invitation, and all authors.
 import { createEffect, createSignal, For, type JSX, on, Show } from "solid-js";
 import { createStore, reconcile } from "solid-js/store";
-import { type Author, type AuthorPage, type ClaimRequest, listAuthors, steerAuthor } from "../../actions/claims.ts";
+import { type Author, type AuthorPage, listAuthors, steerAuthor } from "../../actions/claims.ts";
 import { reasonOf } from "../../core/refusal.ts";
 import type { Id } from "../../core/types.ts";
 import { claims } from "../../i18n/claims.ts";
 import { common } from "../../i18n/common.ts";
 import styles from "../../parts/claims/claims.module.css";
-import { OldSelf } from "../../parts/claims/OldSelf.tsx";
 import { PersonName } from "../../parts/desk/PersonName.tsx";
 import { versionOf } from "../../store/cases.ts";
+import { roles } from "../../store/guilds.ts";
 import { Button } from "../../ui/Button.tsx";
 import { SelectField, TextField } from "../../ui/Field.tsx";
 import { calm } from "../../ui/loaded.ts";
 import { hash } from "../../ui/router.ts";
 import { attempt } from "../../ui/toast.tsx";
 import page from "../Settings.module.css";
-import { AuthorRow } from "./AuthorRow.tsx";
+import { AuthorRow, RequestCard } from "./AuthorRow.tsx";
 import { Invitation } from "./Invitation.tsx";
 
 const text = claims.authors;
@@ -76,7 +76,9 @@ export default function Authors(props: { guildId: Id }): JSX.Element {
             <Show when={head().requests.length}>
               <section class={styles.stack}>
                 <h2>{claims.requests.title}</h2>
-                <For each={head().requests}>{(one) => <Request guildId={props.guildId} request={one} onChange={again} />}</For>
+                <For each={head().requests}>
+                  {(one) => <RequestCard request={one} name={<PersonName guildId={props.guildId} id={one.user.id} />} answer={(step) => void attempt(() => steerAuthor(props.guildId, one.author.id, step, one.user.id)).then(again)} />}
+                </For>
               </section>
             </Show>
             <Invitation guildId={props.guildId} service={head().service} state={head().invitation} onChange={again} />
@@ -92,7 +94,7 @@ export default function Authors(props: { guildId: Id }): JSX.Element {
               </div>
               <ul class={styles.authors}>
                 <For each={authors} fallback={<li class="soft">{text.none}</li>}>
-                  {(one) => <AuthorRow guildId={props.guildId} author={one} onChange={again} />}
+                  {(one) => <AuthorRow author={one} roleName={(id) => roles[props.guildId]?.[id]?.name} steer={(step) => steerAuthor(props.guildId, one.id, step)} onChange={again} />}
                 </For>
               </ul>
               <Show when={more()}>
@@ -102,32 +104,6 @@ export default function Authors(props: { guildId: Id }): JSX.Element {
           </>
         )}
       </Show>
-    </div>
-  );
-}
-
-function Request(props: { guildId: Id; request: ClaimRequest; onChange: () => void }): JSX.Element {
-  const { author, user, note, proof } = props.request;
-  const words = claims.requests;
-  const answer = (step: "assign" | "decline") => void attempt(() => steerAuthor(props.guildId, author.id, step, user.id)).then(props.onChange);
-  return (
-    <div class={styles.card}>
-      <p>{words.asks({ name: <PersonName guildId={props.guildId} id={user.id} />, username: user.username })}</p>
-      <OldSelf user={author.user}>{proof ? words.proven : words.unproven}</OldSelf>
-      <Show when={note}>
-        <p class={styles.note} dir="auto">
-          {note}
-        </p>
-      </Show>
-      <Show when={author.banned}>
-        <p class={styles.warn}>{words.banned}</p>
-      </Show>
-      <div class={styles.buttons}>
-        <Button onClick={() => answer("assign")}>{words.approve}</Button>
-        <Button kind="quiet" onClick={() => answer("decline")}>
-          {words.decline}
-        </Button>
-      </div>
     </div>
   );
 }

@@ -2,10 +2,11 @@
 import { createEffect, createResource, createSignal, type JSX, Match, Show, Switch } from "solid-js";
 import { claim, greet, type Greeting, myClaims, type Outcome } from "../../actions/claims.ts";
 import { acceptInvite } from "../../actions/guilds.ts";
-import { reasonOf } from "../../core/refusal.ts";
+import { Refusal, reasonOf } from "../../core/refusal.ts";
 import type { Id, Invite } from "../../core/types.ts";
 import { claims } from "../../i18n/claims.ts";
 import { common } from "../../i18n/common.ts";
+import { entry } from "../../i18n/entry.ts";
 import { awaitAnswer } from "../../parts/claims/awaitAnswer.ts";
 import parts from "../../parts/claims/claims.module.css";
 import { OldSelf } from "../../parts/claims/OldSelf.tsx";
@@ -73,15 +74,34 @@ function Leave(props: { guildId?: Id; kind?: "primary" | "quiet"; children: stri
 }
 
 function Arriving(props: { code: string; link: string }): JSX.Element {
-  const invite = lookUp(() => props.code);
+  const [tries, setTries] = createSignal(0);
+  const invite = lookUp(() => (tries(), props.code));
+  const [trouble, setTrouble] = createSignal("");
   const [greeting, setGreeting] = createSignal<Greeting>();
   createEffect(() => {
-    // Without a greeting, the page is an ordinary invite.
-    greet(props.code, { link: props.link }).then(setGreeting, () => setGreeting({ service: "", bot: false, author: null }));
+    tries();
+    setGreeting();
+    setTrouble("");
+    greet(props.code, { link: props.link }).then(setGreeting, (failure) => {
+      // Only the server's answer tells that a personal link has expired. Without a greeting, the page is an ordinary invite.
+      const answered = failure instanceof Refusal && !failure.passing && failure.status !== 429;
+      if (props.link && !answered) setTrouble(reasonOf(failure));
+      else setGreeting({ service: "", bot: false, author: null });
+    });
   });
   const ready = () => (greeting() && (session.phase === "in" || session.phase === "out") ? invite() : undefined);
   return (
     <Switch fallback={<p role="status">{common.loading}</p>}>
+      <Match when={trouble() || (ready()?.title === entry.invite.unknown && ready()?.reason)}>
+        {(reason) => (
+          <>
+            <Head title={text.unchecked} intro={reason()} />
+            <Button kind="primary" wide onClick={() => setTries(tries() + 1)}>
+              {common.tryAgain}
+            </Button>
+          </>
+        )}
+      </Match>
       <Match when={ready()?.found}>
         {(found) => (
           <Show when={session.phase === "in" && guilds[found().guild.id]} fallback={<Greeted {...props} invite={found()} greeting={greeting() as Greeting} />}>

@@ -9,13 +9,16 @@ import { say } from "../../ui/toast.tsx";
 import { FormDialog, Part } from "../console/pieces.tsx";
 
 const text = claims.objection;
+const NUMBER = /^\d{1,19}$/;
+const OF_SLACK = /^[UWB][A-Z\d]{8,20}$/;
 
 export function Objection(): JSX.Element {
   const [open, setOpen] = createSignal<"add" | "lift">();
   const [id, setId] = createSignal("");
+  const field = () => (NUMBER.test(id().trim()) ? "id" : OF_SLACK.test(id().trim()) ? "slack_id" : "");
   const run = async () => {
     const lift = open() === "lift";
-    await consoleCall("record_objection", { id: id().trim(), lift });
+    await consoleCall("record_objection", { [field()]: id().trim(), lift });
     say(lift ? text.lift.done : text.add.done);
     setId("");
   };
@@ -32,8 +35,8 @@ export function Objection(): JSX.Element {
       </div>
       <Show when={open()} keyed>
         {(kind) => (
-          <FormDialog title={text[kind].title} intro={text[kind].intro} action={text[kind].action} bad={kind === "add"} waiting={!/^\d{1,19}$/.test(id().trim())} run={run} onClose={() => setOpen()}>
-            <TextField label={text.id} hint={text.idHint} inputmode="numeric" autocomplete="off" value={id()} onInput={(event) => setId(event.currentTarget.value)} />
+          <FormDialog title={text[kind].title} intro={text[kind].intro} action={text[kind].action} bad={kind === "add"} waiting={!field()} run={run} onClose={() => setOpen()}>
+            <TextField label={text.id} hint={text.idHint} autocomplete="off" autocapitalize="characters" spellcheck={false} value={id()} onInput={(event) => setId(event.currentTarget.value)} />
           </FormDialog>
         )}
       </Show>

@@ -44,7 +44,7 @@ export function One(props: { id: Id }): JSX.Element {
               <Show when={!one().state.startsWith("undo")}>
                 <Stages at={stage()} />
               </Show>
-              <Switch fallback={<Started one={one()} steer={steer} />}>
+              <Switch fallback={<Started one={one()} steer={steer} onDiscard={() => discard()} />}>
                 <Match when={state() === "checking"}>
                   <Part title={text.check.running} intro={text.check.runningIntro} actions={<Button onClick={() => discard()}>{text.check.discard}</Button>}>
                     <Bar label={text.check.running} />

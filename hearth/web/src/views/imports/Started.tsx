@@ -21,6 +21,7 @@ import { Amounts, amountsOf, Bar, counted, Failure, Losses, nameOf, percentage, 
 interface Props {
   one: Import;
   steer: Steer;
+  onDiscard: () => void;
 }
 
 export function Started(props: Props): JSX.Element {
@@ -56,13 +57,14 @@ function Progress(props: Props): JSX.Element {
   const gone = () => props.one.problem?.reason === "community_deleted";
   const nothingNew = () => state() === "done" && props.one.check?.again && !Object.values(props.one.done).some(Boolean);
   const [token, setToken] = createSignal("");
-  const toggle = sending(async () => {
-    await props.steer(can("pause") ? "pause" : "resume", { token: token().trim() || undefined });
+  const steerWithToken = async (step: Step) => {
+    await props.steer(step, { token: token().trim() || undefined });
     setToken("");
-  });
+  };
+  const toggle = sending(() => steerWithToken(can("pause") ? "pause" : "resume"));
   const finish = () => {
     const [warning, action] = props.one.follow ? [words.finishFollowing, words.finish] : [words.finishEarly, words.end];
-    ask({ title: words.finishQuestion({ name: nameOf(props.one) }), text: warning, action, harmless: true, run: () => props.steer("finish") });
+    ask({ title: words.finishQuestion({ name: nameOf(props.one) }), text: warning, action, harmless: true, run: () => steerWithToken("finish") });
   };
   const doing = () => (props.one.channel ? words.channel({ name: props.one.channel }) : props.one.phase && words.phases[props.one.phase]);
   const left = () => {
@@ -106,6 +108,11 @@ function Progress(props: Props): JSX.Element {
           <Show when={state() === "done" || state() === "undone"}>
             <Again one={props.one}>{words.again}</Again>
           </Show>
+          <Show when={can("discard")}>
+            <Button kind="quiet" onClick={() => props.onDiscard()}>
+              {words.discard}
+            </Button>
+          </Show>
         </Buttons>
       </form>
     </Part>
@@ -120,18 +127,17 @@ function Next(props: { guildId: string; closed: string[] }): JSX.Element {
       <Show when={manages()}>
         <HiddenChannels guildId={props.guildId} hidden={hiddenIn(props.guildId).filter((one) => props.closed.includes(one.id))} />
       </Show>
-      <Show when={guilds[props.guildId]}>
-        {(guild) => (
-          <Buttons>
-            <Show when={manages()}>
-              <Button kind={allHidden(props.guildId) ? "plain" : "primary"} icon="mail" onClick={() => navigate(`/settings/guild/${props.guildId}/imported`)}>
-                {text.next.invite}
-              </Button>
-            </Show>
-            <Button onClick={() => navigate(`/channels/${props.guildId}`)}>{text.next.open({ name: guild().name })}</Button>
-          </Buttons>
-        )}
-      </Show>
+      <Buttons>
+        <Show when={manages()}>
+          <Button kind={allHidden(props.guildId) ? "plain" : "primary"} icon="mail" onClick={() => navigate(`/settings/guild/${props.guildId}/imported`)}>
+            {text.next.invite}
+          </Button>
+        </Show>
+        <Show when={guilds[props.guildId]}>{(guild) => <Button onClick={() => navigate(`/channels/${props.guildId}`)}>{text.next.open({ name: guild().name })}</Button>}</Show>
+        <Button kind={manages() ? "quiet" : "plain"} onClick={() => navigate(`/console/communities/${props.guildId}/authors`)}>
+          {text.next.authors}
+        </Button>
+      </Buttons>
     </Part>
   );
 }

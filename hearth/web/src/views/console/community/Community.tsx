@@ -3,20 +3,25 @@ import { type Component, createSignal, For, type JSX, Show } from "solid-js";
 import { Dynamic } from "solid-js/web";
 import { consoleCall, LONG } from "../../../actions/console.ts";
 import { bytes } from "../../../core/duration.ts";
+import { addFieldWords } from "../../../core/refusals.ts";
 import { consoleFrame } from "../../../i18n/console.ts";
 import { consoleCommunities as text } from "../../../i18n/consoleCommunities.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { follow, navigate } from "../../../ui/router.ts";
+import { saveFrom } from "../../../ui/saveFile.ts";
 import { say } from "../../../ui/toast.tsx";
 import { InvitesOf } from "../Invites.tsx";
 import { ask, Buttons, createCall, Facts, FormDialog, Loaded, Page, Part } from "../pieces.tsx";
 import styles from "../shared.module.css";
 import { type CommunityDetails, count, Name, PersonField, When } from "../shared.tsx";
+import { Authors } from "./Authors.tsx";
 import { Bans } from "./Bans.tsx";
 import { Expressions } from "./Expressions.tsx";
 import { Members, Roles } from "./Members.tsx";
 import { Messages } from "./Messages.tsx";
 import { Why } from "./Why.tsx";
+
+addFieldWords({ USER_IS_DISABLED: text.transfer.disabled });
 
 type Tab = keyof typeof text.tabs;
 
@@ -24,6 +29,7 @@ type Tab = keyof typeof text.tabs;
 const TABS: Record<Tab, Component<{ of: CommunityDetails; onChange: () => void }>> = {
   overview: Overview,
   members: Members,
+  authors: Authors,
   roles: Roles,
   bans: Bans,
   invites: InvitesOf,
@@ -34,8 +40,8 @@ const TABS: Record<Tab, Component<{ of: CommunityDetails; onChange: () => void }
 
 export function OneCommunity(props: { id: string; tab?: string }): JSX.Element {
   const community = createCall<CommunityDetails>("show_guild", () => ({ guild: props.id }));
-  const tabs = Object.keys(TABS) as Tab[];
-  const tab = () => tabs.find((one) => one === props.tab) ?? "overview";
+  const tabs = () => (Object.keys(TABS) as Tab[]).filter((one) => one !== "authors" || community.value()?.features.includes("IMPORTED"));
+  const tab = () => tabs().find((one) => one === props.tab) ?? "overview";
   const list = consoleFrame.names.communities;
   return (
     <Page title={community.value()?.name ?? text.invites.community} back={["/console/communities", list]}>
@@ -44,7 +50,7 @@ export function OneCommunity(props: { id: string; tab?: string }): JSX.Element {
           <>
             <nav class={styles.tabs} aria-label={text.sections}>
               <ul>
-                <For each={tabs}>
+                <For each={tabs()}>
                   {(name) => (
                     <li>
                       <a href={`/console/communities/${props.id}/${name}`} aria-current={name === tab() ? "page" : undefined} onClick={follow}>
@@ -68,6 +74,7 @@ function Overview(props: { of: CommunityDetails; onChange: () => void }): JSX.El
   const [heir, setHeir] = createSignal<string>();
   const erase = () => ask({ ...text.erase, title: text.erase.title({ name }), run: () => consoleCall("erase_deleted_as_operator", { guild }, LONG).then(() => say(text.erase.done)) });
   const remove = () => ask({ ...text.delete, title: text.delete.title({ name }), typed: name, run: () => consoleCall("delete_guild_as_operator", { guild }, LONG).then(() => navigate("/console/communities", { replace: true })) });
+  const download = () => consoleCall<{ download_url: string }>("export_guild_for_download", { guild }, LONG).then((made) => saveFrom(made.download_url));
   const transfer = () => consoleCall("transfer_guild", { guild, user: heir() }).then(props.onChange);
   return (
     <>
@@ -88,6 +95,7 @@ function Overview(props: { of: CommunityDetails; onChange: () => void }): JSX.El
       <Part title={text.manage}>
         <Buttons>
           <Button onClick={() => setHeir("")}>{text.transfer.action}</Button>
+          <Button onClick={() => ask({ ...text.export, title: text.export.title({ name }), harmless: true, run: download })}>{text.export.action}</Button>
           <Button onClick={erase}>{text.erase.action}</Button>
           <Button kind="bad" onClick={remove}>
             {text.delete.action}
