@@ -22,13 +22,14 @@ import msgspec
 
 from hearth.edge.parent import end_with
 from hearth.edge.priority import use_spare_time
+from hearth.store.copying import flush_disk
 from hearth.store.search_tables import Change, apply
 from hearth.store.sql.database import Connection
 from hearth.store.sql.sqlite import Sqlite
 
 logger = logging.getLogger(__name__)
 
-PATIENCE_S = 8.0
+PATIENCE_S = 5.0
 """Time after which a change is taken away from the process. The machine has no spare time then."""
 
 SHUNNED_S = 300.0
@@ -43,7 +44,7 @@ PIECE_BYTES = 128 << 10
 WRITE_S = 0.0002
 """Time of writing after which the process leaves the disk to others."""
 
-MOST_S = 2.0
+MOST_S = 1.5
 """Time after which the rest of a file is flushed at once. A slow disk must not stop the index."""
 
 _CLEAN_S = 0.00005
@@ -106,7 +107,7 @@ class BulkWriter:
         if self._is_flushing:
             # The next write reuses SQLite's log, so the main file must be on the disk by then.
             # Opening that file here would end SQLite's locks on it.
-            await asyncio.to_thread(os.sync)
+            await asyncio.to_thread(flush_disk, self._path.parent)
         self._process, self._is_flushing = None, False
 
     async def _heard(self) -> bool:

@@ -44,7 +44,7 @@ WITH hits AS MATERIALIZED (
   SELECT found.rowid AS id, channel_id, {size} AS size
   FROM found CROSS JOIN documents ON documents.id = found.rowid
   WHERE found MATCH ? AND found.rowid > ? AND found.rowid < ?
-    AND channel_id IN (SELECT value FROM json_each(?))
+    AND +channel_id IN (SELECT value FROM json_each(?))
   ORDER BY found.rowid {order}
   LIMIT ?
 )
@@ -53,6 +53,7 @@ SELECT (SELECT count(*) FROM hits), (
   FROM (SELECT * FROM hits ORDER BY {by} LIMIT ? OFFSET ?)
 )
 """
+"""Without the plus sign, SQLite would look each result up once for every channel."""
 
 
 class FtsSearch:

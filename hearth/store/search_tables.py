@@ -54,7 +54,9 @@ def progress(connection: Connection) -> Progress:
 
 def apply(connection: Connection, change: Change) -> None:
     """Write a change in the open transaction. A repetition changes nothing."""
-    documents, gone, progress = change.documents, change.gone, change.progress
+    # Imported messages of two channels can have one ID. FTS5 must get each ID once.
+    documents = {each.id: each for each in change.documents}.values()
+    gone, progress = change.gone, change.progress
     rows = sorted([(each.id, each.channel_id, each.tags, each.words) for each in documents])
     ids = {each.id for each in documents}.union(gone)
     # All rows go into a few statements, because each statement waits for the interpreter.

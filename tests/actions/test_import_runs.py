@@ -215,7 +215,7 @@ async def test_the_next_owner_goes_on_with_an_interrupted_import(move: Move) -> 
     await move.old.held.wait()
     move.world.importing.indexed = False
     move.old.released.set()
-    assert (await move.rested())["state"] == "done"
+    assert (await move.rested())["done"]["messages"] == 32  # The three changed ones are skipped.
     assert await move.ids(TALK) == [old_id(each) for each in range(35) if each != 19]
     assert [*await move.world.log.attached(TALK, await move.ids(TALK), 0)] == [old_id(16)]
     keeper.cancel()

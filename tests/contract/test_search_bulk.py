@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from hearth.core.search import Document, Phrase, Progress, Wanted
-from hearth.store import search_bulk
+from hearth.store import search_bulk, search_fts
 from hearth.store.search_fts import FtsSearch
 
 KEYED_BY_ID = (
@@ -81,6 +81,19 @@ async def test_a_cancelled_bulk_is_not_taken_for_the_next(index: FtsSearch):
             await index.put(said("lost", *range(10, 20_000)), [], Progress(2, True), bulk=True)
     await index.put(said("old", 2), [], Progress(3, True), bulk=True)
     assert (await found(index, "old"), await index.progress()) == ([2, 1], Progress(3, True))
+
+
+async def test_an_id_that_comes_twice_is_indexed_once(index: FtsSearch):
+    await index.put([*said("first", 1), *said("second", 1)], [], Progress(1, True))
+    assert (await found(index, "first"), await found(index, "second")) == ([], [1])
+    assert await index.count() == 1
+
+
+async def test_a_result_is_looked_up_by_its_id_alone(index: FtsSearch, tmp_path: Path):
+    statement = search_fts._FIND.format(order="DESC", by="id DESC", size="0")
+    with closing(sqlite3.connect(tmp_path / "search.db")) as connection:
+        plan = connection.execute(f"EXPLAIN QUERY PLAN {statement}", ["a", 0, 9, "[1]", 9, 9, 0])
+        assert any("COVERING INDEX documents_by_id (id=?)" in step[-1] for step in plan.fetchall())
 
 
 async def test_an_index_with_rows_in_the_order_of_ids_goes_on(tmp_path: Path):

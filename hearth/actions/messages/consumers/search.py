@@ -13,6 +13,7 @@ from collections.abc import Container, Sequence
 from msgspec.structs import replace
 
 from hearth.actions.messages.consumers.follow import (
+    STEP,
     in_groups,
     messages_at,
     next_rows,
@@ -93,7 +94,7 @@ async def catch_up(world: World) -> None:
     while more:
         begun = time.monotonic()
         _, more = await _step(world)
-        if more and world.calls.crowded:
+        if more and (world.calls.crowded or not world.indexing.ready):
             await rest(begun)
     world.indexing.ready = True
 
@@ -185,7 +186,10 @@ async def _documents(
     found: list[Document] = []
     await world.load_users(author_ids(messages))
     for i, message in enumerate(messages):
-        if i % PIECE == 1:
+        if not world.indexing.ready:  # Nobody can search yet, so this is no work without hurry.
+            if i and not i % STEP:
+                await asyncio.sleep(0)
+        elif i % PIECE == 1:
             await world.calls.share()
         if message.type not in WRITTEN:
             continue
