@@ -326,6 +326,8 @@ class Member:
                 "The database has a server that is no cluster yet. Start Hearth first on the"
                 " machine whose data directory belongs to it, with the same section [cluster]."
             )
+        if self._too_late:
+            logger.info("no data here, waiting for the node that has the server's data directory")
 
     async def _identity(self, places: PostgresPlaces) -> Identity | None:
         """Return what the nodes share. Raises `Unusable` if they have another key."""

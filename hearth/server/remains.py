@@ -12,7 +12,7 @@ from hearth.store.lock import AlreadyRunning, lock
 logger = logging.getLogger(__name__)
 
 WAIT_S = 3.0
-"""Time for the processes of a killed server to end. A server that runs is refused after it."""
+"""Time for the processes of a killed server to end. A start that still finds them is refused."""
 
 LOOK_S = 0.02
 """Interval of the looks at the data directory and the addresses."""

@@ -147,6 +147,8 @@ class World:
         """Held while a data export is written or deleted."""
         self.export_progress: dict[int, Progress] = {}
         """The progress of the guild's export that is being written, by its ID."""
+        self.console_exports: dict[int, int] = {}
+        """The ID of the console's last export, by guild. A restart deletes these files."""
         self.keying = asyncio.Lock()
         """Held while the key for ID tokens is created."""
         self.spending = asyncio.Lock()

@@ -139,7 +139,9 @@ async def test_an_operator_manages_authors_without_being_a_member(house: House) 
 async def test_an_operator_downloads_an_export(house: House, tmp_path: Path) -> None:
     house.owner.settings.data = house.entry.settings.data = tmp_path
     console = await Console.open(house)
+    await console.call("export_guild_for_download", guild="Den")
     url = (await console.call("export_guild_for_download", guild="Den"))["download_url"]
+    assert len([*(tmp_path / "exports").iterdir()]) == 1
     ticket = url.rpartition("/")[2]
     assert is_zipfile((await do(house, None, "download_guild_export", ticket=ticket))["path"])
     assert (await log(console))[0] == "Export Den"

@@ -231,6 +231,9 @@ async def test_a_revoked_token_stops_the_import_until_a_new_one_comes(move: Move
     assert stopped["done"]["messages"] == 10
     (stored,) = await move.world.directory.import_runs()
     assert b"first" not in (stored.token or b"first")
+    with pytest.raises(Refused) as unused:
+        await move.step("finish", token="second")
+    assert unused.value.error == INVALID_FORM
     assert [each.key for each in move.world.alerts.active()] == ["import"]
     await move.step("resume", token="second")
     assert move.world.alerts.active() == []

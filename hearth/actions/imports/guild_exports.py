@@ -151,8 +151,14 @@ async def export_guild(here: AsOperator, body: GuildNamed) -> ExportMade:
 
 @operation()
 async def export_guild_for_download(here: AsOperator, body: GuildNamed) -> ExportLink:
-    """Export a guild for an operator in the console. The server deletes the file after a day."""
+    """Export a guild for an operator in the console. The file stays for a day at most.
+
+    It replaces the console's last export of the guild, so repeated tries do not fill the disk.
+    """
     guild_id, id = await _export_now(here, body)
+    last_id, here.world.console_exports[guild_id] = here.world.console_exports.get(guild_id), id
+    if last_id is not None:
+        await remove(here.world, last_id)
     try:
         await store(here.world, id)
     except StorageFull as error:

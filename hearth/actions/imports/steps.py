@@ -137,6 +137,9 @@ async def _after(world: World, run: Import, body: ImportStep) -> list[Import]:
         undone = [run, *await _undone_with(world, run)]
         return [replace(each, state=State.UNDOING.value, token=None) for each in undone]
     if body.step == "finish" and run.state in _UNFINISHED and not run.follow:
+        if body.token is not None:
+            text = "Finishing ends this import as it is. Resume it to use the new token."
+            raise invalid_form((("token",), "IMPORT_TOKEN_UNUSED", text))
         return [_ended(run, gone=run.reason == "community_deleted")]
     if any(each.state in _WRITING for each in others):
         raise Refused(IMPORT_RUNNING)

@@ -201,7 +201,7 @@ class ClusterOwner(Owner):
         return await self._search(session_id, asking)
 
     async def _search(self, session_id: str, asking: Wire | None) -> bytes:
-        """Ask the workers for a session. Give it up if it blocks a call (decision 0120)."""
+        """Ask the workers for a session. End a search that blocks a call (decision 0120)."""
         search = asyncio.ensure_future(super()._find(session_id, asking))
         try:
             while True:

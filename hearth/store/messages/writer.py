@@ -51,7 +51,7 @@ _REST, _REST_S = 1.5, 0.005
 """Rest after a transaction of several entries: this multiple of its duration, up to this maximum.
 
 The event loop gets the processor meanwhile, and the next transaction has more entries, which costs
-less for each. A single entry is never followed by a rest, and neither is a patient last one.
+less for each. No rest follows a single entry, or a transaction that ends with a patient one.
 """
 
 _LINGER_S = 0.025

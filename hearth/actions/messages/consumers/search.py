@@ -90,11 +90,11 @@ async def run(world: World) -> None:
 
 async def catch_up(world: World) -> None:
     """Build the index if necessary, and process all rows that the journal has by now."""
-    more = True
+    more, calls = True, world.calls
     while more:
         begun = time.monotonic()
         _, more = await _step(world)
-        if more and (world.calls.crowded or not world.indexing.ready):
+        if more and (calls.crowded if world.indexing.ready else calls.in_use):
             await rest(begun)
     world.indexing.ready = True
 
@@ -186,7 +186,7 @@ async def _documents(
     found: list[Document] = []
     await world.load_users(author_ids(messages))
     for i, message in enumerate(messages):
-        if not world.indexing.ready:  # Nobody can search yet, so this is no work without hurry.
+        if not world.indexing.ready:  # Nobody can search yet, so do not wait for calls.
             if i and not i % STEP:
                 await asyncio.sleep(0)
         elif i % PIECE == 1:

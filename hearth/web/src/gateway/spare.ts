@@ -24,7 +24,7 @@ export class Spare {
     this.connection = connection;
   }
 
-  /** Return the only one of a connection, so that its pauses outlast a call. */
+  /** Return the one `Spare` of a connection, so that its pauses outlast a call. */
   static of(connection: Connection): Spare {
     const spare = spares.get(connection) ?? new Spare(connection);
     spares.set(connection, spare);
