@@ -62,7 +62,7 @@ async function inCall(roundTripMs = 0): Promise<[Connection, Socket, (ms: number
   first.say({ op: 0, t: "READY", s: 1, d: { session_id: "one" } });
   const silence = (ms: number) => {
     for (let passed = 0; passed < ms; passed += 100) {
-      Spare.of(connection).check(roundTripMs);
+      Spare.of(connection).check("silence", roundTripMs);
       vi.advanceTimersByTime(100);
     }
   };
@@ -76,6 +76,16 @@ test("a connection that answers gets 40 heartbeats a minute, and no other socket
     first.say({ op: 11 });
   }
   expect([first.sent.filter((op) => op === 1).length, sockets.length]).toEqual([40, 1]);
+});
+
+test("sound that stops is checked early twice, and a room that is gone always", async () => {
+  const [connection, first] = await inCall();
+  const beats = (["silence", "silence", "sound stopped", "sound stopped", "sound stopped", "room gone"] as const).map((cause) => {
+    Spare.of(connection).check(cause, 0);
+    first.say({ op: 11 });
+    return first.sent.filter((op) => op === 1).length;
+  });
+  expect(beats).toEqual([1, 1, 2, 3, 3, 4]);
 });
 
 test("the session is resumed on the first spare socket that opens", async () => {

@@ -3,7 +3,7 @@ import { GATEWAY_FORM } from "../core/early.ts";
 import type { Connection } from "./socket.ts";
 
 const HEARTBEAT = 1;
-/** Minimum time between two extra heartbeats. They take at most a third of the gateway's rate limit. */
+/** Average time between two extra heartbeats. They take about a third of the gateway's rate limit. */
 const CHECK_MS = 1_500;
 /** Time for the answer to a heartbeat, and for the first handshake, on top of the network's round trips. */
 const ANSWER_MS = 250;
@@ -12,13 +12,17 @@ const MOST_SOCKETS = 4;
 /** Pause after spare sockets were needed, so that a slow server gets few of them. */
 const REST_MS = 10_000;
 
+/** How long before its time a check may run, by its cause. */
+const EARLY_MS = { silence: 0, "sound stopped": 2 * CHECK_MS, "room gone": Infinity };
+
 const spares = new WeakMap<Connection, Spare>();
 
 /** Opens another socket if a connection does not answer. The connection stays unless the other socket is faster. */
 export class Spare {
   private readonly connection: Connection;
-  /** The earliest time of the next check. */
+  /** The time of the next check. */
   private nextAt = 0;
+  private busy = false;
 
   private constructor(connection: Connection) {
     this.connection = connection;
@@ -32,11 +36,11 @@ export class Spare {
   }
 
   /** Send a heartbeat, unless the last one was a moment ago. Without an answer, try other sockets. */
-  check(roundTripMs: number): void {
+  check(cause: keyof typeof EARLY_MS, roundTripMs: number): void {
     const { machine, driver } = this.connection;
     const [old, began] = [driver.socket, performance.now()];
-    if (!old || machine.state !== "ready" || began < this.nextAt) return;
-    this.nextAt = Infinity;
+    if (!old || machine.state !== "ready" || this.busy || began < this.nextAt - EARLY_MS[cause]) return;
+    this.busy = true;
     let spare: WebSocket | null = null;
     let tries = 0;
     const current = () => driver.socket === old && machine.state === "ready";
@@ -45,7 +49,8 @@ export class Spare {
       clearTimeout(timer);
       old.removeEventListener("message", end);
       spare?.close();
-      this.nextAt = tries ? performance.now() + REST_MS : began + CHECK_MS;
+      this.busy = false;
+      this.nextAt = tries ? performance.now() + REST_MS : Math.max(this.nextAt, began) + CHECK_MS;
     };
 
     const adopt = () => {

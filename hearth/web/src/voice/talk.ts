@@ -79,6 +79,8 @@ export class Talk {
   private counting: ReturnType<typeof setInterval> | undefined;
   private watching: ReturnType<typeof setInterval> | undefined;
   private readonly gateway: Connection | null;
+  /** Only calls in a cluster have one. */
+  private spare: Spare | null = null;
   private roundTripMs = 0;
   private wanting: ReturnType<typeof setTimeout> | undefined;
   private pixels: Record<string, number> = {};
@@ -193,12 +195,13 @@ export class Talk {
 
   /** Check the main gateway while no sound arrives. If the room moves, the new token must get through. */
   private watch(gateway: Connection): void {
+    this.spare = Spare.of(gateway);
     let [last, still] = ["", 0];
     this.watching = setInterval(() => {
       const pulse = this.peer?.pulse() ?? "";
       still = pulse === last ? still + 1 : 0;
       last = pulse;
-      if (still > 1) Spare.of(gateway).check(this.roundTripMs);
+      if (still > 1) this.spare?.check(still === 2 ? "sound stopped" : "silence", this.roundTripMs);
     }, PULSE_MS);
   }
 
@@ -348,9 +351,11 @@ export class Talk {
         this.pairing.left(output.userId);
         return this.listener.left(output.userId);
       case "renew":
+        this.spare?.check("room gone", this.roundTripMs);
         this.end();
         return this.listener.renew();
       case "dismissed":
+        this.spare?.check("room gone", this.roundTripMs);
         this.end();
         return this.listener.dismissed(output.failure);
       case "failed":
