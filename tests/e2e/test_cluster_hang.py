@@ -2,6 +2,7 @@
 
 import asyncio
 import signal
+import time
 from collections.abc import AsyncGenerator, Iterator
 from contextlib import ExitStack, asynccontextmanager
 from pathlib import Path
@@ -9,11 +10,10 @@ from pathlib import Path
 import pytest
 from playwright.async_api import Browser
 
-from hearth.core.voice_nodes import HUNG_S, SILENT_S, TICK_S
 from tests.callers import calling, hear
 from tests.e2e.people import CHROMIUM
 from tests.e2e.test_voice import Speaker
-from tests.harness import PASSWORD, until, until_yes
+from tests.harness import PASSWORD, until_yes
 from tests.nodes import Node, linked, owner
 from tests.outages import away, three_nodes
 from tests.proxies import Proxy, Recipe, haproxy, nginx
@@ -24,6 +24,9 @@ pytestmark = [
     pytest.mark.timeout(400),
     pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
 ]
+
+STALL_S = 2.2
+"""A stall after which a node counts as hung and renews its links, but does not count as dead."""
 
 GIVEN_UP = "session given up for its call"
 
@@ -117,16 +120,13 @@ async def test_a_stall_of_another_node_costs_neither_call_nor_session(
     browser: Browser, nodes: list[Node]
 ) -> None:
     async with in_call(browser, nodes, haproxy, with_room=False) as (cat, own, _):
-        log = (await owner(nodes)).log
-        changes = log.read_text().count("voice nodes changed")
         before, starts = await cat.connections(), await cat.page.evaluate("starts.length")
         await cat.page.evaluate(f"window.first = {GATEWAYS}.at(-1)")
         own.signal(signal.SIGSTOP)
+        began = time.monotonic()
         try:
             await cat.until("first.readyState > WebSocket.OPEN")
-            await until(lambda: log.read_text().count("voice nodes changed") > changes)
-            # The stall outlasts the time after which a node counts as hung.
-            await asyncio.sleep(HUNG_S - SILENT_S + TICK_S)
+            await asyncio.sleep(began + STALL_S - time.monotonic())
         finally:
             own.signal(signal.SIGCONT)
         await cat.until(f"starts.length > {starts}")

@@ -37,6 +37,9 @@ SERVICE = "workers"
 ARRIVE_S = 2.0
 """Time in which all workers find a new owner. Before, a missing session can still appear."""
 
+REJOIN_S = 1.0
+"""Time for a worker to connect again with its sessions, after a stall has cost it its wire."""
+
 LOOK_S = 0.03
 """Interval at which a search for a session checks whether a call waits for a node that hangs."""
 
@@ -95,6 +98,8 @@ class ClusterOwner(Owner):
         self._first_row = feed.position.row = world.log.last_row()
         self._began = world.clock.now()
         self._ending = False
+        self._rejoin_by = 0.0
+        """The time until which the workers of a node that has just hung may connect again."""
         self.workers: dict[Wire, Joining] = {}
         """The connected workers of all nodes."""
         self._digests: dict[Wire, int] = {}
@@ -195,6 +200,9 @@ class ClusterOwner(Owner):
     async def _find(self, session_id: str, asking: Wire | None) -> bytes:
         wait_s = self._began + ARRIVE_S - self._world.clock.now()
         found = await self._search(session_id, asking)
+        place = self._sessions.get(session_id)
+        if place is not None and not place[1].is_open:
+            wait_s = max(wait_s, self._rejoin_by - self._world.clock.now())
         if found or wait_s <= 0:
             return found
         await asyncio.sleep(wait_s)
@@ -208,20 +216,25 @@ class ClusterOwner(Owner):
                 await asyncio.wait((search,), timeout=LOOK_S)
                 if search.done():
                     return search.result()
+                if not self._hangs(session_id):
+                    continue
+                self._rejoin_by = self._world.clock.now() + REJOIN_S
                 if self._blocks_call(session_id):
                     logger.info("session given up for its call session=%s", session_id)
                     return b""
         finally:
             search.cancel()
 
-    def _blocks_call(self, session_id: str) -> bool:
-        """Return whether a session's node hangs, and holds back a voice token for the session."""
+    def _hangs(self, session_id: str) -> bool:
+        """Return whether the node of a session hangs."""
         nodes, place = self._world.voice_nodes, self._sessions.get(session_id)
-        if nodes is None or place is None:
-            return False
-        user_id, wire = place
-        if wire not in self.workers or not nodes.hangs(self.workers[wire].name):
-            return False
+        worker = None if place is None else self.workers.get(place[1])
+        return nodes is not None and worker is not None and nodes.hangs(worker.name)
+
+    def _blocks_call(self, session_id: str) -> bool:
+        """Return whether an unused voice token waits for a session."""
+        nodes, (user_id, _) = self._world.voice_nodes, self._sessions[session_id]
+        assert nodes is not None
         for key in (key for key, users in nodes.homes.items() if user_id in users):
             home = self._world.homes.get(key)
             if home is not None and home.snapshot is not None:
