@@ -199,6 +199,35 @@ async def test_a_visitor_gets_a_personal_link(old: Imported, discord: StandIn) -
 
 
 @one_world
+async def test_a_personal_link_opens_the_guild_for_a_limited_time(house: House) -> None:
+    old = await Imported.open(house)
+    await old.write(EVE)
+    await old.write(GUS)
+
+    async def link(of: int) -> list[str]:
+        return (await old.steer("link", of=of))["url"].rpartition("/")[2].split("#as=")
+
+    code, revoked = await link(EVE.id)
+    assert (await old.listed())["invitation"]["url"] is None
+    await house.call("invite_revoke", ANN, code=code)
+    assert await fault(old.claim(BOB, "link", secret=revoked)) == "LINK_EXPIRED"
+    code, _ = await link(EVE.id)
+    house.clock.seconds += 86_399
+    shared, secret = await link(GUS.id)
+    assert shared == code
+    house.clock.seconds += 2
+    assert (await link(EVE.id))[0] != code
+    # A later invitation for everybody does not end the link, and new links use it.
+    url = (await invitation(old, "create"))["url"]
+    assert url.endswith((await link(EVE.id))[0])
+    house.clock.seconds += 14 * 86_400 - 3
+    assert (await old.claim(BOB, "link", secret=secret))["result"] == "claimed"
+    house.clock.seconds += 3
+    house.told()
+    await house.refused(UNKNOWN_INVITE, "greet_imported_author", CAT, code=code)
+
+
+@one_world
 async def test_the_bot_posts_in_the_old_community_only(old: Imported, discord: StandIn) -> None:
     news = Channel(id=discord.community.id("news"), guild_id=GUILD, type=0, name="news")
     body = {"step": "post", "channel_id": news.id, "content": "We have moved."}

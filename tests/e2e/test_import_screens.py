@@ -60,6 +60,46 @@ async def test_an_uploaded_export_becomes_a_community(
 
 
 @pytest.mark.soak
+async def test_an_operator_erases_an_author_and_the_uploaded_export(
+    server: Server, browser: Browser, tmp_path: Path
+) -> None:
+    write_export(tmp_path / "old", messages=60, channels=2, people=5)
+    server.operate("add_operator", {"user": "ann"})
+    ann = await Reader.open(browser, server, "ann", viewport={"width": 390, "height": 800})
+    page, eye = ann.page, Inspector()
+    await page.goto(f"{server.url}/console/imports/new/dce")
+    await page.get_by_label("Choose a folder").set_input_files(tmp_path / "old")
+    await _prove(page)
+    await page.get_by_role("radio", name="All members").check()
+    await _press(page, "Start import")
+    await _press(page, "Manage authors")
+    # A tip at the edge keeps its width, wherever the previous tip stood.
+    tip = page.locator(".tip")
+    await tip.evaluate("tip => tip.style.left = '350px'")
+    await page.get_by_role("button", name="Actions for User 1").hover()
+    await expect(tip).to_be_visible()
+    assert await tip.evaluate("tip => tip.offsetHeight") < 40
+    await _press(page, "Actions for User 1")
+    await page.get_by_role("menuitem", name="Delete all messages").press("Enter")
+    await expect(page.get_by_role("dialog")).to_contain_text("An uploaded export still has them")
+    await page.get_by_role("dialog").get_by_role("textbox").fill("user1")
+    await _press(page, "Delete messages")
+    await expect(page.get_by_text("of User 1 are being deleted")).to_be_visible()
+    await expect(page.get_by_role("button", name="Actions for User 1")).to_have_count(0)
+    await expect(page.locator("li [aria-haspopup]:focus")).to_have_count(1)
+    await page.go_back()
+    await _shows(page, "The export is still on the server")
+    await eye.look(page, "upload")
+    assert (server.data / "imports/old.zip").exists()
+    await _press(page, "Delete the uploaded file")
+    await _press(page, "Delete", in_dialog=True)
+    await expect(page.get_by_role("button", name="Delete the uploaded file")).to_have_count(0)
+    await expect(page.get_by_role("main")).to_be_focused()
+    assert not (server.data / "imports/old.zip").exists()
+    assert _faults(ann) == eye.faults == []
+
+
+@pytest.mark.soak
 async def test_hidden_channels_are_opened_after_the_import(
     server: Server, browser: Browser, tmp_path: Path
 ) -> None:

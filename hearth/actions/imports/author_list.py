@@ -2,7 +2,6 @@
 
 from collections.abc import Sequence
 
-from hearth.actions.imports import claim_secrets
 from hearth.actions.imports.claims import (
     BY_ADMINISTRATOR,
     assign,
@@ -15,7 +14,7 @@ from hearth.actions.imports.claims import (
 )
 from hearth.actions.imports.erasure import withdraw
 from hearth.actions.imports.former_rights import old_roles, restore
-from hearth.actions.imports.invitations import invitation_object, invite_code
+from hearth.actions.imports.invitations import given_link, invitation_object
 from hearth.core import names
 from hearth.core.events.automod import ClaimRequestsUpdate
 from hearth.core.limits import Rate
@@ -108,8 +107,7 @@ async def steer_imported_author(here: InGuild, author_id: int, body: AuthorStep)
     author = await author_of(here, author_id)
     await require_unclaimed(world, author)
     # Outside of the guild's lock, which a new invite needs.
-    code = await invite_code(here)
-    url = await claim_secrets.new_link(world, author, claim_secrets.GIVEN_LINK, code)
+    url = await given_link(here, author)
     # The link is as good as an assignment, so the audit log names who made it.
     made = [Change("personal_link", None, True)]
     await here.write_audit(Audit(AuditAction.MEMBER_UPDATE, author_id, made))

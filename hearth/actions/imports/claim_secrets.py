@@ -35,6 +35,9 @@ FORGIVEN_MS = 30 * DAY_MS
 PER_SENDER, PER_GUILD = 10, 500
 """Maximum messages of the bot in an hour: for one person who asks, and for a whole guild."""
 
+_RANDOM_LENGTH = 24
+"""Random characters in the secret of a link. The code of its own invite can follow them."""
+
 _OWNER_BYTES = 8
 """The first bytes of a code's hash name the person who asked for it."""
 
@@ -88,9 +91,16 @@ async def check_code(world: World, author: ImportedAuthor, user_id: int, typed: 
         await world.write([replace(row, expires_at_ms=0)])
 
 
-async def new_link(world: World, author: ImportedAuthor, kind: str, invite_code: str) -> str:
-    """Return a personal link. Its secret stands behind the "#", which browsers never send."""
-    secret = f"{author.id}-{secrets.token_urlsafe(18)}"
+async def new_link(
+    world: World, author: ImportedAuthor, kind: str, invite_code: str, *, own_invite: bool = False
+) -> str:
+    """Return a personal link. Its secret stands behind the "#", which browsers never send.
+
+    With `own_invite`, the link ends with `invite_code`, and not with the invitation for everybody.
+    """
+    secret = f"{author.id}-{secrets.token_urlsafe(_RANDOM_LENGTH * 3 // 4)}"
+    if own_invite:
+        secret += invite_code
     await _store(world, author, kind, await _link_hash(world, author.guild_id, secret))
     return f"{invitation_url(world, invite_code)}#as={secret}"
 
@@ -102,8 +112,12 @@ def invitation_url(world: World, invite_code: str) -> str:
 
 async def valid_code(world: World, origin: Origin) -> str | None:
     """Return the code of the invitation for everybody, unless it was revoked."""
+    return await _if_valid(world, origin.invite_code)
+
+
+async def _if_valid(world: World, code: str | None) -> str | None:
     try:
-        return origin.invite_code and (await find_invite(world, origin.invite_code))[0].code
+        return code and (await find_invite(world, code))[0].code
     except Refused:
         return None
 
@@ -157,7 +171,10 @@ def _code_hash(world: World, author: ImportedAuthor, user_id: int, code: str) ->
 
 
 async def _link_hash(world: World, guild_id: int, secret: str) -> bytes:
-    """Return the hash of a link. It covers the guild's invitation, so the link ends with that."""
-    origin = await world.directory.origin(guild_id)
-    text = f"{origin and await valid_code(world, origin)}/{secret}"
+    """Return the hash of a link. It covers the link's invite, so the link ends with that."""
+    code = secret.partition("-")[2][_RANDOM_LENGTH:]
+    if not (code.isascii() and code.isalnum()):
+        origin = await world.directory.origin(guild_id)
+        code = origin and origin.invite_code
+    text = f"{await _if_valid(world, code)}/{secret}"
     return keyed(world.settings.key, "claim link", text.encode(errors="replace"))

@@ -7,14 +7,22 @@ from msgspec.structs import replace
 from hearth.actions.guilds.invites import find_invite, first_open_channel
 from hearth.actions.imports import claim_secrets
 from hearth.actions.imports.authors import with_bot
-from hearth.actions.imports.claim_secrets import SENT_LINK, bot_token, invitation_url, valid_code
+from hearth.actions.imports.claim_secrets import (
+    DAY_MS,
+    GIVEN_LINK,
+    LIFETIME_MS,
+    SENT_LINK,
+    bot_token,
+    invitation_url,
+    valid_code,
+)
 from hearth.actions.imports.claims import claim_on, origin_of, shown_user, wrong
 from hearth.actions.imports.proofs import author_named
 from hearth.core.errors import MISSING_PERMISSIONS, UNKNOWN_CHANNEL, Refused
 from hearth.core.import_errors import NOT_IMPORTED
 from hearth.core.imports.letters import link_letter
 from hearth.core.limits import Rate
-from hearth.core.models.authors import DISCORD, Origin
+from hearth.core.models.authors import DISCORD, ImportedAuthor, Origin
 from hearth.core.models.claims import GreetingObject, InvitationObject, InvitationStep, VisitorAsked
 from hearth.core.models.invites import InviteCreate
 from hearth.core.operations import OPERATIONS, operation
@@ -26,6 +34,9 @@ from hearth.world.scopes import InGuild, Open
 from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
+
+LINK_INVITE_S = (LIFETIME_MS[GIVEN_LINK] + DAY_MS) // 1000
+"""Lifetime of the invite that the personal links of one day share. It outlasts each of them."""
 
 
 @operation("POST", "/guilds/{guild_id}/invitation", needs=P.ADMINISTRATOR, rate=Rate(10, per=60))
@@ -61,15 +72,38 @@ async def invite_code(here: InGuild) -> str:
     world = here.world
     if code := await valid_code(world, await origin_of(here)):
         return code
+    code = await _new_invite(here, InviteCreate(max_age=0))
+    async with world.claiming.rows:
+        await world.write([replace(await origin_of(here), invite_code=code)])
+    return code
+
+
+async def given_link(here: InGuild, author: ImportedAuthor) -> str:
+    """Return a personal link. Without an invitation for everybody, its invite expires."""
+    world = here.world
+    if code := await valid_code(world, await origin_of(here)):
+        return await claim_secrets.new_link(world, author, GIVEN_LINK, code)
+    # Links share an invite, so that one for each author stays within the limits for invites.
+    recent = (
+        each.code
+        for each in await world.directory.invites_of(here.guild.id)
+        if (each.max_age_s, each.inviter_id) == (LINK_INVITE_S, here.who.user_id or None)
+        and each.channel_id == first_open_channel(here.snapshot)
+        and world.wall_ms() - each.created_at_ms < DAY_MS
+        and not (each.max_uses or each.temporary or each.role_ids or each.targeted)
+    )
+    wish = InviteCreate(max_age=LINK_INVITE_S, unique=True)
+    code = next(recent, None) or await _new_invite(here, wish)
+    return await claim_secrets.new_link(world, author, GIVEN_LINK, code, own_invite=True)
+
+
+async def _new_invite(here: InGuild, wish: InviteCreate) -> str:
     channel_id = first_open_channel(here.snapshot)
     if not channel_id:
         text = "New members would see no channel. Open one to everyone first."
         raise wrong("step", "NO_OPEN_CHANNEL", text)
-    create, wish = OPERATIONS["create_channel_invite"], InviteCreate(max_age=0)
-    code = str((await call(world, create, here.who, {"channel_id": channel_id}, wish)).value.code)
-    async with world.claiming.rows:
-        await world.write([replace(await origin_of(here), invite_code=code)])
-    return code
+    create, at = OPERATIONS["create_channel_invite"], {"channel_id": channel_id}
+    return str((await call(here.world, create, here.who, at, wish)).value.code)
 
 
 async def _post(here: InGuild, origin: Origin, body: InvitationStep) -> None:

@@ -130,6 +130,7 @@ export const claims = texts("claims", {
     link: "Create personal link",
     linkTitle: "Personal link for {name}",
     linkText: "Send it only to this person: anyone with the link can claim their messages. It works once, within 14 days.",
+    linkInvite: "The link is also an invite, which others can use too. That invite expires within 15 days, unless it's your invitation for everyone. You can revoke it under Invites.",
     linkLabel: "Link",
     linkCopy: "Copy link",
     restore: "Give old roles",
@@ -140,6 +141,8 @@ export const claims = texts("claims", {
     releaseTitle: "Undo the claim of {name}?",
     releaseText: "The messages will show {name} again. Edits and roles stay.",
     erase: "Delete all messages",
+    erased: "The old messages of {name} are being deleted.",
+    eraseExport: "An uploaded export still has them, until the person who runs this server deletes it under Imports in the console.",
     eraseText: "They're deleted for good, with their files and the old name and picture. Another import of this community won't bring them back.",
   },
   objection: {

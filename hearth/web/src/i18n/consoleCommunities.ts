@@ -31,6 +31,8 @@ export const consoleCommunities = texts("consoleCommunities", {
     assignTitle: "Give the old messages of {name} to a member?",
     approveTitle: "Give the old messages of {name} to {member}?",
     assignText: "The member gets all of them, also those in private channels, and can edit or delete them. With the old roles, which you give separately, they also get access to this author's private channels.",
+    assigned: "The old messages of {name} now belong to the member.",
+    noMember: "This person isn't a member of the community. Add them under Members first.",
     assignAction: "Assign",
     restoreTitle: "Give {member} the old roles of {name}?",
     restoreText: "The member gets access to this author's private channels and threads, and all permissions of the old roles. This can include Administrator.",

@@ -1,5 +1,5 @@
 // An imported author and a request for one, with everything that administrators and operators can do for them.
-import { createSignal, type JSX, Show } from "solid-js";
+import { createSignal, type JSX, onCleanup, Show } from "solid-js";
 import type { Author, AuthorStep, AuthorStepped, ClaimRequest } from "../../actions/claims.ts";
 import type { Id, User } from "../../core/types.ts";
 import { claims } from "../../i18n/claims.ts";
@@ -30,6 +30,14 @@ export function AuthorRow(props: Props): JSX.Element {
   const [menu, setMenu] = createSignal<Spot | null>(null);
   const name = () => userName(props.author.user);
   const oldRoles = () => props.author.roles.flatMap((id) => props.roleName(id) ?? []).join(", ");
+  let row!: HTMLLIElement;
+  const menuButton = (of: Element | null) => of?.querySelector<HTMLElement>("[aria-haspopup]");
+  // A row that leaves the list passes the focus to a neighbour, or else to the page.
+  onCleanup(() => {
+    if (!row.contains(document.activeElement)) return;
+    const heirs = [menuButton(row.nextElementSibling), menuButton(row.previousElementSibling), row.closest("main")];
+    queueMicrotask(() => heirs.find((one) => one?.isConnected)?.focus());
+  });
   const steer = async (step: AuthorStep) => {
     const result = await props.steer(step);
     props.onChange();
@@ -38,16 +46,25 @@ export function AuthorRow(props: Props): JSX.Element {
   const link = async () => {
     const url = (await props.steer("link")).url ?? "";
     const details = () => <TextField label={text.linkLabel} readOnly value={url} onFocus={(event) => event.currentTarget.select()} />;
-    confirm({ title: text.linkTitle({ name: name() }), text: text.linkText, action: text.linkCopy, harmless: true, details, run: () => copy(url) });
+    confirm({ title: text.linkTitle({ name: name() }), text: `${text.linkText} ${text.linkInvite}`, action: text.linkCopy, harmless: true, details, run: () => copy(url) });
   };
   const give = async () => {
     const { given, skipped } = await steer("restore");
     if (skipped.length) say(text.skipped({ names: skipped.join(", ") }), true);
     else say(given.length ? text.given({ names: given.join(", ") }) : text.nothingGiven);
   };
-  const restore = () => (props.askToRestore ? props.askToRestore(props.author.claimed_by as User, give) : void attempt(give));
+  const restore = () => {
+    // The button for old roles goes away.
+    menuButton(row)?.focus();
+    if (props.askToRestore) props.askToRestore(props.author.claimed_by as User, give);
+    else void attempt(give);
+  };
   const release = (by: User) => confirm({ title: text.releaseTitle({ name: by.username }), text: text.releaseText({ name: name() }), action: text.release, harmless: true, run: () => steer("release") });
-  const erase = () => confirm({ title: claims.mine.erase.title({ name: name() }), text: text.eraseText, action: claims.mine.erase.action, typed: props.author.user.username, run: () => steer("erase") });
+  const erase = () => {
+    const who = { name: name() };
+    const run = () => steer("erase").then(() => say(text.erased(who)));
+    confirm({ title: claims.mine.erase.title(who), text: `${text.eraseText} ${text.eraseExport}`, action: claims.mine.erase.action, typed: props.author.user.username, run });
+  };
   const items = (): MenuItem[] => {
     const by = props.author.claimed_by;
     const first: MenuItem[] = by
@@ -60,12 +77,12 @@ export function AuthorRow(props: Props): JSX.Element {
     return by ? text.claimedBy[proof ?? "administrator"]({ name: by.username }) : user.bot ? text.bot : text.unclaimed;
   };
   return (
-    <li>
+    <li ref={row}>
       <OldSelf user={props.author.user}>
         <Show when={props.author.banned}>
           <span class={styles.warn}>{text.banned}</span> ·{" "}
         </Show>
-        {state()}
+        <span class={props.author.claimed_by ? styles.claimed : undefined}>{state()}</span>
         <Show when={oldRoles()}>{(names) => ` · ${text.roles({ names: names() })}`}</Show>
       </OldSelf>
       <Show when={props.author.claimed_by && !props.author.restored && props.author.roles.length}>

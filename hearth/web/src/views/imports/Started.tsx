@@ -17,6 +17,7 @@ import { TokenField } from "./FromBot.tsx";
 import styles from "./Imports.module.css";
 import type { Steer } from "./One.tsx";
 import { Amounts, amountsOf, Bar, counted, Failure, Losses, nameOf, percentage, Problem, sentenceOf, sourceOf } from "./pieces.tsx";
+import { Upload } from "./Upload.tsx";
 
 interface Props {
   one: Import;
@@ -41,6 +42,7 @@ export function Started(props: Props): JSX.Element {
           </Show>
         </Part>
       </Show>
+      <Show when={["done", "undone"].includes(props.one.state) && props.one.path}>{(path) => <Upload path={path()} />}</Show>
       <Show when={props.one.steps.includes("undo")}>
         <Undo {...props} />
       </Show>

@@ -3,6 +3,7 @@ import { createEffect, createSignal, For, type JSX, Show } from "solid-js";
 import { createStore, reconcile } from "solid-js/store";
 import type { Author, AuthorPage, AuthorStep, AuthorStepped, ClaimRequest } from "../../../actions/claims.ts";
 import { consoleCall } from "../../../actions/console.ts";
+import { Refusal } from "../../../core/refusal.ts";
 import { addFieldWords } from "../../../core/refusals.ts";
 import type { Role } from "../../../core/types.ts";
 import { claims } from "../../../i18n/claims.ts";
@@ -10,7 +11,7 @@ import { consoleCommunities } from "../../../i18n/consoleCommunities.ts";
 import styles from "../../../parts/claims/claims.module.css";
 import { userName } from "../../../store/users.ts";
 import { SelectField } from "../../../ui/Field.tsx";
-import { attempt } from "../../../ui/toast.tsx";
+import { attempt, say } from "../../../ui/toast.tsx";
 import { AuthorRow, RequestCard } from "../../imports/AuthorRow.tsx";
 import { ask, createCall, createList, Filters, FormDialog, Loaded, More, Part, Search, steadily } from "../pieces.tsx";
 import { type CommunityDetails, Name, PersonField } from "../shared.tsx";
@@ -19,6 +20,7 @@ addFieldWords(claims.refusals);
 
 const text = claims.authors;
 const words = consoleCommunities.authors;
+const UNKNOWN_MEMBER = 10007;
 
 export function Authors(props: { of: CommunityDetails }): JSX.Element {
   const guild = props.of.id;
@@ -36,8 +38,14 @@ export function Authors(props: { of: CommunityDetails }): JSX.Element {
 
   const again = () => void Promise.all([head.reload(), list.reload()]);
   const steer = (author: Author, step: AuthorStep, user?: string) => consoleCall<AuthorStepped>("steer_author_as_operator", { guild, author: author.id, step, user });
+  const assign = async (author: Author, user: string) => {
+    await steer(author, "assign", user).catch((failure) => {
+      throw failure instanceof Refusal && failure.code === UNKNOWN_MEMBER ? new Error(words.noMember) : failure;
+    });
+    say(words.assigned({ name: userName(author.user) }));
+  };
   const answer = ({ author, user }: ClaimRequest, step: "assign" | "decline") => {
-    const run = () => steer(author, step, user.id).finally(again);
+    const run = () => (step === "assign" ? assign(author, user.id) : steer(author, step, user.id)).finally(again);
     if (step === "decline") void attempt(run);
     else ask({ title: words.approveTitle({ name: userName(author.user), member: user.username }), text: words.assignText, action: claims.requests.approve, harmless: true, run });
   };
@@ -50,7 +58,7 @@ export function Authors(props: { of: CommunityDetails }): JSX.Element {
           </div>
         </Part>
       </Show>
-      <Part title={text.title} intro={text.intro}>
+      <Part title={text.list} intro={text.intro}>
         <Filters>
           <Search label={text.search} onSearch={setQuery} />
           <SelectField label={text.show} value={filter()} options={[["", text.all], ["claimed", text.onlyClaimed], ["unclaimed", text.onlyUnclaimed]]} onChange={(event) => setFilter(event.currentTarget.value)} />
@@ -80,7 +88,7 @@ export function Authors(props: { of: CommunityDetails }): JSX.Element {
       </Part>
       <Show when={assigned()} keyed>
         {(author) => (
-          <FormDialog title={words.assignTitle({ name: userName(author.user) })} intro={words.assignText} action={words.assignAction} waiting={!member()} run={() => steer(author, "assign", member()).then(again)} onClose={() => setAssigned()}>
+          <FormDialog title={words.assignTitle({ name: userName(author.user) })} intro={words.assignText} action={words.assignAction} waiting={!member()} run={() => assign(author, member()).then(again)} onClose={() => setAssigned()}>
             <PersonField label={words.member} value={member()} onInput={setMember} />
           </FormDialog>
         )}
