@@ -395,6 +395,7 @@ async def browse(
 
 async def test_a_browser_and_a_bot_hear_each_other(talk: Talk) -> None:
     (person, browser), bot = await browse(talk, host=FAR), await talk.inside()
+    assert person.ready["experiments"] == [], "only a cluster asks browsers for checks"
 
     async def both(said: bytes) -> None:
         heard_by_bot = False

@@ -52,10 +52,16 @@ SOUND = """(async () => [...(await connections.at(-1).getStats()).values()]
 
 
 @pytest.fixture
-def nodes(tmp_path: Path, s3: S3Server) -> Iterator[list[Node]]:
+def roles() -> tuple[str, ...]:
+    """Return the roles of the first nodes. Other nodes have all roles."""
+    return ()
+
+
+@pytest.fixture
+def nodes(tmp_path: Path, s3: S3Server, roles: tuple[str, ...]) -> Iterator[list[Node]]:
     regions = "east", "north", "west"
     with three_nodes(
-        tmp_path, s3, regions=regions, HEARTH_HTTP_TRUSTED_PROXIES="127.0.0.1"
+        tmp_path, s3, roles=roles, regions=regions, HEARTH_HTTP_TRUSTED_PROXIES="127.0.0.1"
     ) as made:
         yield made
         assert not any("Traceback" in each.log.read_text() for each in made)
@@ -111,11 +117,14 @@ async def test_the_call_goes_on_before_the_proxy_notices(
         before, log = await cat.connections(), (await owner(nodes)).log
         async with away(own, "freeze"):
             await cat.until(f"connections.length > {before} && {SOUND}")
-            assert f"gateway/{own.data.name} is DOWN" not in proxy.log.read_text()
+            # Only HAProxy checks the nodes. nginx never notices.
+            if recipe is haproxy:
+                assert f"gateway/{own.data.name} is DOWN" not in proxy.log.read_text()
             assert GIVEN_UP in log.read_text()
             await cat.is_in()
 
 
+@pytest.mark.parametrize("roles", [(), ("rest,gateway",)], ids=["voice", "no voice"])
 async def test_a_stall_of_another_node_costs_neither_call_nor_session(
     browser: Browser, nodes: list[Node]
 ) -> None:

@@ -98,8 +98,6 @@ class ClusterOwner(Owner):
         self._first_row = feed.position.row = world.log.last_row()
         self._began = world.clock.now()
         self._ending = False
-        self._rejoin_by = 0.0
-        """The time until which the workers of a node that has just hung may connect again."""
         self.workers: dict[Wire, Joining] = {}
         """The connected workers of all nodes."""
         self._digests: dict[Wire, int] = {}
@@ -199,10 +197,11 @@ class ClusterOwner(Owner):
 
     async def _find(self, session_id: str, asking: Wire | None) -> bytes:
         wait_s = self._began + ARRIVE_S - self._world.clock.now()
-        found = await self._search(session_id, asking)
         place = self._sessions.get(session_id)
-        if place is not None and not place[1].is_open:
-            wait_s = max(wait_s, self._rejoin_by - self._world.clock.now())
+        wire = place[1] if place is not None and place[1].is_open else None
+        found = await self._search(session_id, asking)
+        if wire is not None and not wire.is_open:
+            wait_s = max(wait_s, REJOIN_S)
         if found or wait_s <= 0:
             return found
         await asyncio.sleep(wait_s)
@@ -216,10 +215,7 @@ class ClusterOwner(Owner):
                 await asyncio.wait((search,), timeout=LOOK_S)
                 if search.done():
                     return search.result()
-                if not self._hangs(session_id):
-                    continue
-                self._rejoin_by = self._world.clock.now() + REJOIN_S
-                if self._blocks_call(session_id):
+                if self._hangs(session_id) and self._blocks_call(session_id):
                     logger.info("session given up for its call session=%s", session_id)
                     return b""
         finally:

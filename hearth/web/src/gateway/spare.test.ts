@@ -114,6 +114,18 @@ test("a slow network gets more time, and a dead one few sockets", async () => {
   expect([sockets.length, first.readyState]).toEqual([5, 1]);
 });
 
+test.each([0, 300])("after the room is gone, checks repeat until an answer (%i ms into another check)", async (ms) => {
+  const [connection, first, silence] = await inCall();
+  silence(ms);
+  Spare.of(connection).check("room gone", 0);
+  vi.advanceTimersByTime(29_000);
+  expect(sockets.length).toBeGreaterThan(9);
+  first.say({ op: 11 });
+  vi.advanceTimersByTime(60_000);
+  expect(sockets.filter((one) => one.readyState !== 3)).toEqual([first]);
+  expect(first.sent.filter((op) => op === 1).length).toBe(3);
+});
+
 test("a connection that has ended stays closed", async () => {
   const [connection, , silence] = await inCall();
   silence(300);

@@ -23,6 +23,9 @@ export class Spare {
   /** The time of the next check. */
   private nextAt = 0;
   private busy = false;
+  /** Whether a room is gone. No call is left to ask again, so an unanswered check repeats itself. */
+  private gone = false;
+  private repeat: ReturnType<typeof setTimeout> | undefined;
 
   private constructor(connection: Connection) {
     this.connection = connection;
@@ -39,7 +42,9 @@ export class Spare {
   check(cause: keyof typeof EARLY_MS, roundTripMs: number): void {
     const { machine, driver } = this.connection;
     const [old, began] = [driver.socket, performance.now()];
-    if (!old || machine.state !== "ready" || this.busy || began < this.nextAt - EARLY_MS[cause]) return;
+    if (!old || machine.state !== "ready") return;
+    this.gone ||= cause === "room gone";
+    if (this.busy || began < this.nextAt - EARLY_MS[cause]) return;
     this.busy = true;
     let spare: WebSocket | null = null;
     let tries = 0;
@@ -49,7 +54,7 @@ export class Spare {
       clearTimeout(timer);
       old.removeEventListener("message", end);
       spare?.close();
-      this.busy = false;
+      this.busy = this.gone = false;
       this.nextAt = tries ? performance.now() + REST_MS : Math.max(this.nextAt, began) + CHECK_MS;
     };
 
@@ -64,6 +69,10 @@ export class Spare {
 
     // The proxy may choose the same machine again. Browsers open one socket at a time, so the last one must end first.
     const attempt = () => {
+      if (tries === MOST_SOCKETS && this.gone) {
+        clearTimeout(this.repeat);
+        this.repeat = setTimeout(() => current() && this.check("room gone", roundTripMs), REST_MS);
+      }
       if (tries === MOST_SOCKETS || !current()) return end();
       spare?.close();
       spare = new WebSocket(machine.url + GATEWAY_FORM);

@@ -81,7 +81,7 @@ export class Talk {
   private readonly gateway: Connection | null;
   /** Only calls in a cluster have one. */
   private spare: Spare | null = null;
-  private roundTripMs = 0;
+  private roundTripMs: number | null = null;
   private wanting: ReturnType<typeof setTimeout> | undefined;
   private pixels: Record<string, number> = {};
   private readonly pictures = new Pictures();
@@ -201,7 +201,8 @@ export class Talk {
       const pulse = this.peer?.pulse() ?? "";
       still = pulse === last ? still + 1 : 0;
       last = pulse;
-      if (still > 1) this.spare?.check(still === 2 ? "sound stopped" : "silence", this.roundTripMs);
+      // Without a round trip, a slow network would look like a machine that hangs.
+      if (still > 1 && this.roundTripMs !== null) this.spare?.check(still === 2 ? "sound stopped" : "silence", this.roundTripMs);
     }, PULSE_MS);
   }
 
@@ -351,11 +352,11 @@ export class Talk {
         this.pairing.left(output.userId);
         return this.listener.left(output.userId);
       case "renew":
-        this.spare?.check("room gone", this.roundTripMs);
+        this.spare?.check("room gone", this.roundTripMs ?? 0);
         this.end();
         return this.listener.renew();
       case "dismissed":
-        this.spare?.check("room gone", this.roundTripMs);
+        this.spare?.check("room gone", this.roundTripMs ?? 0);
         this.end();
         return this.listener.dismissed(output.failure);
       case "failed":
