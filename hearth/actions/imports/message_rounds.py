@@ -31,7 +31,7 @@ SAVE_MESSAGES, SAVE_S = 4_000, 2.0
 AHEAD_MS = 60_000
 """Time by which the clock of a source may be ahead of ours."""
 
-STEP = 100
+STEP = 200
 """Maximum messages that are converted together. Each step asks the database a few questions."""
 
 ENTRIES = 10

@@ -21,7 +21,7 @@ from hearth.store.imports.archive import MOST_NAMED, Archive, in_thread
 from hearth.store.imports.entries import Entry, printable
 from hearth.store.imports.json_lists import JsonList
 
-PAGE = 100
+PAGE = 200
 """Messages, threads or members per page. One step in a thread takes a few milliseconds."""
 
 T = TypeVar("T")
