@@ -120,7 +120,8 @@ def test_many_new_objects_are_frozen_early():
     settled = gc.get_freeze_count()
     memory.settle_early()
     assert gc.get_freeze_count() == settled
-    kept = [[] for _ in range(memory.YOUNG * memory.MIDDLE * memory.MANY * 2)]
+    # Python makes a middle pass after MIDDLE + 1 young ones.
+    kept = [[] for _ in range(memory.YOUNG * (memory.MIDDLE + 2) * memory.MANY * 2)]
     memory.settle_early()
     assert gc.get_freeze_count() > settled + len(kept) // 2
     gc.unfreeze()
