@@ -110,8 +110,9 @@ class Call:
             cat = await Speaker.come(
                 browser, near, "cat", 440, url=self.proxy.url, ignore_https_errors=True
             )
-            # The metrics of a node count its own connections, and the bots have none yet.
-            if await failing.metric("hearth_gateway_connections"):
+            # The bots have no connections yet, but that of a closed page can stay for seconds.
+            others = (each for each in self.nodes if each is not failing)
+            if not any([await each.metric("hearth_gateway_connections") for each in others]):
                 return cat
             await cat.page.context.close()
 

@@ -11,7 +11,6 @@ from functools import partial
 from math import inf
 from typing import TYPE_CHECKING, TypeVar
 
-import uvloop
 from msgspec import Struct
 
 from hearth.actions.all import MODULES
@@ -21,6 +20,7 @@ from hearth.actions.people.sessions import write_uses
 from hearth.config import Config
 from hearth.core.errors import Refused
 from hearth.core.operations import Principal
+from hearth.edge.loop import run_loop
 from hearth.edge.metrics import Metrics
 from hearth.edge.tasks import Tasks
 from hearth.net.admin import AdminDoor, answer
@@ -310,8 +310,7 @@ class Stop(asyncio.Event):
 
 def run(main: Callable[[], Awaitable[None]]) -> None:
     """Run `main` on uvloop."""
-    with asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner:
-        runner.run(_await(main))
+    run_loop(_await(main))
 
 
 async def _await(main: Callable[[], Awaitable[None]]) -> None:

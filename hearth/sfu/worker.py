@@ -15,10 +15,10 @@ import sys
 from collections.abc import Callable, Mapping
 
 import msgspec
-import uvloop
 
 from hearth.core.ports.voice import Kind, MediaPeer, Stream
 from hearth.edge import logs
+from hearth.edge.loop import run_loop
 from hearth.edge.memory import calm, settle, trimmer
 from hearth.edge.parent import end_with
 from hearth.sfu import control
@@ -240,7 +240,7 @@ def main() -> None:
     sockets = [socket.socket(fileno=each) for each in (talk, udp, handed)]
     for each in sockets:
         each.setblocking(False)
-    uvloop.run(serve(*sockets))
+    run_loop(serve(*sockets))
 
 
 if __name__ == "__main__":

@@ -53,6 +53,24 @@ def turn(session_id: str, to: int) -> bytes:
     return msgspec.msgpack.encode(Turn([session_id], to))
 
 
+async def test_a_worker_looks_for_its_owner_again_after_an_unexpected_error(
+    inside: Inside, tmp_path: Path, caplog: pytest.LogCaptureFixture
+) -> None:
+    answers = [msgspec.msgpack.encode(Told("http://here", has_voice=False, complete=True)), b"?"]
+
+    def hear(wire: Wire, kind: Kind, number: int, data: bytes) -> None:
+        wire.say(Kind.ANSWER, answers.pop(), number)
+
+    path, loop = tmp_path / "workers.sock", asyncio.get_running_loop()
+    async with await loop.create_unix_server(lambda: Wire(hear, lambda wire: None), str(path)):
+        line = Line(path, 1, MemoryBus(), inside.tasks)
+        await line.connect()
+        await line.close()
+    assert line.told.origin == "http://here"
+    assert caplog.messages == ["owner not reached worker=1"]
+    caplog.clear()
+
+
 async def test_a_call_may_take_longer_than_the_wait_for_an_owner(
     inside: Inside, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -1,8 +1,13 @@
-"""Background tasks, log lines and garbage collection."""
+"""The event loop, background tasks, log lines and garbage collection."""
 
 import asyncio
 import gc
 import logging
+import os
+import select
+import socket
+import ssl
+import struct
 import sys
 import weakref
 
@@ -11,7 +16,29 @@ import pytest
 from hearth.edge import memory
 from hearth.edge.clock import Clock
 from hearth.edge.logs import Line
+from hearth.edge.loop import run_loop
 from hearth.edge.tasks import Tasks
+
+
+def test_a_failed_tls_connection_closes_no_other_file():
+    async def connect() -> None:
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            client = socket.create_connection(listener.getsockname())
+            with listener.accept()[0] as accepted:  # It closes with a reset.
+                accepted.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            select.select([client], [], [])
+            number, tls = client.fileno(), ssl.create_default_context()
+            with client, pytest.raises(OSError):  # noqa: PT011
+                await asyncio.get_running_loop().create_connection(
+                    asyncio.Protocol, sock=client, ssl=tls, server_hostname="localhost"
+                )
+            other = os.dup2(listener.fileno(), number)
+            del client
+            await asyncio.sleep(0.01)
+            gc.collect()
+            os.close(other)  # Raises OSError if the collector has closed it.
+
+    run_loop(connect())
 
 
 async def test_a_failed_task_is_logged_and_others_continue(

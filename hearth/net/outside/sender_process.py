@@ -15,13 +15,13 @@ import sys
 from asyncio import StreamReader, StreamWriter
 from contextlib import suppress
 
-import uvloop
 from msgspec import Struct
 
 from hearth.core.ports.ways import Sent, Way
 from hearth.core.push_faults import FAULTS
 from hearth.edge import logs
 from hearth.edge.clock import Clock
+from hearth.edge.loop import run_loop
 from hearth.edge.parent import end_with
 from hearth.net.outside.addresses import Outside
 from hearth.net.outside.fcm import Fcm
@@ -100,7 +100,7 @@ def main() -> None:
     logs.setup("info")
     talk = socket.socket(fileno=0)
     talk.setblocking(False)
-    uvloop.run(serve(talk))
+    run_loop(serve(talk))
 
 
 if __name__ == "__main__":

@@ -3,7 +3,6 @@
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
-from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
@@ -45,8 +44,8 @@ RETRY_S = 0.02
 GATHER_S = 0.02
 """Time for which presences of new sessions are gathered, so that they wake the owner less often."""
 
-COMPARE_AGAIN_S = 1.0
-"""Pause after an error in `compare`."""
+AFTER_ERROR_S = 1.0
+"""Pause after an unexpected error, before the next attempt to go on with an owner."""
 
 
 class Gap(Struct, frozen=True):
@@ -101,12 +100,19 @@ class Line:
     async def connect(self) -> None:
         """Connect to the owner, as soon as there is one."""
         while not self._closing:
-            with suppress(OSError):
+            pause_s = RETRY_S
+            try:
                 self.told = await self._greet()
                 if self._wire.is_open:
                     self._up.set()
                     return
-            await asyncio.sleep(RETRY_S)
+            except OSError:
+                pass
+            except Exception:  # A worker that gave up here would never serve again.
+                logger.exception("owner not reached worker=%d", self.number)
+                self._wire.cut()
+                pause_s = AFTER_ERROR_S
+            await asyncio.sleep(pause_s)
 
     async def _greet(self) -> Told:
         """Try once to open the wire. Raises OSError."""
@@ -366,7 +372,7 @@ class Line:
             done, self._comparing = self._comparing, None
             if not done.cancelled() and (error := done.exception()) is not None:
                 logger.error("copies not compared worker=%d", self.number, exc_info=error)
-                await asyncio.sleep(COMPARE_AGAIN_S)
+                await asyncio.sleep(AFTER_ERROR_S)
                 self._wire.cut()
         self._task = None
         self._release()
