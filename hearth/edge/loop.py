@@ -17,7 +17,7 @@ class Loop(uvloop.Loop):
 
     async def create_connection(  # pyright: ignore[reportIncompatibleMethodOverride]
         self, *args: Any, **options: Any
-    ) -> tuple[asyncio.Transport, Any]:
+    ) -> tuple[Any, Any]:
         """Open a connection. Its transport alone closes the descriptor of a given `sock`."""
         try:
             return await super().create_connection(*args, **options)
