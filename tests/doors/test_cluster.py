@@ -22,8 +22,9 @@ from tests.command import hearth
 from tests.components import button, row
 from tests.doors.maintenance import change, task
 from tests.doors.personal_data import downloaded, export_with, has_indexed
+from tests.doors.test_import_uploads import in_console
 from tests.doors.test_interactions import EPHEMERAL, callback, hook
-from tests.harness import Client, Gateway, Server, until
+from tests.harness import PASSWORD, Client, Gateway, Server, until
 from tests.nodes import KEY, Node, cluster, insist, linked, owner, put_apart, tried
 from tests.s3_server import S3Server
 
@@ -78,7 +79,7 @@ class Talk:
     async def begin(cls, nodes: list[Node]) -> Self:
         """Create the person and the channel."""
         serving, name = await owner(nodes), f"ann{next(_names)}"
-        ann = await asyncio.to_thread(serving.person, name)
+        ann = await asyncio.to_thread(serving.person, name, PASSWORD)
         guild, channel = await asyncio.to_thread(serving.guild, "Den", name)
         return cls(nodes, ann, guild, channel)
 
@@ -331,6 +332,29 @@ def _state(node: Node) -> dict[str, Any]:
     """Return a node's address, and the owner that it sees."""
     state = json.loads(hearth("cluster", "--json", "--data", node.data, **node.env).stdout)
     return {name: state[name] for name in ("address", "owner", "epoch")}
+
+
+@pytest.mark.soak
+async def test_the_console_exports_through_any_node_and_with_the_next_owner(
+    nodes: list[Node],
+) -> None:
+    talk, first = await Talk.begin(nodes), await owner(nodes)
+    ann, others = talk.ann, [each for each in nodes if each is not first]
+    await talk.say("kept for years")
+    await asyncio.to_thread(first.operate, "add_operator", {"user": str(ann.id)})
+
+    async def exported(asked: Node, sending: Node) -> bytes:
+        ann.server = asked
+        export = await in_console(ann, "export_guild_for_download", guild=str(talk.guild))
+        return await downloaded(ann, sending, export)
+
+    assert b"kept for years" in await exported(*others)
+    await asyncio.to_thread(first.kill)
+    await owner(others)
+    await linked(others)
+    assert b"kept for years" in await exported(*others)
+    assert b"kept for years" in await exported(*reversed(others))
+    await ann.close()
 
 
 @pytest.mark.soak
