@@ -110,7 +110,7 @@ class Call:
             cat = await Speaker.come(
                 browser, near, "cat", 440, url=self.proxy.url, ignore_https_errors=True
             )
-            # The bots have no connections yet, but that of a closed page can stay for seconds.
+            # The bots are not connected yet. A closed page's connection can stay for seconds.
             others = (each for each in self.nodes if each is not failing)
             if not any([await each.metric("hearth_gateway_connections") for each in others]):
                 return cat

@@ -53,21 +53,32 @@ def turn(session_id: str, to: int) -> bytes:
     return msgspec.msgpack.encode(Turn([session_id], to))
 
 
-async def test_a_worker_looks_for_its_owner_again_after_an_unexpected_error(
+async def test_an_unexpected_error_ends_a_start_but_no_search_for_the_next_owner(
     inside: Inside, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
-    answers = [msgspec.msgpack.encode(Told("http://here", has_voice=False, complete=True)), b"?"]
+    told = msgspec.msgpack.encode(Told("http://here", has_voice=False, complete=True))
+    answers, compared = iter((b"?", told, b"?", told)), asyncio.Event()
+    wires: list[Wire] = []
 
     def hear(wire: Wire, kind: Kind, number: int, data: bytes) -> None:
-        wire.say(Kind.ANSWER, answers.pop(), number)
+        wires.append(wire)
+        wire.say(Kind.ANSWER, next(answers), number)
+
+    async def compare() -> None:
+        compared.set()
 
     path, loop = tmp_path / "workers.sock", asyncio.get_running_loop()
     async with await loop.create_unix_server(lambda: Wire(hear, lambda wire: None), str(path)):
         line = Line(path, 1, MemoryBus(), inside.tasks)
+        with pytest.raises(msgspec.DecodeError):
+            await line.connect()
         await line.connect()
+        line.follow(compare)
+        wires[-1].cut()
+        await compared.wait()
+        assert [each.is_open for each in wires] == [False, False, False, True]
         await line.close()
-    assert line.told.origin == "http://here"
-    assert caplog.messages == ["owner not reached worker=1"]
+    assert caplog.messages == ["owner gone worker=1", "owner not reached worker=1"]
     caplog.clear()
 
 

@@ -108,9 +108,11 @@ class Line:
                     return
             except OSError:
                 pass
-            except Exception:  # A worker that gave up here would never serve again.
-                logger.exception("owner not reached worker=%d", self.number)
+            except Exception:
                 self._wire.cut()
+                if self._compare is None:  # The start fails, and the launcher notices that.
+                    raise
+                logger.exception("owner not reached worker=%d", self.number)
                 pause_s = AFTER_ERROR_S
             await asyncio.sleep(pause_s)
 
