@@ -24,7 +24,7 @@ _BUILDING, _BUILT, _RENEWING = range(3)
 _SCHEMA = (
     "CREATE TABLE documents (id INTEGER NOT NULL, channel_id INTEGER NOT NULL,"
     " tags TEXT NOT NULL, words TEXT NOT NULL) STRICT",
-    "CREATE INDEX documents_by_id ON documents (id, channel_id)",
+    "CREATE INDEX documents_by_id ON documents (id, channel_id, length(words))",
     "CREATE TABLE channels (id INTEGER PRIMARY KEY) STRICT",
     "CREATE TABLE state (format INTEGER NOT NULL, documents INTEGER NOT NULL,"
     " cursor INTEGER NOT NULL, built INTEGER NOT NULL,"
@@ -34,6 +34,7 @@ _SCHEMA = (
 )
 """Rows of `documents` lie in the order of their arrival. In the order of their IDs, each step of an
 import would rewrite pages all over the table. Older files have that order, and work all the same.
+The index has the length of the words, so that a search by relevance need not read the table.
 """
 
 
