@@ -92,6 +92,15 @@ def download_name(filename: str, title: str | None) -> str:
     return stem + ending
 
 
+def dated_name(subject: str, date: str, ending: str) -> str:
+    """Return a file's name such as "Den 2026-01-31.zip". A long subject is cut, never the date."""
+    stem = _NO_FILE_NAME.sub("_", clean_title(subject)).lstrip(".- ")
+    rest = f" {date}{ending}"
+    # One byte stays free for the mark before a reserved name.
+    stem = stem.encode()[: MAX_DOWNLOAD_BYTES - len(rest) - 1].decode(errors="ignore")
+    return (stem.rstrip() + rest).lstrip()
+
+
 def content_disposition(how: str, filename: str, title: str | None) -> str:
     """Return the header that names a download (RFC 6266), in ASCII and as written."""
     name = download_name(filename, title)

@@ -75,6 +75,8 @@ class File(Struct, gc=False, kw_only=True):
     name: str
     export_id: int = 0
     """If the server has a bucket, the file is there under this ID instead."""
+    title: str | None = None
+    """The name as written, for browsers. `name` has only ASCII letters, digits and `._-`."""
 
 
 class Png(Struct, gc=False):

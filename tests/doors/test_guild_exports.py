@@ -31,7 +31,8 @@ async def exported(owner: Client, server: Server, guild: int) -> bytes:
 
     await until_yes(is_written)
     async with aiohttp.ClientSession() as http, http.get(server.url + shown["download_url"]) as got:
-        assert got.headers["Content-Disposition"] == f'attachment; filename="community-{guild}.zip"'
+        named = r'attachment; filename="\w+_[\d-]{10}.zip"; filename\*=UTF-8\'\'\w+%20[\d-]{10}.zip'
+        assert re.fullmatch(named, got.headers["Content-Disposition"])
         return await got.read()
 
 

@@ -11,6 +11,7 @@ from hearth.core.file_names import (
     MAX_DOWNLOAD_BYTES,
     address_name,
     content_disposition,
+    dated_name,
     download_name,
     title_of,
     written_name,
@@ -105,3 +106,18 @@ def test_downloads_have_the_title_and_the_real_extension(
     filename: str, title: str | None, saved: str
 ) -> None:
     assert download_name(filename, title) == saved
+
+
+@pytest.mark.parametrize(
+    ("subject", "stem", "plain"),
+    [
+        ("Töpfer & Co", "Töpfer & Co ", "Topfer_Co_"),
+        ('../a"\r\nb\u202e\\c', "_a_b_c ", "a_b_c_"),
+        ("陶" * 100, "陶" * 61 + " ", ""),
+        ("..", "", ""),
+    ],
+)
+def test_a_dated_name_keeps_its_date_and_is_text(subject: str, stem: str, plain: str) -> None:
+    name = dated_name(subject, "2026-01-31", ".zip")
+    assert download_name(address_name(name), name) == f"{stem}2026-01-31.zip"
+    assert address_name(name) == f"{plain}2026-01-31.zip"

@@ -26,6 +26,8 @@ from hearth.core.errors import (
     Refused,
     rate_limited,
 )
+from hearth.core.file_names import address_name, dated_name
+from hearth.core.ids import created_ms
 from hearth.core.limits import Rate
 from hearth.core.models.accounts import ACTIVE
 from hearth.core.models.audit import AuditAction
@@ -42,6 +44,7 @@ from hearth.core.models.exports import (
 from hearth.core.operations import OPERATIONS, SYSTEM, File, operation
 from hearth.core.patch import Change
 from hearth.core.ports.failures import Conflict, StorageFull
+from hearth.core.wire import timestamp
 from hearth.world.gate import call
 from hearth.world.scopes import AsOperator, Audit, InGuild, Open
 from hearth.world.world import World
@@ -128,18 +131,21 @@ async def download_guild_export(here: Open, ticket: str) -> File:
         account = await world.directory.account(operator_id)
         if account is None or not account.operator or account.disabled != ACTIVE:
             raise Refused(ROUTE_NOT_FOUND)
-        return _file(world, guild_id, id)
+        return await _file(world, guild_id, id)
     guild_id, id, owner_id = tickets.read(world, _LINK, ticket, tuple[int, int, int]) or (0, 0, 0)
     export = await world.directory.guild_export(guild_id)
     if export is None or export.id != id or export.status != COMPLETED:
         raise Refused(ROUTE_NOT_FOUND)
     if guild_id not in await world.directory.guilds_owned_by(owner_id):
         raise Refused(ROUTE_NOT_FOUND)
-    return _file(world, guild_id, id)
+    return await _file(world, guild_id, id)
 
 
-def _file(world: World, guild_id: int, id: int) -> File:
-    return File(path=str(path_of(world, id)), name=f"community-{guild_id}.zip", export_id=id)
+async def _file(world: World, guild_id: int, id: int) -> File:
+    """Return an export under the name of its guild and its day in UTC."""
+    name = (await world.directory.guild_names([guild_id])).get(guild_id, "")
+    title = dated_name(name, timestamp(created_ms(id))[:10], ".zip")
+    return File(path=str(path_of(world, id)), name=address_name(title), export_id=id, title=title)
 
 
 @operation()

@@ -118,7 +118,7 @@ class Files:
         """Return a private file of the caller as a download, with `more` headers."""
         headers = {
             "Content-Type": "application/octet-stream",
-            "Content-Disposition": f'attachment; filename="{file.name}"',
+            "Content-Disposition": content_disposition("attachment", file.name, file.title),
             "Cache-Control": "no-store",
             "X-Content-Type-Options": "nosniff",
             **more,
