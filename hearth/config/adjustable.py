@@ -38,6 +38,7 @@ ADJUSTABLE = (
     "limits.scale",
     *_names("applications", "creators per_person"),
     "discovery.enabled",
+    "tls.more_names",
     *_names("media", "file_bytes user_bytes_per_hour user_bytes guild_bytes"),
     *_names("media", "allowed_types denied_types sticker_packs"),
     *_names("previews", "enabled refused_domains"),

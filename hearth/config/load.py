@@ -14,7 +14,7 @@ from msgspec import Meta
 from hearth.config import derived
 from hearth.config.backups import backups_fault
 from hearth.config.derived import Values
-from hearth.config.reach import Host
+from hearth.config.reach import Host, PrivateHost
 from hearth.config.sections import SECTIONS, Config
 from hearth.config.sso import PROVIDER_ID, Sso
 from hearth.config.values import Ip, Network, NodePlace
@@ -244,6 +244,8 @@ def _converted(kind: type, value: object) -> object:
         return Ip(value)
     if kind is Host and isinstance(value, str):
         return Host(value)
+    if kind is PrivateHost and isinstance(value, str):
+        return PrivateHost(value)
     if kind is NodePlace and isinstance(value, str):
         return NodePlace(value)
     raise ValueError("not one")

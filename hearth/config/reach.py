@@ -21,6 +21,25 @@ class Host(str):
         return super().__new__(cls, normal_host(text))
 
 
+class PrivateHost(Host):
+    """A host name or an IP address that exists in private networks only."""
+
+    __slots__ = ()
+
+    def __new__(cls, text: str) -> Self:
+        """Return `text` in its usual form. Raises ValueError."""
+        if not is_private(host := super().__new__(cls, text)):
+            raise ValueError("not private")
+        return host
+
+
+PrivateHosts = Annotated[
+    tuple[PrivateHost, ...],
+    Meta(
+        description="private addresses, or names that end with .local, .lan, .home.arpa or"
+        " .internal"
+    ),
+]
 Hosts = Annotated[
     Host, Meta(description="a domain such as chat.example.org, an IP address, or a list of these")
 ]
@@ -49,6 +68,10 @@ class Tls(Struct, frozen=True, kw_only=True):
     """The domains or IP addresses of this server. Hearth gets a certificate for them and renews it.
     With this setting, `listen` defaults to port 443 of every address, and `public_url` to the first
     name. Write names with other letters than a to z in their `xn--` form."""
+
+    more_names: PrivateHosts = ()
+    """Further private names and addresses for a certificate of the server's own authority, such as
+    the address in a VPN. Other certificates ignore them. Links keep the first of `names`."""
 
     issuer: Literal["auto", "acme", "own"] = "auto"
     """The source of the certificate for `names`. `acme` is the authority of `acme_directory`, and
@@ -82,6 +105,12 @@ class Tls(Struct, frozen=True, kw_only=True):
         if not self.names or self.issuer == "acme":
             return False
         return self.issuer == "own" or all(map(is_private, self.names))
+
+    @property
+    def hosts(self) -> tuple[str, ...]:
+        """All names for which Hearth gets its certificate."""
+        more = self.more_names if self.is_own else ()
+        return tuple(dict.fromkeys(map(str, (*self.names, *more))))
 
 
 class Setup(Struct, frozen=True, kw_only=True):

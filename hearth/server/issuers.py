@@ -43,15 +43,15 @@ class OwnIssuer:
     """The authority of this server, which is created at its first use. Raises BadCertificate."""
 
     def __init__(self, config: Config) -> None:
-        self._hosts = config.tls.names
+        self.hosts = config.tls.hosts
         file = config.server.data / AUTHORITY
-        self._authority = Authority.read(file) or Authority.create(file, self._hosts[0])
+        self._authority = Authority.read(file) or Authority.create(file, self.hosts[0])
         self.name = fingerprint_of(self._authority.certificate)
         logger.info("own authority fingerprint=%s", self.name)
 
     async def issue(self, old: x509.Certificate | None) -> tuple[bytes, bytes]:
         """Return a new certificate and its key."""
-        return self._authority.issue(self._hosts)
+        return self._authority.issue(self.hosts)
 
     async def window(self, certificate: x509.Certificate) -> tuple[float, float] | None:
         """Return None: this authority has no wish for the time of a renewal."""

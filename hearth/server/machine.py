@@ -99,7 +99,7 @@ class ThisMachine:
 
     def _certificate(self) -> CertificateState:
         tls, https = self._live.config.tls, self.https
-        state = CertificateState(origin=self._world.settings.origin, names=[*tls.names])
+        state = CertificateState(origin=self._world.settings.origin, names=[*tls.hosts])
         if https is None or https.certificate is None:
             return state
         found, renewer = https.certificate, https.renewer

@@ -44,7 +44,7 @@ class Renewer:
     def __init__(
         self, config: Config, world: World, issuer: AcmeIssuer | OwnIssuer, use: Callable[[], None]
     ) -> None:
-        self._data, self._hosts = config.server.data, config.tls.names
+        self._data, self._hosts = config.server.data, config.tls.hosts
         self._world, self._issuer, self._use = world, issuer, use
         self._now, self._wall = world.clock.now, world.clock.wall
         self._head = f"Issued by {issuer.name}\n".encode()
@@ -86,6 +86,13 @@ class Renewer:
         self._wished.set()
         return await wish
 
+    def follow(self, config: Config) -> None:
+        """Let the own authority issue a certificate at once if `more_names` have changed."""
+        if isinstance(self._issuer, OwnIssuer) and config.tls.hosts != self._hosts:
+            self._hosts = self._issuer.hosts = config.tls.hosts
+            self._wishes.append(asyncio.get_running_loop().create_future())
+            self._wished.set()
+
     async def run(self, share: Callable[[], Awaitable[None]] | None = None) -> None:
         """Renew the certificate whenever that is due. `share` gives the files to other nodes."""
         while True:
@@ -109,8 +116,10 @@ class Renewer:
             self.tried.set()
             await self._ask()
         if self._wishes:
+            hosts = self._hosts
             await self._renew()
-            while self._wishes:
+            # If the names have changed meanwhile, the next look renews again.
+            while self._wishes and hosts == self._hosts:
                 if not (wish := self._wishes.pop()).done():
                     wish.set_result(self.failure)
         elif self._due_s() > 0:

@@ -189,6 +189,8 @@ async def serve(
         is_used = member is not None or any(each.certificate for each in listeners)
         await https.open(certificate if is_used else None)
         machine.https = https
+        if (renewer := https.renewer) is not None:
+            live.hooks.append(lambda before, now: renewer.follow(now))
         places = [each.place for each in listeners if each.place]
         world.settings.listening = [each.url for each in listeners]
         voice = None

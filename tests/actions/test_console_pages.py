@@ -7,11 +7,20 @@ from zipfile import is_zipfile
 
 import pytest
 
+from hearth.actions.messages.consumers import search as indexer
 from hearth.actions.people.letters import deliver
 from hearth.core.console_errors import LAST_OPERATOR, NOT_IN_CONSOLE
-from hearth.core.errors import INVALID_FORM, ROUTE_NOT_FOUND, UNKNOWN_CASE, UNKNOWN_USER, Refused
+from hearth.core.errors import (
+    INVALID_FORM,
+    INVALID_LINK,
+    ROUTE_NOT_FOUND,
+    UNKNOWN_CASE,
+    UNKNOWN_USER,
+    Refused,
+)
 from hearth.core.models.attachments import StoredFile
 from hearth.core.models.users import User
+from hearth.core.wire import timestamp
 from tests.actions.accounts import PASSWORD, do, join, log_in, refused
 from tests.actions.console import Console, command
 from tests.actions.house import ANN, BOB, CAT, GUILD, MODS, TEXT, House
@@ -136,6 +145,56 @@ async def test_an_operator_manages_authors_without_being_a_member(house: House) 
     assert "eve" not in " ".join(lines)  # The log keeps no name of an erased author.
 
 
+async def test_unclaimed_authors_have_the_number_of_their_messages(house: House) -> None:
+    console, old = await Console.open(house), await Imported.open(house)
+    for author in (EVE, EVE, GUS):
+        await old.write(author)
+
+    async def counts(**more: bool) -> list[int | None]:
+        await old.read()
+        await indexer.catch_up(house.owner)
+        listed = await console.call("list_authors_as_operator", guild="Den", **more)
+        return [each["message_count"] for each in listed["authors"]]
+
+    assert await counts() == [None, None]
+    assert await counts(with_counts=True) == [2, 1]
+    await old.steer("assign", BOB)
+    assert await counts(with_counts=True) == [None, 1]
+
+
+async def test_a_link_creates_one_operator_while_its_maker_is_one(house: House) -> None:
+    console = await Console.open(house)
+
+    def form(made: Any, name: str) -> dict[str, str]:
+        return {"username": name, "password": PASSWORD, "claim": made["link"].partition("=")[2]}
+
+    replaced = await command(house, "create_claim_link")
+    made = await console.call("create_claim_link")
+    assert (await log(console))[0] == "Create a link for a new operator"
+    await refused(house, INVALID_LINK, None, "register", form(replaced, "eve"))
+    await do(house, None, "register", form(made, "eve"))
+    await refused(house, INVALID_LINK, None, "register", form(made, "fay"))
+    assert await names(console, only="operators") == ["eve", "dan"]
+    made = await console.call("create_claim_link")
+    await command(house, "remove_operator", user="dan")
+    await refused(house, INVALID_LINK, None, "register", form(made, "fay"))
+    await command(house, "add_operator", user="dan")
+    await command(house, "suspend_user", user="dan")
+    await refused(house, INVALID_LINK, None, "register", form(made, "fay"))
+
+
+async def test_all_obstacles_to_a_deletion_come_at_once(house: House) -> None:
+    console = await Console.open(house)
+    await console.call("create_bot_for", username="kiln", owner="dan")
+    await console.call("create_guild", name="Nest", owner="dan")
+    await console.call("create_guild", name="Oven", owner="kiln")
+    found = await console.call("find_deletion_obstacles", user="dan")
+    owned = [(each["name"], each["bot"]) for each in found["guilds"]]
+    assert (owned, found["last_operator"]) == ([("Nest", None), ("Oven", "kiln")], True)
+    free = await console.call("find_deletion_obstacles", user="bob")
+    assert free == {"guilds": [], "last_operator": False}
+
+
 async def test_an_operator_downloads_an_export(house: House, tmp_path: Path) -> None:
     house.owner.settings.data = house.entry.settings.data = tmp_path
     console = await Console.open(house)
@@ -143,7 +202,10 @@ async def test_an_operator_downloads_an_export(house: House, tmp_path: Path) -> 
     url = (await console.call("export_guild_for_download", guild="Den"))["download_url"]
     assert len([*(tmp_path / "exports").iterdir()]) == 1
     ticket = url.rpartition("/")[2]
-    assert is_zipfile((await do(house, None, "download_guild_export", ticket=ticket))["path"])
+    file = await do(house, None, "download_guild_export", ticket=ticket)
+    assert is_zipfile(file["path"])
+    day = timestamp(house.owner.wall_ms())[:10]
+    assert (file["name"], file["title"]) == (f"Den_{day}.zip", f"Den {day}.zip")
     assert (await log(console))[0] == "Export Den"
     await command(house, "remove_operator", user="dan")
     await refused(house, ROUTE_NOT_FOUND, None, "download_guild_export", None, ticket=ticket)

@@ -18,8 +18,9 @@ from cryptography.hazmat.primitives import hashes
 from hearth.net.certificates import parts
 from hearth.net.certificates.challenges import ALPN, PROTOCOL, Challenge, Challenges
 from hearth.net.certificates.renewal import read_failure
+from hearth.net.rest.trust import AUTHORITY
 from tests import pebble as pebbles
-from tests.doors.maintenance import task
+from tests.doors.maintenance import change, faults, task
 from tests.harness import WAIT_S, Server, own_port, until
 from tests.pebble import Pebble
 
@@ -238,3 +239,27 @@ async def test_the_console_renews_before_the_time_but_not_twice(
         assert server.operate("show_server")["machine"]["certificate"] != state
         assert "less than a day old" in (await task(server, "renew"))[0]["text"]
         assert shown(server, pebble.trust()) == renewed
+
+
+@pytest.mark.parametrize("workers", ["1", pytest.param("2", marks=pytest.mark.soak)])
+async def test_the_own_authority_follows_more_names_at_once(tmp_path: Path, workers: str) -> None:
+    env = {"HEARTH_TLS_NAMES": "127.0.0.1", "HEARTH_SERVER_WORKERS": workers}
+    server = Server(tmp_path / "data", port=own_port(), **env).start()
+    try:
+        trust = ssl.create_default_context(cafile=server.data / AUTHORITY)
+
+        def has(*hosts: str) -> bool:
+            found = (shown(server, trust, "127.0.0.1") for _ in range(8))
+            return all({*parts.hosts_of(each)} == {*hosts} for each in found)
+
+        for wrong in ("example.org", "203.0.113.7", "no name.lan"):
+            assert ".lan" in faults(server, {"tls.more_names": [wrong]})["tls.more_names"]
+        change(server, {"tls.more_names": ["first.lan"]})
+        change(server, {"tls.more_names": ["Hearth.LAN", "127.0.0.2", "127.0.0.1"]})
+        await until(lambda: has("127.0.0.1", "hearth.lan", "127.0.0.2"))
+        assert shown(server, trust, "hearth.lan")
+        change(server, {"tls.more_names": None})
+        await until(lambda: has("127.0.0.1"))
+    finally:
+        assert server.stop() == 0
+    assert "Traceback" not in server.log.read_text()

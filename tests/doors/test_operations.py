@@ -1136,6 +1136,7 @@ SOCKET: dict[str, dict[str, Any]] = {
     "delete_alert": {"key": "none"},
     "find_accounts": {"query": "vic"},
     "create_person": {"username": "linked"},
+    "find_deletion_obstacles": {"user": "victim"},
     "create_bot_for": {"username": "tokenless", "owner": "victim"},
     "add_member": {"guild": "Run", "user": "tokenless"},
     "find_guilds": {"by_size": True},

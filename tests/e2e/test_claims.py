@@ -13,7 +13,7 @@ from tests.discord_sample import sample
 from tests.discord_stand_in import StandIn, stand_in_thread
 from tests.e2e.people import CHROMIUM, Reader
 from tests.e2e.test_screens import AXE, STILL, violations
-from tests.harness import PASSWORD, Server, until_yes
+from tests.harness import PASSWORD, Server, until, until_yes
 
 pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
@@ -212,10 +212,16 @@ async def test_an_operator_manages_authors_in_the_console(
     """The operator is no member of the community, and has a phone."""
     await move(server, discord)
     server.operate("add_operator", {"user": "bob"})
+    await until(lambda: not server.operate("show_stats")["search"]["behind_s"])
     page = (await Reader.open(browser, server, "bob", viewport={"width": 390, "height": 800})).page
     await page.goto(f"{server.url}/console/imports")
     await page.get_by_role("table").get_by_role("link").click()
     await click(page, "Manage authors")
+    await expect(page.get_by_role("listitem").filter(has_text="Cat")).to_contain_text("4 messages")
+    await click(page, "Actions for Cat")
+    await click(page, "Delete all messages", "menuitem")
+    await expect(page.get_by_role("dialog")).to_contain_text("This deletes 4 messages.")
+    await click(page, "Cancel")
     await click(page, "Actions for Cat")
     await click(page, "Assign to a member", "menuitem")
     await expect(page.get_by_role("dialog")).to_contain_text("private channels")
@@ -259,6 +265,7 @@ async def test_an_operator_manages_authors_in_the_console(
     async with page.expect_download() as download:
         await click(page, "Export")
     assert is_zipfile(await (await download.value).path())
+    assert re.fullmatch(r"\w.* [\d-]{10}\.zip", (await download.value).suggested_filename)
     await click(page, "Authors", "link")
     await look(page, "Requests")
     await click(page, "Approve")

@@ -11,6 +11,7 @@ from playwright.async_api import Browser, Locator, Page, expect
 from hearth.core.totp import PERIOD_S, code_at
 from tests.actions.accounts import BASE32, SECRET
 from tests.e2e.people import CHROMIUM, Reader, settled
+from tests.e2e.setting_up import visit
 from tests.e2e.test_screens import AXE, Inspector
 from tests.harness import PASSWORD, Client, Server
 from tests.pictures import data_uri, still
@@ -242,6 +243,64 @@ async def test_an_operator_manages_people_and_communities(
     await tour.shows("This page is for operators")
     await tour.check("closed")
     # The browser logs the refusals that ask for the proof, and the wrong password.
+    assert tour.faults + [each for each in ann.faults if "status of 40" not in each] == []
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize(("width", "scheme"), [(390, "dark"), (1024, "light")])
+async def test_operator_links_obstacles_bots_and_private_messages(
+    browser: Browser, server: Server, clients: Callable[[str], Client], width: int, scheme: str
+) -> None:
+    await furnish(server, clients)
+    ann, tour = await enter(browser, server, width, scheme)
+    page, dialog = ann.page, ann.page.get_by_role("dialog")
+    await tour.go("People")
+    await tour.check("people")
+    await tour.open("ann")
+    await tour.press("Delete account")
+    await expect(dialog.get_by_role("listitem")).to_contain_text(["Den", "the last one"])
+    await tour.check("obstacles")
+    await dialog.get_by_role("link", name="Den").click()
+
+    await tour.open("Permissions")
+    await expect(tour.main.get_by_role("link", name="Permissions")).to_be_in_viewport(ratio=1)
+    await tour.open("Appeals")
+    await tour.shows("No appeals are waiting.")
+    await tour.open("Members")
+    await tour.press("Add a member")
+    await dialog.get_by_label("Username or ID").fill("kiln")
+    await dialog.get_by_label("Permissions of the bot").fill("8")
+    await tour.check("bot")
+    await page.keyboard.press("Enter")
+    await page.get_by_label("Current password").fill(PASSWORD)
+    await page.keyboard.press("Enter")
+    await expect(dialog).to_have_count(0)
+    await tour.open("Roles")
+    await tour.shows("Administrator")
+
+    bob = clients("bob")
+    other = server.operate("show_account", {"user": "ann"})["id"]
+    private = await bob.post("/users/@me/channels", {"recipient_id": other})
+    path = f"/channels/{private.body['id']}/messages"
+    sent = await bob.post(path, {"content": "rude"})
+    await tour.go("Reports and appeals")
+    await tour.press("Delete a message by its link")
+    link = f"{server.url}/channels/@me/{private.body['id']}/{sent.body['id']}"
+    await tour.answer("Delete message", {"Link to the message": link})
+    assert (await bob.get(path)).body == []
+
+    await tour.go("People")
+    await tour.press("Invite an operator")
+    await tour.answer("Create link")
+    link = await dialog.get_by_label("Operator link").input_value()
+    await tour.answer("Close")
+    new = (await visit(browser, link)).page
+    await expect(new.get_by_role("heading", name="Become an operator")).to_be_visible()
+    await new.get_by_label("Username", exact=True).fill("dan")
+    await new.get_by_label("Password", exact=True).fill(PASSWORD)
+    await new.keyboard.press("Enter")
+    await new.get_by_role("link", name="Operator log").click()
+    await expect(new.get_by_role("main")).to_contain_text("Create a link for a new operator")
     assert tour.faults + [each for each in ann.faults if "status of 40" not in each] == []
 
 

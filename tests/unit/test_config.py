@@ -144,6 +144,7 @@ TEXTS = {
 
 REACH = {
     ("tls", "names"): "chat.example.org,203.0.113.7",
+    ("tls", "more_names"): "hearth.lan,100.64.0.7",
     ("tls", "issuer"): "own",
     ("tls", "acme_directory"): "https://ca.example.org/acme",
     ("tls", "acme_root"): "/etc/root.pem",

@@ -44,6 +44,7 @@ OFFERED: dict[str, Offer] = {
     "show_account": READS,
     "list_sessions": READS,
     "list_operators": READS,
+    "find_deletion_obstacles": READS,
     "end_sessions": changes("Log out {user}", {"session": "one session"}),
     "create_person": changes("Create an account"),
     "create_bot_for": changes("Create a bot for {owner}"),
@@ -60,6 +61,7 @@ OFFERED: dict[str, Offer] = {
     "suspend_user": changes("Disable {user}"),
     "restore_user": changes("Enable {user}"),
     "delete_user": changes("Delete the account {user}", {"purge": "with all messages"}),
+    "create_claim_link": changes("Create a link for a new operator"),
     "add_operator": changes("Make {user} an operator"),
     "remove_operator": changes("Remove {user} from the operators"),
     # Communities
@@ -143,7 +145,6 @@ LEFT_OUT: dict[str, str] = {
     "reset_bot_token": "prints a token; the owner of a bot resets it in their own settings",
     "create_user": "prints a token; `create_person` gives a link instead",
     "create_bot": "prints a token; `create_bot_for` leaves that to the bot's owner",
-    "create_claim_link": "creates an operator without a name; the console adds operators by name",
     "export_guild": "returns a path on the server; `export_guild_for_download` gives a link",
     "export_user": "writes the private messages of a person to a file",
     "read_messages": "reads private channels too; `read_guild_messages` does not",

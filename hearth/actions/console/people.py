@@ -10,6 +10,7 @@ from hearth.actions.operator.admin import (
     BotCreate,
     Found,
     Username,
+    UserNamed,
     find_user,
     make_person,
     require_existing,
@@ -19,6 +20,7 @@ from hearth.actions.operator.statistics import STATES
 from hearth.actions.people.accounts import make_link
 from hearth.core.errors import INVALID_ACCOUNT_TYPE, Refused
 from hearth.core.ids import MAX_ID, created_ms
+from hearth.core.models.accounts import ACTIVE
 from hearth.core.models.applications import INTENT_FLAGS
 from hearth.core.models.desk import DAY_MS, date_of
 from hearth.core.models.users import UserObject, user_object
@@ -73,6 +75,21 @@ class PersonMade(Struct):
     link: str
 
 
+class OwnedGuild(Struct):
+    """A guild, and the username of its owner if that is a bot of the account."""
+
+    id: str
+    name: str
+    bot: str | None
+
+
+class Obstacles(Struct):
+    """Everything that prevents the deletion of an account in the console."""
+
+    guilds: list[OwnedGuild]
+    last_operator: bool
+
+
 @operation()
 async def find_accounts(here: AsOperator, body: AccountsAsked) -> AccountsFound:
     """Search people or bots by name, ID or e-mail address."""
@@ -100,6 +117,22 @@ def _row(world: World, found: FoundAccount) -> AccountRow:
         last_seen=None if day is None else date_of(day),
         owner=user_object(world.user(found.owner_id)) if found.owner_id else None,
     )
+
+
+@operation()
+async def find_deletion_obstacles(here: AsOperator, body: UserNamed) -> Obstacles:
+    """Return all reasons for which `delete_user` would refuse an account."""
+    world, directory = here.world, here.world.directory
+    user = await find_user(world, body.user)
+    bots = [each.bot_id for each in await directory.applications_of(user.id)]
+    await world.load_users(bots)
+    guilds: list[OwnedGuild] = []
+    for owner_id in (user.id, *bots):
+        bot = None if owner_id == user.id else world.user(owner_id).username
+        names = await directory.guild_names([*await directory.guilds_owned_by(owner_id)])
+        guilds += [OwnedGuild(str(id), name, bot) for id, name in sorted(names.items())]
+    active = [each.id for each in await directory.operators() if each.disabled == ACTIVE]
+    return Obstacles(guilds, last_operator=active == [user.id])
 
 
 @operation()

@@ -3,7 +3,7 @@
 import re
 from typing import Annotated, Literal
 
-from msgspec import Meta, Struct
+from msgspec import Meta, Struct, convert
 
 from hearth.actions.imports.erasure import object_everywhere
 from hearth.actions.imports.proofs import author_named
@@ -34,6 +34,7 @@ class AuthorsAsked(Struct, kw_only=True):
     claimed: bool | None = None
     after: Snowflake = 0
     limit: Annotated[int, Meta(ge=1, le=200)] = 50
+    with_counts: bool = False
 
 
 class AuthorNamed(Struct, kw_only=True):
@@ -66,7 +67,7 @@ class Objected(Struct):
 async def list_authors_as_operator(here: AsOperator, body: AuthorsAsked) -> AuthorsObject:
     """List the imported authors of a guild, and the open requests."""
     at = {"guild_id": await find_guild_id(here.world, body.guild)}
-    query = AuthorsQuery(query=body.query, claimed=body.claimed, after=body.after, limit=body.limit)
+    query = convert(body, AuthorsQuery, from_attributes=True)
     listing = OPERATIONS["list_imported_authors"]
     return (await call(here.world, listing, OPERATOR, at, None, query)).value
 

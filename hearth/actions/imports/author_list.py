@@ -28,16 +28,24 @@ from hearth.core.models.claims import (
     AuthorStepped,
     ClaimRequestObject,
 )
+from hearth.core.models.search import ChannelSearchQuery
 from hearth.core.models.users import user_object
 from hearth.core.operations import OPERATIONS, operation
 from hearth.core.patch import Change
 from hearth.core.permissions import P
+from hearth.core.search import wanted
 from hearth.core.wire import timestamp
 from hearth.world.gate import call
 from hearth.world.scopes import Audit, InGuild
 
 MOST_REQUESTS = 100
 """Requests that one reply has. Answering them shows the next ones."""
+
+COUNT_S = 1.0
+"""Time for counting the messages of a page of authors. The remaining authors get no number."""
+
+BEHIND_S = 2.0
+"""Maximum delay of the search index for counting. With more, the numbers would be too low."""
 
 
 @operation("GET", "/guilds/{guild_id}/imported-authors", needs=P.ADMINISTRATOR)
@@ -49,6 +57,8 @@ async def list_imported_authors(here: InGuild, query: AuthorsQuery) -> AuthorsOb
     requests = [] if query.after else await directory.claim_requests(guild_id, MOST_REQUESTS)
     asked = await directory.authors(guild_id, (each.author_id for each in requests))
     shown = await _objects(here, [*page, *asked])
+    if query.with_counts:
+        await _count_messages(here, [shown[each.id] for each in page])
     await world.load_users(each.user_id for each in requests)
     total, claimed = await directory.author_counts(guild_id)
     return AuthorsObject(
@@ -69,6 +79,20 @@ async def list_imported_authors(here: InGuild, query: AuthorsQuery) -> AuthorsOb
         ],
         invitation=await invitation_object(world, origin),
     )
+
+
+async def _count_messages(here: InGuild, authors: Sequence[AuthorObject]) -> None:
+    """Give unclaimed authors the number of their messages, which only the search index knows."""
+    world, guild_id = here.world, here.guild.id
+    search, indexing, begun = world.search, world.indexing, world.clock.now()
+    if search is None or not indexing.ready or indexing.behind_s(begun) > BEHIND_S:
+        return
+    channels = [*here.snapshot.channels, *await world.directory.thread_ids(guild_id)]
+    for each in authors:
+        if each.claimed_by is None and not each.moving and world.clock.now() - begun < COUNT_S:
+            query = ChannelSearchQuery(author_id=[int(each.id)], limit=1)
+            if asked := wanted(query, guild_id, channels):
+                each.message_count = (await search.find(asked)).total
 
 
 async def _objects(here: InGuild, authors: Sequence[ImportedAuthor]) -> dict[int, AuthorObject]:

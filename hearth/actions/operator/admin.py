@@ -248,7 +248,7 @@ async def make_person(world: World, username: str, password: str | None) -> User
 @operation()
 async def create_claim_link(here: AsOperator) -> LinkMade:
     """Create a link to create an owner's account. Older links stop working."""
-    return LinkMade(await make_link(here.world, "claim"))
+    return LinkMade(await make_link(here.world, "claim", person_of(here) or None))
 
 
 @operation()

@@ -81,14 +81,21 @@ FREE_ACCOUNTS = 5
 async def make_link(
     world: World, kind: str, user_id: int | None = None, *, seconds: int = LINK_S
 ) -> str:
-    """Create a link and return its URL. Older links of the same kind and user become invalid."""
+    """Create a link and return its URL. Older links of the same kind and user become invalid.
+
+    A claim link replaces all earlier ones. Its user is the operator who made it in the console.
+    """
     code = secrets.token_urlsafe(24)
     now = world.wall_ms()
     link = OneTimeLink(
         hash=_hash(code), kind=kind, user_id=user_id, expires_at_ms=now + seconds * 1000
     )
     known = await world.directory.links(kind)
-    void = [each for each in known if each.user_id == user_id or each.expires_at_ms <= now]
+    void = [
+        each
+        for each in known
+        if kind == "claim" or each.user_id == user_id or each.expires_at_ms <= now
+    ]
     await world.write([link], void)
     page = "reset" if kind == FORGOT else kind
     return f"{world.settings.origin}/#{page}={code}"
@@ -138,13 +145,23 @@ async def register(here: Open, body: Register) -> Registered:
     world = here.world
     code = body.invite or None
     be_patient(here)
-    link = await find_link(world, body.claim, "claim") if body.claim else None
+    link = await _claim_link(world, body.claim) if body.claim else None
     await check_admission(world, "open" if link else world.settings.registration, code)
     user = await new_user(world, body.username, body.global_name, password_problem(body.password))
     nouns: list[Noun] = [await make_credential(user.id, body.password)]
     if link is not None:
         nouns.append(Account(user_id=user.id, operator=True, claim=link.hash))
     return await welcome(here, user, nouns, code, [] if link is None else [link])
+
+
+async def _claim_link(world: World, code: str) -> OneTimeLink:
+    """Return a claim link. One from the console works only while its maker is an operator."""
+    link = await find_link(world, code, "claim")
+    if link.user_id is not None:
+        maker = await world.directory.account(link.user_id)
+        if maker is None or not maker.operator or maker.disabled != ACTIVE:
+            raise Refused(INVALID_LINK)
+    return link
 
 
 async def check_admission(world: World, mode: str, invite: str | None) -> None:

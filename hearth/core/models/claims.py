@@ -67,16 +67,21 @@ class MyClaimsObject(Struct, kw_only=True):
 
 
 class AuthorsQuery(Struct, kw_only=True):
-    """Query of list_imported_authors."""
+    """Query of list_imported_authors. `with_counts` asks for each author's `message_count`."""
 
     query: Name = ""
     claimed: bool | None = None
     after: Snowflake = 0
     limit: Annotated[int, Meta(ge=1, le=200)] = 50
+    with_counts: bool = False
 
 
 class AuthorObject(Struct, kw_only=True):
-    """An imported author as administrators see them. `roles` are the old ones that still exist."""
+    """An imported author as administrators see them. `roles` are the old ones that still exist.
+
+    `message_count` stops at 10,000. It is null for claimed authors, and while the search index is
+    behind.
+    """
 
     id: str
     user: UserObject
@@ -86,6 +91,7 @@ class AuthorObject(Struct, kw_only=True):
     proof: str | None = None
     restored: bool = False
     moving: bool = False
+    message_count: int | None = None
 
 
 class ClaimRequestObject(Struct, kw_only=True):

@@ -46,6 +46,8 @@ export interface Author {
   proof: Proof | null;
   restored: boolean;
   moving: boolean;
+  /** Only unclaimed authors have it, and it stops at 10,000. */
+  message_count?: number | null;
 }
 
 export interface ClaimRequest {
@@ -77,7 +79,7 @@ export const claim = (guildId: Id, body: ClaimStep): Promise<Outcome> => request
 /** Ask whose personal link this is, or let the bot send one to a username. */
 export const greet = (code: string, body: { link?: string; username?: string }): Promise<Greeting> => request("POST", `/invites/${code}/greeting`, { body });
 
-export async function listAuthors(guildId: Id, query: { query: string; claimed?: boolean; after?: Id; limit: number }): Promise<AuthorPage> {
+export async function listAuthors(guildId: Id, query: { query: string; claimed?: boolean; after?: Id; limit: number; with_counts?: boolean }): Promise<AuthorPage> {
   const page = await request<AuthorPage>("GET", `/guilds/${guildId}/imported-authors`, { query });
   for (const one of [...page.authors, ...page.requests.map((each) => each.author)]) [one.user, one.claimed_by].forEach(learn);
   for (const one of page.requests) learn(one.user);

@@ -120,6 +120,9 @@ export const claims = texts("claims", {
     unclaimed: "Not claimed",
     bot: "Bot",
     banned: "Banned",
+    messages: { one: "{count} message", other: "{count} messages" },
+    manyMessages: "10,000 or more messages",
+    eraseCount: "This deletes {messages}.",
     roles: "Old roles: {names}",
     claimedBy: {
       code: "Claimed by {name} with a code",

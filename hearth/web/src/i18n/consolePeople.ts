@@ -26,6 +26,16 @@ export const consolePeople = texts("consolePeople", {
     intro: "Send it to them in private. Anyone with this link can set the password and log in. It works once, within a day, and isn't shown again.",
     label: "Password link",
   },
+  invite: {
+    title: "Invite an operator",
+    intro: "You get a link that creates a new account. That account can do everything in this console, and take over any other account.",
+    hint: "If the person has an account, open it and choose “Make operator” instead.",
+    link: {
+      title: "Link for a new operator",
+      intro: "Send it in private: anyone with this link can control this server. It works once, within a day, and isn't shown again. Earlier links no longer work.",
+      label: "Operator link",
+    },
+  },
   bots: {
     intro: "Programs with an account on this server. Only the owner of a bot can see its token.",
     search: "Search by name or ID",
@@ -92,7 +102,10 @@ export const consolePeople = texts("consolePeople", {
     text: "The account, its profile and its bots are deleted for good. Its messages stay, without a name.",
     purge: "Also delete all their messages",
     purgeHint: "In every community and conversation. This can take some minutes.",
-    owns: "They own a community. Transfer or delete it first.",
+    blocked: "This account can't be deleted yet. Do this first:",
+    owns: "Transfer or delete the community {community}.",
+    botOwns: "Transfer or delete the community {community}, which their bot {bot} owns.",
+    last: "Make another person an operator, because this is the last one.",
   },
   purge: {
     action: "Delete their messages",

@@ -134,6 +134,8 @@ export const consoleServer = texts("consoleServer", {
     files: "Another program renews these files. Hearth loads new ones by itself.",
     proxy: "The web server in front of Hearth has the certificate and renews it.",
     plain: "To turn on HTTPS, add your domain to the settings file, and start Hearth again:",
+    more: "More names",
+    moreIntro: "Add other names or addresses of this machine, such as its address in a VPN. Hearth issues a new certificate at once, and devices keep their trust.",
     failed: "The last renewal failed {time}.",
   },
   updates: {
@@ -194,7 +196,8 @@ export const consoleServer = texts("consoleServer", {
     stats: "Totals",
     statsIntro: "Counts everything, and measures the data directory.",
     count: "Count now",
-    totals: { users: "People", bots: "Bots", guilds: "Communities", channels: "Channels", messages: "Messages", files: "Files", disk: "Disk space used" },
+    totals: { users: "People", bots: "Bots", guilds: "Communities", channels: "Channels", messages: "Messages", files: "Files", members: "Memberships", invites: "Invites", bans: "Bans", disk: "Disk space used", damaged: "Damaged files and messages" },
+    disk: { messages: "Space for messages", files: "Space for files", search: "Space for search", metadata: "Space for the database", cache: "Space for the cache", rest: "Space for other data" },
     restart: "Restart",
     restartIntro: "A restart also reads the settings file again. Hearth first tests that it can start.",
   },

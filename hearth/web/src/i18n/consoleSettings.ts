@@ -40,6 +40,7 @@ export const consoleSettings = texts("consoleSettings", {
     "media.sticker_packs": { label: "Sticker packs for everyone", hint: "IDs of communities whose stickers everyone can send." },
     "previews.enabled": { label: "Show link previews", hint: "Hearth requests the pages that people link to." },
     "previews.refused_domains": { label: "Domains without previews", hint: "For example: example.org, example.com" },
+    "tls.more_names": { label: "Names and addresses", hint: "For example: hearth.lan, 100.64.0.7. Your router or VPN must lead them to this machine." },
     "mail.server": { label: "Mail server", hint: "For example: smtp.example.org" },
     "mail.sender": { label: "Sender address", hint: "Many providers accept only the address of the user." },
     "mail.tls": { label: "Encryption", options: { starttls: "STARTTLS (port 587)", tls: "TLS (port 465)", none: "None (port 25)" } },

@@ -35,6 +35,8 @@ export const entry = texts("entry", {
     title: "Set up your server",
     inSetup: "Create your account",
     intro: "Create the account that owns this server. This link works only once.",
+    operator: "Become an operator",
+    operatorIntro: "Create an account that can manage this server. This link works only once.",
     action: "Create account",
   },
   reset: {

@@ -43,6 +43,8 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
   const invited = () => props.kind === "invite";
   /** Whether this form is a part of the setup. */
   const settingUp = () => props.kind === "claim" && path() === "/welcome";
+  /** Whether the link comes from an operator in the console. */
+  const appointed = () => props.kind === "claim" && path() === "/console";
   const expired = () => (invite()?.found === null ? invite() : undefined);
 
   const step = (): Step => {
@@ -55,6 +57,7 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
     const lost = expired();
     if (lost) return lost.title;
     if (settingUp()) return text.claim.inSetup;
+    if (appointed()) return text.claim.operator;
     if (step() === "closed") return mode() === "invite" ? text.create.inviteOnly : text.create.closed;
     if (!invited() || step() === "second") return text[step() as Exclude<Step, "closed">].title;
     const found = invite()?.found;
@@ -63,6 +66,7 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
   const intro = () => {
     const lost = expired();
     if (lost) return lost.reason;
+    if (appointed()) return text.claim.operatorIntro;
     if (step() === "log" && !invited() && awaited()) return text.awaited;
     if (step() === "closed") return mode() === "invite" ? text.create.inviteOnlyIntro : text.create.closedIntro;
     if (!invited() || step() === "second") return text[step() as Exclude<Step, "closed">].intro;

@@ -59,8 +59,8 @@ export async function arrive(invite?: string): Promise<void> {
       say(reasonOf(failure), true);
     }
   }
-  // The setup of a new server continues after its first account.
-  navigate(path() === "/welcome" ? "/welcome" : "/", { replace: true });
+  // The setup of a new server continues after its first account. An invited operator lands in the console.
+  navigate(["/welcome", "/console"].includes(path()) ? path() : "/", { replace: true });
 }
 
 /** The community's picture and description, who sent the invite, and the number of members. */

@@ -1,4 +1,4 @@
-// The link with which a person sets a password: the question before it, and the dialog that shows it once.
+// The links that set a password or create an operator: the question before each, and the dialog that shows it once.
 import { createSignal, For, type JSX, Show } from "solid-js";
 import { createStore } from "solid-js/store";
 import { consoleCall } from "../../actions/console.ts";
@@ -13,9 +13,27 @@ import type { Account } from "./Person.tsx";
 import { FormDialog } from "./pieces.tsx";
 
 export function LinkDialog(props: { name: string; link: string; onClose: () => void }): JSX.Element {
+  return <ShownOnce words={{ ...text.link, title: text.link.title({ name: props.name }) }} link={props.link} onClose={props.onClose} />;
+}
+
+/** The question before a link that creates an operator's account, then the link. */
+export function OperatorLink(props: { onClose: () => void }): JSX.Element {
+  const [link, setLink] = createSignal("");
+  // The path makes the form greet a further operator, and not the owner of a new server.
+  const run = async () => setLink((await consoleCall<{ link: string }>("create_claim_link")).link.replace("/#", "/console#"));
   return (
-    <Dialog title={text.link.title({ name: props.name })} intro={text.link.intro} onClose={props.onClose} actions={<Button kind="primary" icon="copy" onClick={() => void copy(props.link)}>{common.copy}</Button>}>
-      <TextField label={text.link.label} readonly value={props.link} onFocus={(event) => event.currentTarget.select()} />
+    <Show when={!link()} fallback={<ShownOnce words={text.invite.link} link={link()} onClose={props.onClose} />}>
+      <FormDialog title={text.invite.title} intro={text.invite.intro} action={text.reset.action} run={run} onClose={() => link() || props.onClose()}>
+        <p class="soft small">{text.invite.hint}</p>
+      </FormDialog>
+    </Show>
+  );
+}
+
+function ShownOnce(props: { words: { title: string; intro: string; label: string }; link: string; onClose: () => void }): JSX.Element {
+  return (
+    <Dialog title={props.words.title} intro={props.words.intro} onClose={props.onClose} actions={<Button kind="primary" icon="copy" onClick={() => void copy(props.link)}>{common.copy}</Button>}>
+      <TextField label={props.words.label} readonly value={props.link} onFocus={(event) => event.currentTarget.select()} />
     </Dialog>
   );
 }

@@ -7,7 +7,7 @@ import { me } from "../../store/session.ts";
 import { Button } from "../../ui/Button.tsx";
 import { SelectField, TextField } from "../../ui/Field.tsx";
 import { navigate } from "../../ui/router.ts";
-import { LinkDialog } from "./PasswordLink.tsx";
+import { LinkDialog, OperatorLink } from "./PasswordLink.tsx";
 import { Person, Status } from "./Person.tsx";
 import { type Column, createList, Filters, FormDialog, Page, Paged, Search } from "./pieces.tsx";
 import { Name, type Named, PersonField, When, Who } from "./shared.tsx";
@@ -45,10 +45,22 @@ function PeopleList(): JSX.Element {
   const [query, setQuery] = createSignal("");
   const [only, setOnly] = createSignal("all");
   const [creating, setCreating] = createSignal(false);
+  const [inviting, setInviting] = createSignal(false);
   const [made, setMade] = createSignal<{ username: string; link: string }>();
   const list = accounts(() => ({ query: query(), only: only() }));
   return (
-    <Page title={names.people} intro={text.intro} actions={<Button kind="primary" icon="plus" onClick={() => setCreating(true)}>{text.create.title}</Button>}>
+    <Page
+      title={names.people}
+      intro={text.intro}
+      actions={
+        <>
+          <Button onClick={() => setInviting(true)}>{text.invite.title}</Button>
+          <Button kind="primary" icon="plus" onClick={() => setCreating(true)}>
+            {text.create.title}
+          </Button>
+        </>
+      }
+    >
       <Filters>
         <Search label={text.search} onSearch={setQuery} />
         <SelectField label={text.show} value="all" options={Object.entries(text.filters)} onChange={(event) => setOnly(event.currentTarget.value)} />
@@ -59,6 +71,9 @@ function PeopleList(): JSX.Element {
         nothing={consoleFrame.noResults}
         columns={[{ title: text.name, cell: (one) => <Who of={one} /> }, status, created, { title: text.seen, cell: (one) => (one.last_seen ? <When at={one.last_seen} /> : text.never) }]}
       />
+      <Show when={inviting()}>
+        <OperatorLink onClose={() => setInviting(false)} />
+      </Show>
       <Show when={creating()} fallback={<Show when={made()}>{(one) => <LinkDialog name={one().username} link={one().link} onClose={() => setMade()} />}</Show>}>
         <NewPerson onMade={(one) => (setMade(one), void list.reload())} onClose={() => setCreating(false)} />
       </Show>

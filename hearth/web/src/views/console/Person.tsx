@@ -6,7 +6,9 @@ import { consolePeople as text } from "../../i18n/consolePeople.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
 import type { WaysIn } from "../../store/waysIn.ts";
 import { Button } from "../../ui/Button.tsx";
+import { Dialog } from "../../ui/Dialog.tsx";
 import { Switch, TextField } from "../../ui/Field.tsx";
+import { attempt } from "../../ui/toast.tsx";
 import { Reset } from "./PasswordLink.tsx";
 import { ask, Buttons, createCall, Facts, FormDialog, Link, Loaded, Page, Part, Table, Tag } from "./pieces.tsx";
 import styles from "./shared.module.css";
@@ -158,6 +160,12 @@ type Step = typeof text.disable;
 
 function Manage(props: { of: Account; onChange: () => void }): JSX.Element {
   const [deleting, setDeleting] = createSignal(false);
+  const [obstacles, setObstacles] = createSignal<Obstacles>();
+  const beginDeletion = async () => {
+    const found = await consoleCall<Obstacles>("find_deletion_obstacles", { user: props.of.id });
+    if (found.guilds.length || found.last_operator) setObstacles(found);
+    else setDeleting(true);
+  };
   /** One button for two opposite steps, so that it keeps the focus. */
   const toggle = (step: () => [words: Step, operation: string, harmless?: boolean]) => {
     const open = () => {
@@ -173,11 +181,18 @@ function Manage(props: { of: Account; onChange: () => void }): JSX.Element {
         <Show when={props.of.state !== "deleted"} fallback={<Button kind="bad" onClick={purge}>{text.purge.action}</Button>}>
           <Show when={!props.of.bot}>{toggle(() => (props.of.operator ? [text.dismiss, "remove_operator"] : [text.appoint, "add_operator", true]))}</Show>
           {toggle(() => (props.of.state === "active" ? [text.disable, "suspend_user"] : [text.enable, "restore_user", true]))}
-          <Button kind="bad" onClick={() => setDeleting(true)}>
+          <Button kind="bad" onClick={() => void attempt(beginDeletion)}>
             {text.delete.action}
           </Button>
         </Show>
       </Buttons>
+      <Show when={obstacles()}>
+        {(found) => (
+          <Dialog title={text.delete.title({ name: props.of.username })} intro={text.delete.blocked} onClose={() => setObstacles()}>
+            <ObstacleList of={found()} />
+          </Dialog>
+        )}
+      </Show>
       <Show when={deleting()}>
         <Deletion of={props.of} onClose={() => (setDeleting(false), props.onChange())} />
       </Show>
@@ -185,18 +200,35 @@ function Manage(props: { of: Account; onChange: () => void }): JSX.Element {
   );
 }
 
+interface Obstacles {
+  guilds: { id: Id; name: string; bot: string | null }[];
+  last_operator: boolean;
+}
+
+function ObstacleList(props: { of: Obstacles }): JSX.Element {
+  const owned = ({ id, name, bot }: Obstacles["guilds"][number]) => {
+    const community = <Link to={`communities/${id}`}>{name}</Link>;
+    return bot ? text.delete.botOwns({ community, bot }) : text.delete.owns({ community });
+  };
+  return (
+    <ol class={styles.reasons}>
+      <For each={props.of.guilds}>{(one) => <li>{owned(one)}</li>}</For>
+      <Show when={props.of.last_operator}>
+        <li>{text.delete.last}</li>
+      </Show>
+    </ol>
+  );
+}
+
 function Deletion(props: { of: Account; onClose: () => void }): JSX.Element {
-  const { id, username: name, guilds } = props.of;
-  const owns = guilds.some((one) => one.owner);
+  const { id, username: name } = props.of;
   const [purge, setPurge] = createSignal(false);
   const [typed, setTyped] = createSignal("");
   const run = () => consoleCall("delete_user", { user: id, purge: purge() }, LONG);
   return (
     <FormDialog bad title={text.delete.title({ name })} intro={text.delete.text} action={text.delete.action} waiting={typed().trim() !== name} run={run} onClose={props.onClose}>
-      <Show when={!owns} fallback={<p class="bad">{text.delete.owns}</p>}>
-        <TextField label={dialogs.confirm.type({ name })} autocomplete="off" autocapitalize="none" onInput={(event) => setTyped(event.currentTarget.value)} />
-        <Switch label={text.delete.purge} hint={text.delete.purgeHint} checked={purge()} onChange={setPurge} />
-      </Show>
+      <TextField label={dialogs.confirm.type({ name })} autocomplete="off" autocapitalize="none" onInput={(event) => setTyped(event.currentTarget.value)} />
+      <Switch label={text.delete.purge} hint={text.delete.purgeHint} checked={purge()} onChange={setPurge} />
     </FormDialog>
   );
 }

@@ -2,19 +2,19 @@
 import { createSignal, For, type JSX, Show } from "solid-js";
 import { consoleCall } from "../../actions/console.ts";
 import { type Appeal, type Case, keyOf, type Report } from "../../core/cases.ts";
-import type { User } from "../../core/types.ts";
+import type { Id, User } from "../../core/types.ts";
 import { cases } from "../../i18n/cases.ts";
 import { consoleFrame } from "../../i18n/console.ts";
 import { consoleCommunities } from "../../i18n/consoleCommunities.ts";
 import own from "../../parts/cases/cases.module.css";
 import { Button } from "../../ui/Button.tsx";
-import { Choice, TextArea } from "../../ui/Field.tsx";
+import { Choice, TextArea, TextField } from "../../ui/Field.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
 import { State, timeOf } from "../desk/Queue.tsx";
 import { Context } from "../desk/Reports.tsx";
 import { BanDialog } from "./community/Bans.tsx";
 import { askToDelete } from "./community/Messages.tsx";
-import { Buttons, createList, Empty, Link, Loaded, More, Page, steadily } from "./pieces.tsx";
+import { Buttons, createList, Empty, FormDialog, Link, Loaded, More, Page, steadily } from "./pieces.tsx";
 import styles from "./shared.module.css";
 import { Name, type Named } from "./shared.tsx";
 
@@ -26,8 +26,9 @@ type Kind = "reports" | "appeals";
 export default function Reports(): JSX.Element {
   const [kind, setKind] = createSignal<Kind>("reports");
   const [shown, setShown] = createSignal<"open" | "decided">("open");
+  const [deleting, setDeleting] = createSignal(false);
   return (
-    <Page title={consoleFrame.names.reports} intro={text.intro}>
+    <Page title={consoleFrame.names.reports} intro={text.intro} actions={<Button onClick={() => setDeleting(true)}>{consoleCommunities.messages.byLink}</Button>}>
       <div class={styles.choices}>
         <Choice plain label={text.kind} value={kind()} options={[["reports", cases.reports.title], ["appeals", cases.appeals.title]]} onChange={setKind} />
         <Choice plain label={cases.queue.show} value={shown()} options={[["open", cases.queue.open], ["decided", cases.queue.decided]]} onChange={setShown} />
@@ -35,13 +36,42 @@ export default function Reports(): JSX.Element {
       <Show when={kind()} keyed>
         {(now) => <Queue kind={now} decided={shown() === "decided"} />}
       </Show>
+      <Show when={deleting()}>
+        <DeleteByLink onClose={() => setDeleting(false)} />
+      </Show>
     </Page>
   );
 }
 
-function Queue(props: { kind: Kind; decided: boolean }): JSX.Element {
+/** The appeals of one community. */
+export function AppealsOf(props: { of: { id: Id } }): JSX.Element {
+  const [shown, setShown] = createSignal<"open" | "decided">("open");
+  return (
+    <>
+      <div class={styles.choices}>
+        <Choice plain label={cases.queue.show} value={shown()} options={[["open", cases.queue.open], ["decided", cases.queue.decided]]} onChange={setShown} />
+      </div>
+      <Queue kind="appeals" guild={props.of.id} decided={shown() === "decided"} />
+    </>
+  );
+}
+
+/** Deletes a message without showing it, so this also works in private channels. */
+function DeleteByLink(props: { onClose: () => void }): JSX.Element {
+  const words = consoleCommunities.messages;
+  const [link, setLink] = createSignal("");
+  const linked = () => /\/channels\/(?:@me|\d+)\/(\d+)\/(\d+)/.exec(link());
+  const run = () => consoleCall("delete_message_as_operator", { channel: linked()?.[1], message: linked()?.[2] }).then(() => say(words.deleted));
+  return (
+    <FormDialog bad title={words.byLink} intro={words.text} action={words.delete} waiting={!linked()} run={run} onClose={props.onClose}>
+      <TextField label={words.messageLink} hint={words.messageLinkHint} error={link() && !linked() ? words.noMessage : undefined} inputmode="url" autocomplete="off" onInput={(event) => setLink(event.currentTarget.value.trim())} />
+    </FormDialog>
+  );
+}
+
+function Queue(props: { kind: Kind; decided: boolean; guild?: Id }): JSX.Element {
   const { kind } = props;
-  const list = createList<Placed<Report | Appeal>>(`list_${kind}_as_operator`, kind, () => ({ decided: props.decided }), (last) => ({ before: last.id }));
+  const list = createList<Placed<Report | Appeal>>(`list_${kind}_as_operator`, kind, () => ({ decided: props.decided, guild: props.guild }), (last) => ({ before: last.id }));
   const rows = steadily(() => list.value() ?? []);
   return (
     <Loaded call={list}>

@@ -84,7 +84,7 @@ export function When(props: { at: string; clock?: boolean }): JSX.Element {
 }
 
 /** Time between two requests for suggestions while somebody types. */
-const SUGGEST_MS = 300;
+export const SUGGEST_MS = 300;
 
 /** A field for the username or ID of an account. The browser suggests the people whose names match. */
 export function PersonField(props: { label: string; value: string; onInput: (text: string) => void }): JSX.Element {

@@ -15,6 +15,9 @@ import { attempt, say } from "../../ui/toast.tsx";
 
 const text = claims.authors;
 
+/** The server counts up to this number of messages. */
+const MOST_COUNTED = 10_000;
+
 interface Props {
   author: Author;
   roleName: (id: Id) => string | undefined;
@@ -30,6 +33,10 @@ export function AuthorRow(props: Props): JSX.Element {
   const [menu, setMenu] = createSignal<Spot | null>(null);
   const name = () => userName(props.author.user);
   const oldRoles = () => props.author.roles.flatMap((id) => props.roleName(id) ?? []).join(", ");
+  const messages = () => {
+    const count = props.author.message_count;
+    return typeof count !== "number" ? undefined : count < MOST_COUNTED ? text.messages({ count }) : text.manyMessages;
+  };
   let row!: HTMLLIElement;
   const menuButton = (of: Element | null) => of?.querySelector<HTMLElement>("[aria-haspopup]");
   // A row that leaves the list passes the focus to a neighbour, or else to the page.
@@ -63,7 +70,9 @@ export function AuthorRow(props: Props): JSX.Element {
   const erase = () => {
     const who = { name: name() };
     const run = () => steer("erase").then(() => say(text.erased(who)));
-    confirm({ title: claims.mine.erase.title(who), text: `${text.eraseText} ${text.eraseExport}`, action: claims.mine.erase.action, typed: props.author.user.username, run });
+    const counted = messages();
+    const details = counted ? () => <p><b>{text.eraseCount({ messages: counted })}</b></p> : undefined;
+    confirm({ title: claims.mine.erase.title(who), text: `${text.eraseText} ${text.eraseExport}`, details, action: claims.mine.erase.action, typed: props.author.user.username, run });
   };
   const items = (): MenuItem[] => {
     const by = props.author.claimed_by;
@@ -83,6 +92,7 @@ export function AuthorRow(props: Props): JSX.Element {
           <span class={styles.warn}>{text.banned}</span> ·{" "}
         </Show>
         <span class={props.author.claimed_by ? styles.claimed : undefined}>{state()}</span>
+        <Show when={messages()}>{(words) => ` · ${words()}`}</Show>
         <Show when={oldRoles()}>{(names) => ` · ${text.roles({ names: names() })}`}</Show>
       </OldSelf>
       <Show when={props.author.claimed_by && !props.author.restored && props.author.roles.length}>

@@ -38,7 +38,7 @@ export default function Authors(props: { guildId: Id }): JSX.Element {
   /** Load the list from its start, with at least `count` authors if there are so many. */
   const load = async (count: number) => {
     const mine = ++round;
-    const wish = { query: query().trim(), claimed: filter() ? filter() === "claimed" : undefined, limit: Math.min(count, 4 * PAGE) };
+    const wish = { query: query().trim(), claimed: filter() ? filter() === "claimed" : undefined, limit: Math.min(count, 4 * PAGE), with_counts: true };
     try {
       const head = await listAuthors(props.guildId, wish);
       let [found, last] = [head.authors, head];

@@ -29,7 +29,7 @@ export function Authors(props: { of: CommunityDetails }): JSX.Element {
   const [assigned, setAssigned] = createSignal<Author>();
   const [member, setMember] = createSignal("");
   const head = createCall<AuthorPage>("list_authors_as_operator", () => ({ guild, limit: 1 }));
-  const list = createList<Author>("list_authors_as_operator", "authors", () => ({ guild, query: query(), claimed: filter() ? filter() === "claimed" : null }), (last) => ({ after: last.id }));
+  const list = createList<Author>("list_authors_as_operator", "authors", () => ({ guild, query: query(), claimed: filter() ? filter() === "claimed" : null, with_counts: true }), (last) => ({ after: last.id }));
   const roles = createCall<{ roles: Role[] }>("list_roles_as_operator", () => ({ guild }));
   const requests = steadily(() => head.value()?.requests ?? []);
   // A changed author keeps their row, so that its button keeps the focus.

@@ -1,5 +1,5 @@
 // The console's page of one community: its parts, its facts, and the steps that change all of it.
-import { type Component, createSignal, For, type JSX, Show } from "solid-js";
+import { type Component, createEffect, createSignal, For, type JSX, Show } from "solid-js";
 import { Dynamic } from "solid-js/web";
 import { consoleCall, LONG } from "../../../actions/console.ts";
 import { bytes } from "../../../core/duration.ts";
@@ -12,6 +12,7 @@ import { saveFrom } from "../../../ui/saveFile.ts";
 import { say } from "../../../ui/toast.tsx";
 import { InvitesOf } from "../Invites.tsx";
 import { ask, Buttons, createCall, Facts, FormDialog, Loaded, Page, Part } from "../pieces.tsx";
+import { AppealsOf } from "../Reports.tsx";
 import styles from "../shared.module.css";
 import { type CommunityDetails, count, Name, PersonField, When } from "../shared.tsx";
 import { Authors } from "./Authors.tsx";
@@ -32,11 +33,15 @@ const TABS: Record<Tab, Component<{ of: CommunityDetails; onChange: () => void }
   authors: Authors,
   roles: Roles,
   bans: Bans,
+  appeals: AppealsOf,
   invites: InvitesOf,
   emoji: Expressions,
   messages: Messages,
   why: Why,
 };
+
+/** Move a tab to the middle of its row, which scrolls on narrow screens. */
+const reveal = (link: HTMLElement) => requestAnimationFrame(() => link.scrollIntoView({ block: "nearest", inline: "center" }));
 
 export function OneCommunity(props: { id: string; tab?: string }): JSX.Element {
   const community = createCall<CommunityDetails>("show_guild", () => ({ guild: props.id }));
@@ -53,7 +58,7 @@ export function OneCommunity(props: { id: string; tab?: string }): JSX.Element {
                 <For each={tabs()}>
                   {(name) => (
                     <li>
-                      <a href={`/console/communities/${props.id}/${name}`} aria-current={name === tab() ? "page" : undefined} onClick={follow}>
+                      <a ref={(link) => createEffect(() => name === tab() && reveal(link))} href={`/console/communities/${props.id}/${name}`} aria-current={name === tab() ? "page" : undefined} onClick={follow}>
                         {text.tabs[name]}
                       </a>
                     </li>

@@ -9,9 +9,10 @@ import { consoleCommunities as text } from "../../../i18n/consoleCommunities.ts"
 import { consolePeople } from "../../../i18n/consolePeople.ts";
 import { GROUPS, wordsOf } from "../../../parts/permissionWords.ts";
 import { Button } from "../../../ui/Button.tsx";
-import { Switch } from "../../../ui/Field.tsx";
-import { Buttons, createCall, createList, Filters, FormDialog, Loaded, Paged, Search, Table, Tag } from "../pieces.tsx";
-import { type CommunityDetails, type Named, PersonField, When, Who } from "../shared.tsx";
+import { Switch, TextField } from "../../../ui/Field.tsx";
+import { calm } from "../../../ui/loaded.ts";
+import { Buttons, createCall, createList, createLoad, Filters, FormDialog, Loaded, Paged, Search, Table, Tag } from "../pieces.tsx";
+import { type CommunityDetails, type Named, PersonField, SUGGEST_MS, When, Who } from "../shared.tsx";
 import { BanDialog } from "./Bans.tsx";
 
 const words = text.members;
@@ -29,7 +30,7 @@ const ranked = (roles: Role[] = []) => roles.toSorted((a, b) => b.position - a.p
 export function Members(props: { of: CommunityDetails; onChange: () => void }): JSX.Element {
   const guild = props.of.id;
   const [query, setQuery] = createSignal("");
-  const [newcomer, setNewcomer] = createSignal<string>();
+  const [adding, setAdding] = createSignal(false);
   const [edited, setEdited] = createSignal<Member>();
   const [banned, setBanned] = createSignal<Named>();
   const list = createList<Member>("list_members_as_operator", "members", () => ({ guild, query: query() }), (last) => ({ after: last.user.id }));
@@ -41,7 +42,7 @@ export function Members(props: { of: CommunityDetails; onChange: () => void }): 
     <>
       <Filters>
         <Search label={words.search} onSearch={setQuery} />
-        <Button icon="plus" onClick={() => setNewcomer("")}>
+        <Button icon="plus" onClick={() => setAdding(true)}>
           {words.add}
         </Button>
       </Filters>
@@ -67,10 +68,8 @@ export function Members(props: { of: CommunityDetails; onChange: () => void }): 
           },
         ]}
       />
-      <Show when={newcomer() !== undefined}>
-        <FormDialog title={words.add} intro={words.addIntro} action={words.addAction} waiting={!newcomer()} run={() => consoleCall("add_member", { guild, user: newcomer() }).then(changed)} onClose={() => setNewcomer()}>
-          <PersonField label={consolePeople.person} value={newcomer() ?? ""} onInput={setNewcomer} />
-        </FormDialog>
+      <Show when={adding()}>
+        <NewMember guild={guild} onDone={changed} onClose={() => setAdding(false)} />
       </Show>
       <Show when={edited()} keyed>
         {(one) => <RolesDialog guild={guild} member={one} roles={ranked(roles.value()?.roles)} onClose={() => (setEdited(), void list.reload())} />}
@@ -79,6 +78,22 @@ export function Members(props: { of: CommunityDetails; onChange: () => void }): 
         {(user) => <BanDialog guild={guild} user={user} onDone={changed} onClose={() => setBanned()} />}
       </Show>
     </>
+  );
+}
+
+function NewMember(props: { guild: Id; onDone: () => void; onClose: () => void }): JSX.Element {
+  const [user, setUser] = createSignal("");
+  const [permissions, setPermissions] = createSignal("");
+  const bots = createLoad(calm(user, SUGGEST_MS), async (query) => (query ? (await consoleCall<{ accounts: Named[] }>("find_accounts", { query, bots: true, limit: 2 })).accounts : []));
+  const isBot = () => bots.value()?.some((one) => [one.id, one.username.toLowerCase()].includes(user().toLowerCase()));
+  const run = () => consoleCall("add_member", { guild: props.guild, user: user(), permissions: isBot() ? Number(permissions()) : 0 }).then(props.onDone);
+  return (
+    <FormDialog title={words.add} intro={words.addIntro} action={words.addAction} waiting={!user()} run={run} onClose={props.onClose}>
+      <PersonField label={consolePeople.person} value={user()} onInput={setUser} />
+      <Show when={isBot()}>
+        <TextField label={words.permissions} hint={words.permissionsHint} inputmode="numeric" pattern="\s*\d{0,16}\s*" autocomplete="off" value={permissions()} onInput={(event) => setPermissions(event.currentTarget.value)} />
+      </Show>
+    </FormDialog>
   );
 }
 

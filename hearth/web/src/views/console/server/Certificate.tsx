@@ -3,7 +3,8 @@ import { type JSX, Show } from "solid-js";
 import { consoleFrame } from "../../../i18n/console.ts";
 import { consoleServer } from "../../../i18n/consoleServer.ts";
 import { Facts, Loaded, Page, Part, Tag } from "../pieces.tsx";
-import { createServer, type ServerState } from "./state.ts";
+import { createSettings, SettingsForm } from "./SettingsForm.tsx";
+import { createServer, type Server, type ServerState } from "./state.ts";
 import { Command, Moment, moment, Notice, Said, TaskButton, TaskResult } from "./tasks.tsx";
 
 const text = consoleServer.certificate;
@@ -28,6 +29,12 @@ function factsOf(server: ServerState): [string, JSX.Element][] {
     [text.renews, renews_at && <Moment at={renews_at} />],
   ];
   return facts.filter(([, value]) => value);
+}
+
+/** Further names for a certificate of the server's own authority. */
+function MoreNames(props: { server: Server }): JSX.Element {
+  const settings = createSettings(props.server.reload);
+  return <Loaded call={settings}>{() => <SettingsForm settings={settings} title={text.more} intro={text.moreIntro} names={["tls.more_names"]} kept />}</Loaded>;
 }
 
 export default function Certificate(): JSX.Element {
@@ -68,6 +75,9 @@ export default function Certificate(): JSX.Element {
                 </Show>
                 <TaskResult server={server} names={["renew"]} />
               </Part>
+              <Show when={own().source === "own"}>
+                <MoreNames server={server} />
+              </Show>
             </>
           );
         }}

@@ -10,18 +10,25 @@ import { RestartButton, TaskButton, TaskResult } from "./tasks.tsx";
 
 const text = consoleServer.checks;
 
-const COUNTED = ["users", "bots", "guilds", "channels", "messages", "files"] as const;
+const COUNTED = ["users", "bots", "guilds", "members", "channels", "messages", "files", "invites", "bans"] as const;
+const PARTS = ["messages", "files", "search", "metadata", "cache", "other"] as const;
 
 interface Stats {
   totals: Record<Exclude<(typeof COUNTED)[number], "messages">, number>;
   messages: number;
   disk: Record<string, number>;
+  damage: { files: number; messages: number };
 }
 
-function factsOf({ totals, messages, disk }: Stats): [string, JSX.Element][] {
+function factsOf({ totals, messages, disk, damage }: Stats): [string, JSX.Element][] {
   const counts = { ...totals, messages };
   const used = Object.values(disk).reduce((sum, size) => sum + size, 0);
-  return [...COUNTED.map((name): [string, string] => [text.totals[name], counts[name].toLocaleString(language)]), [text.totals.disk, bytes(used)]];
+  return [
+    ...COUNTED.map((name): [string, string] => [text.totals[name], counts[name].toLocaleString(language)]),
+    [text.totals.damaged, (damage.files + damage.messages).toLocaleString(language)],
+    [text.totals.disk, bytes(used)],
+    ...PARTS.map((name): [string, string] => [text.disk[name === "other" ? "rest" : name], bytes(disk[name] ?? 0)]),
+  ];
 }
 
 export default function Checks(): JSX.Element {
