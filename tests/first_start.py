@@ -49,7 +49,7 @@ class NewServer(Server):
         """Start the server, and wait for its first `ready` line."""
         with self.log.open("ab") as log:
             words = ["serve", "--data", str(self.data), *self.words]
-            self.process = forks.start(words, self.env, log)
+            self.process = forks.start(words, self.env, log, prefix=self.prefix)
         self._lost = weakref.finalize(self, _end_lost, self.process)
         assert self.process.stdout is not None
         self.ready = self.process.stdout.readline().strip()

@@ -24,8 +24,9 @@ def serve(config: Path | None, data: str | None, listen: tuple[str, ...]) -> Non
     """Run the server until SIGTERM or SIGINT."""
     # These modules take a second to load, and other commands do not need them.
     from hearth.commands.workers import serve_with_workers, workers_of
+    from hearth.server.going_back import carry_out, complete
     from hearth.server.remains import wait_for_remains
-    from hearth.server.restart import restarting
+    from hearth.server.restart import ask, is_going_back, restarting
     from hearth.server.run import run
     from hearth.server.run import serve as serve_until_stopped
     from hearth.server.succession import is_successor, is_trial
@@ -48,10 +49,16 @@ def serve(config: Path | None, data: str | None, listen: tuple[str, ...]) -> Non
         follows = is_successor() or is_trial()
         if not follows:
             wait_for_remains(chosen)
+            if complete(chosen):
+                ask()
+                return
         if not follows and offers_setup(chosen, own_settings(*given)):
             if code := serve_with_setup(lambda: settings(*given), ready, claim):
                 sys.exit(code)
         elif count > 1 or chosen.cluster.address or follows:
-            sys.exit(serve_with_workers(chosen, count, ready, claim))
+            if code := serve_with_workers(chosen, count, ready, claim):
+                sys.exit(code)
         else:
             run(lambda: serve_until_stopped(chosen, ready, claim))
+        if is_going_back():
+            carry_out(chosen)

@@ -2,7 +2,7 @@
 
 import asyncio
 import shutil
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from pathlib import Path
 
 from msgspec import Struct
@@ -39,14 +39,17 @@ async def try_restore(
     storage: Storage,
     keys: Sequence[str],
     file_keys: Callable[[str], Sequence[str]],
+    adapt: Callable[[World], Awaitable[None]] | None = None,
 ) -> Trial:
     """Restore a backup into the new folder `scratch`, check it, and delete the folder.
 
     `keys` open the archive, and `file_keys` returns those for a file's hash. Each file is fetched,
     decrypted and compared, but not kept, so the disk needs no room for all of them. Raises one of
     `FAILURES` if the test cannot be finished.
+
+    With `adapt`, the folder and its files stay, and `adapt` gets the checked data.
     """
-    trial = Trial()
+    trial, keep = Trial(), adapt is not None
     folders(scratch)
     copier = Copier(scratch, reserve_bytes=storage.reserve_bytes)
     # No database, keyspace or bucket of the real server is named here.
@@ -54,7 +57,7 @@ async def try_restore(
     try:
         manifest = await fetch_stores(vault, name, scratch, keys, copier)
         trial.counts = manifest.counts
-        sound, damaged = await fetch_files(vault, scratch, manifest, file_keys, copier, keep=False)
+        sound, damaged = await fetch_files(vault, scratch, manifest, file_keys, copier, keep=keep)
         trial.damaged_files = damaged
         trial.faults += [f"File {each} is damaged or missing at the place." for each in damaged]
         await asyncio.to_thread(settle, scratch, manifest, None, None, own.map_size_bytes)
@@ -62,6 +65,8 @@ async def try_restore(
         async with opened(config) as world:
             trial.faults += await check(world, files=False)
             trial.faults += await _forgotten(world, sound.union(damaged, manifest.lost))
+            if adapt is not None:
+                await adapt(world)
     except Damaged as error:
         trial.faults.append(error.trouble.text)
     except VaultFailed:
@@ -69,7 +74,8 @@ async def try_restore(
     except Unusable as error:
         trial.faults.append(str(error))
     finally:
-        await asyncio.to_thread(shutil.rmtree, scratch, ignore_errors=True)
+        if not keep:
+            await asyncio.to_thread(shutil.rmtree, scratch, ignore_errors=True)
     return trial
 
 

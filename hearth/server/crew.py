@@ -21,7 +21,7 @@ from msgspec import Struct
 from hearth.edge.parent import end_with
 from hearth.edge.tally import Column, columns
 from hearth.net.listen import close_unix, inherited, shared_sockets
-from hearth.server import succession
+from hearth.server import restart, succession
 from hearth.server.succession import Legacy, Running
 
 logger = logging.getLogger(__name__)
@@ -43,7 +43,7 @@ AGAIN = 76
 
 _UP = "up"
 _STOP = {signal.SIGTERM, signal.SIGINT}
-_SIGNALS = {*_STOP, signal.SIGCHLD, signal.SIGHUP}
+_SIGNALS = {*_STOP, signal.SIGCHLD, signal.SIGHUP, restart.GO_BACK}
 
 LOOK_S = 0.2
 """Interval at which the launcher looks for signals and a lost owner while a worker starts."""
@@ -100,6 +100,15 @@ Work = Callable[[Worker], int]
 
 def _must_stop() -> bool:
     return bool(signal.sigpending() & _STOP)
+
+
+def _ask_to_go_back() -> None:
+    """Restart after the workers have ended, unless the server was told to stop meanwhile."""
+    while (waiting := signal.sigtimedwait(_SIGNALS, 0)) is not None:
+        if waiting.si_signo in _STOP:
+            return
+    restart.ask(going_back=True)
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, _SIGNALS)  # The next program inherits the mask.
 
 
 def _lives(pid: int) -> bool:
@@ -172,6 +181,10 @@ class Crew:
                 succession.succeed(
                     self._addresses, self._sockets, self._passed, self._running, _must_stop
                 )
+            elif got is restart.GO_BACK:
+                self._stop()
+                _ask_to_go_back()
+                return 0
             elif not self._replace():
                 self._stop()
                 return 1

@@ -15,7 +15,10 @@ from hearth.core.models.maintenance import (
     Figures,
     Finding,
     MachineState,
+    RecoveryAsked,
+    Task,
 )
+from hearth.core.models.operators import OperatorEntry
 from hearth.core.ports.maintenance import MachineTask
 from hearth.core.wire import timestamp
 from hearth.server import restart
@@ -23,6 +26,7 @@ from hearth.server.figures import Measures
 from hearth.server.https import Https
 from hearth.server.mail import mail_server
 from hearth.server.own_commands import run_command
+from hearth.server.recovery import Recovery
 from hearth.server.releases import Releases
 from hearth.server.stored_settings import LiveSettings
 from hearth.server.succession import TRIAL_S, trial_error
@@ -52,6 +56,7 @@ class ThisMachine:
         """Set once the server listens."""
         self._started_at = timestamp(world.wall_ms())
         self._measures, self._releases = Measures(world, report), Releases(live, world)
+        self._recovery = Recovery(live, world)
         self._measuring = world.tasks.start(self._measures.keep(), name="figures")
         world.tasks.start(self._releases.keep(), name="updates")
 
@@ -69,6 +74,7 @@ class ThisMachine:
             backups=BackupsState() if schedule is None else schedule.state(),
             certificate=self._certificate(),
             updates=await self._releases.state(),
+            recovery=await self._recovery.state(),
             voice_processes=list(self._world.voice_health()),
         )
 
@@ -91,6 +97,11 @@ class ThisMachine:
                 return await self._releases.install()
             case "restart":
                 return [await self._restart()]
+
+    async def recover(
+        self, asked: RecoveryAsked, entry: OperatorEntry, task: Task
+    ) -> list[Finding]:
+        return await self._recovery.run(asked, entry, task)
 
     async def new_backup_key(self) -> tuple[str, str]:
         age = await asyncio.to_thread(import_module, "hearth.store.vault.age")

@@ -24,17 +24,22 @@ class Done(NamedTuple):
     error: str
 
 
-async def run_command(config: Config, *words: str, within_s: float, outlives: bool = False) -> Done:
-    """Run `hearth WORDS`. A command that `outlives` this server is not killed when it stops."""
+def command_of(config: Config, *words: str) -> list[str]:
+    """Return the command line of `hearth WORDS` for the data and the settings of this server."""
     program, file = executable(), config.source.file
     command = [str(program)] if program else [sys.executable, "-m", "hearth"]
-    command += [*words, "--data", str(config.server.data), *([f"--config={file}"] if file else [])]
+    command += [*words, "--data", str(config.server.data)]
+    return [*command, f"--config={file}"] if file else command
+
+
+async def run_command(config: Config, *words: str, within_s: float, outlives: bool = False) -> Done:
+    """Run `hearth WORDS`. A command that `outlives` this server is not killed when it stops."""
     environment = dict(os.environ)
     if "http.listen" in config.source.names:  # It may come from an option.
         environment[variable("http", "listen")] = ",".join(config.http.listen)
     with _file() as output, _file() as errors:
         process = await asyncio.create_subprocess_exec(
-            *command,
+            *command_of(config, *words),
             stdin=asyncio.subprocess.DEVNULL,
             stdout=output,
             stderr=errors,

@@ -10,12 +10,14 @@ from hearth import __version__
 from hearth.actions.operator.alerts import clear_alert, raise_alert
 from hearth.config import Config
 from hearth.core.models.maintenance import Finding, UpdatesState
+from hearth.core.ports.failures import Unusable
 from hearth.core.versions import rank
 from hearth.core.wire import timestamp
 from hearth.net.outside.addresses import Outside
 from hearth.net.outside.releases import NoAnswer, Route, download, newest_version
 from hearth.server.installation import executable, how_to_upgrade, release_key
 from hearth.server.own_commands import run_command
+from hearth.server.recovery import way_back
 from hearth.server.stored_settings import LiveSettings
 from hearth.server.upgrades import DAY_S, available, expire_snapshot
 from hearth.store.free_space import free_bytes
@@ -59,7 +61,7 @@ class Releases:
         self._newer: str | None = None
         self._failure: str | None = None
         self._looked_at: str | None = None
-        self._previous: asyncio.Task[str | None] | None = None
+        self._previous: asyncio.Task[tuple[str | None, bool]] | None = None
         self._turn = asyncio.Lock()
         live.hooks.append(self._follow)
 
@@ -97,11 +99,13 @@ class Releases:
         """Return what the last look found, and whether a rollback is possible."""
         config = self._live.config
         if self._previous is None:  # This reads two programs, so it is done once.
-            self._previous = self._world.tasks.start(asyncio.to_thread(_previous), name="previous")
-        version, until = await asyncio.shield(self._previous), None
+            look = asyncio.to_thread(lambda: (_previous(), _can_roll_back(config)))
+            self._previous = self._world.tasks.start(look, name="previous")
+        (version, can_roll_back), until = await asyncio.shield(self._previous), None
+        since = None
         upgrade = await asyncio.to_thread(snapshot.last_upgrade, self._data)
         if version is None and upgrade is not None and upgrade.after == known_schema():
-            version = upgrade.version
+            version, since = upgrade.version, timestamp(int(upgrade.wall * 1000))
             until = timestamp(int((upgrade.wall + config.updates.snapshot_days * DAY_S) * 1000))
         return UpdatesState(
             looks=config.updates.url is not None,
@@ -112,6 +116,8 @@ class Releases:
             steps=how_to_upgrade(),
             rollback_version=version,
             rollback_until=until,
+            rollback_since=since,
+            can_roll_back=can_roll_back and version is not None,
         )
 
     async def install(self) -> list[Finding]:
@@ -154,6 +160,14 @@ def _can_install(config: Config) -> bool:
         and (config.updates.public_key or release_key()) is not None
         and os.access(program.resolve().parent, os.W_OK)
     )
+
+
+def _can_roll_back(config: Config) -> bool:
+    try:
+        way_back(config)
+    except Unusable:
+        return False
+    return True
 
 
 def _previous() -> str | None:

@@ -18,10 +18,13 @@ logger = logging.getLogger(__name__)
 
 SIGNAL = signal.SIGUSR2
 
+GO_BACK = signal.SIGUSR1
+"""Stops all workers at once, and restarts after the order in the data directory: `going_back`."""
+
 _FIRST = 3
 """The descriptor of the first inherited socket; see sd_listen_fds(3)."""
 
-_asked = asyncio.Event()
+_asked, _going_back = asyncio.Event(), asyncio.Event()
 
 
 def listen(stopping: asyncio.Event, stop: Callable[[], None], *, is_worker: bool) -> None:
@@ -45,12 +48,33 @@ def listen(stopping: asyncio.Event, stop: Callable[[], None], *, is_worker: bool
         stop()
         _asked.set()
 
+    def go_back() -> None:
+        if is_worker:
+            os.kill(launcher, GO_BACK)
+        elif not stopping.is_set():
+            stop()
+            ask(going_back=True)
+
     loop.add_signal_handler(SIGNAL, restart)
+    loop.add_signal_handler(GO_BACK, go_back)
+
+
+def ask(*, going_back: bool = False) -> None:
+    """Start the program anew at the end of `restarting`."""
+    _asked.set()
+    if going_back:
+        _going_back.set()
+
+
+def is_going_back() -> bool:
+    """Return whether the server has stopped for a restore or a rollback."""
+    return _going_back.is_set()
 
 
 def cancel() -> None:
     """Stay stopped, although a restart has begun."""
     _asked.clear()
+    _going_back.clear()
 
 
 @contextmanager

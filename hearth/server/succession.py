@@ -11,6 +11,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from pathlib import Path
 
 import msgspec
 from msgspec import Struct
@@ -116,16 +117,18 @@ def succeed(
     os.execve(command[0], command, environment)  # noqa: S606
 
 
-def own_command() -> list[str]:
-    """Return the command that starts the installed program with the arguments of this one."""
-    program = executable()  # Each version of it has a Python of its own.
+def own_command(program: Path | None = None) -> list[str]:
+    """Return the command that starts `program` or the installed one with this one's arguments."""
+    program = program or executable()  # Each version of it has a Python of its own.
     return [str(program), *sys.argv[1:]] if program else [sys.executable, *sys.orig_argv[1:]]
 
 
-def trial_error(environment: Mapping[str, str], must_stop: Callable[[], bool]) -> str | None:
-    """Return why the installed program cannot start, or None if it can."""
+def trial_error(
+    environment: Mapping[str, str], must_stop: Callable[[], bool], program: Path | None = None
+) -> str | None:
+    """Return why `program` or the installed one cannot start, or None if it can."""
     try:
-        return _try(own_command(), {**environment, TRIAL: "1"}, must_stop)
+        return _try(own_command(program), {**environment, TRIAL: "1"}, must_stop)
     except OSError as failed:
         return str(failed)
 

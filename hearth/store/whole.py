@@ -20,6 +20,9 @@ CLUSTERED = "messages.cassandra"
 RESTORING = "restore.part"
 """Folder of the data directory that exists while a restore runs."""
 
+ORDER = "order.json"
+"""File in `RESTORING` that marks a restore from the console, which a start completes."""
+
 _RESTORE = "Restore it from a backup."
 
 _META = Layout("<16x2I2Q")
@@ -50,6 +53,8 @@ def require_whole(data: Path, *, elsewhere: bool = False) -> None:
 
     `elsewhere` says that the settings name a PostgreSQL database for the metadata.
     """
+    if (data / RESTORING / ORDER).exists():
+        raise Unusable(f"A restore into {data} was interrupted. Start the server to complete it.")
     if (data / RESTORING).exists():
         raise Unusable(f"A restore into {data} was interrupted. Empty the directory and repeat it.")
     metadata, messages = data / "metadata.db", data / "messages" / "data.mdb"

@@ -1157,6 +1157,7 @@ SOCKET: dict[str, dict[str, Any]] = {
     "show_server_settings": {},
     "create_backup_key": {},
     "start_task": {"name": "stats"},
+    "start_recovery": {"step": "discard"},
     "list_imports": {},
     "list_import_files": {},
     "report_voice": {},

@@ -41,4 +41,5 @@ def test_each_alert_has_a_remedy() -> None:
 
 def test_each_setting_has_a_field() -> None:
     forms = "".join(each.read_text() for each in (PAGES / "server").glob("*.tsx"))
+    forms += (PAGES / "server" / "places.ts").read_text()
     assert [name for name in ADJUSTABLE if f'"{name}"' not in forms] == []

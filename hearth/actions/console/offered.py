@@ -8,7 +8,7 @@ from typing import Any
 
 from msgspec import Struct
 
-from hearth.actions.operator.maintenance import task_summary
+from hearth.actions.operator.maintenance import recovery_summary, task_summary
 from hearth.actions.operator.server_settings import change_summary
 
 Summary = str | Mapping[str, str] | Callable[[Any], str]
@@ -111,6 +111,7 @@ OFFERED: dict[str, Offer] = {
     "change_server_settings": changes(change_summary),
     "create_backup_key": changes("Create a key for backups"),
     "start_task": changes(task_summary),
+    "start_recovery": changes(recovery_summary),
     # Imported authors
     "list_authors_as_operator": READS,
     "steer_author_as_operator": changes(

@@ -2,6 +2,7 @@
 
 import logging
 from collections import Counter
+from collections.abc import Awaitable
 from typing import Annotated, Literal
 
 from msgspec import Meta, Struct
@@ -11,9 +12,16 @@ from hearth.actions.messages.search import clear
 from hearth.actions.operator.alerts import settle_alerts
 from hearth.actions.operator.operator_log import write_down
 from hearth.actions.operator.statistics import show_stats
-from hearth.core.errors import FEATURE_DISABLED, Refused
+from hearth.core.errors import FEATURE_DISABLED, Refused, invalid_form
 from hearth.core.figures import SLOTS, STEPS, Span, first_of
-from hearth.core.models.maintenance import Figures, Finding, MachineState, Task
+from hearth.core.models.maintenance import (
+    Figures,
+    Finding,
+    MachineState,
+    RecoveryAsked,
+    RecoveryStep,
+    Task,
+)
 from hearth.core.models.operators import AlertObject, alert_object
 from hearth.core.operations import operation
 from hearth.core.ports.maintenance import Machine, MachineTask
@@ -41,6 +49,16 @@ _SUMMARIES: dict[TaskName, str] = {
     "backup": "Make a backup",
     "backup_test": "Make a backup, and restore it for a test",
     "take_over": "Take the place of backups over",
+}
+
+_STEPS: dict[RecoveryStep, str] = {
+    "find": "List the backups",
+    "test_key": "Test a private key with the backup {}",
+    "prepare": "Fetch the backup {} for a restore",
+    "restore": "Replace all data by the backup {}",
+    "discard": "Discard the fetched backup",
+    "rollback": "Roll the last upgrade back",
+    "delete_kept": "Delete the data that restores and rollbacks have set aside",
 }
 
 MOST_FINDINGS = 100
@@ -104,6 +122,13 @@ def task_summary(body: TaskAsked) -> str:
     return _SUMMARIES[body.name]
 
 
+def recovery_summary(body: RecoveryAsked) -> str:
+    """Return the entry of the operator log for a step. It has neither the key nor a password."""
+    place = body.place.get("backups.place")
+    at = f" at {place.rpartition('@')[2]}" if isinstance(place, str) else ""
+    return _STEPS[body.step].format(body.backup) + at
+
+
 @operation()
 async def show_server(here: AsOperator) -> ServerShown:
     """Return the state of the running server."""
@@ -144,19 +169,37 @@ async def start_task(here: AsOperator, body: TaskAsked) -> Task:
     task = world.console_tasks.get(body.name)
     if task is None or task.ended_at is not None:
         task = world.console_tasks[body.name] = Task(started_at=timestamp(world.wall_ms()))
-        world.tasks.start(_run(here, body, task), name=f"task-{body.name}")
+        world.tasks.start(
+            _run(world, body.name, _work(here, body, task), task), name=f"task-{body.name}"
+        )
     return task
 
 
-async def _run(here: AsOperator, asked: TaskAsked, task: Task) -> None:
+@operation()
+async def start_recovery(here: AsOperator, body: RecoveryAsked) -> Task:
+    """Start a step of a restore or a rollback in the background. `show_server` has its result."""
+    world, tasks = here.world, here.world.console_tasks
+    machine = _machine(world)
+    entry_id = await write_down(here, "start_recovery", summary=recovery_summary(body))
+    entry = await world.directory.operator_entry(entry_id)
+    assert entry is not None
+    if any(name in tasks and tasks[name].ended_at is None for name in _STEPS):
+        raise invalid_form((("step",), "RECOVERY_RUNNING", "Another step is running. Wait for it."))
+    task = tasks[body.step] = Task(started_at=timestamp(world.wall_ms()))
+    work = _run(world, body.step, machine.recover(body, entry, task), task)
+    world.tasks.start(work, name=f"task-{body.step}")
+    return task
+
+
+async def _run(world: World, name: str, work: Awaitable[list[Finding]], task: Task) -> None:
     try:
-        task.findings = await _work(here, asked, task)
+        task.findings = await work
     except Refused as refused:
         task.findings = [Finding("server", "trouble", refused.error.text, "Try again later.")]
     except Exception:
-        logger.exception("task failed name=%s", asked.name)
+        logger.exception("task failed name=%s", name)
         task.findings = [Finding("server", "trouble", "The task failed.", "The log says why.")]
-    task.ended_at = timestamp(here.world.wall_ms())
+    task.ended_at = timestamp(world.wall_ms())
 
 
 async def _work(here: AsOperator, asked: TaskAsked, task: Task) -> list[Finding]:

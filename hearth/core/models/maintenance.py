@@ -1,10 +1,12 @@
 """The state of the server as the console shows it: settings, figures, backups and tasks."""
 
-from typing import Any, Literal
+from datetime import datetime
+from typing import Annotated, Any, Literal
 
-from msgspec import Struct
+from msgspec import Meta, Struct
 
 from hearth.core.backup_records import Record
+from hearth.core.ports.backups import Counts
 from hearth.core.ports.voice import Health
 
 
@@ -114,6 +116,58 @@ class UpdatesState(Struct, kw_only=True):
     rollback_version: str | None = None
     rollback_until: str | None = None
     """When the snapshot is deleted. None if a rollback needs none, or is not possible."""
+    rollback_since: str | None = None
+    """When the snapshot was made. A rollback undoes everything since."""
+    can_roll_back: bool = False
+
+
+RecoveryStep = Literal[
+    "find", "test_key", "prepare", "restore", "discard", "rollback", "delete_kept"
+]
+
+
+class RecoveryAsked(Struct):
+    """A step of a restore or a rollback.
+
+    `key` is the private key of `backup`. `place` has the settings of a place that is only read, by
+    `section.key`. Without them, the step reads the server's own place.
+    """
+
+    step: RecoveryStep
+    backup: Annotated[str, Meta(pattern=r"\A(\d{4}-\d\d-\d\d\.\d{1,9})?\Z")] = ""
+    key: Annotated[str, Meta(max_length=16_384)] = ""
+    place: Annotated[dict[str, Any], Meta(max_length=20)] = {}
+
+
+class Prepared(Struct, kw_only=True):
+    """A backup that is fetched and verified. `returning` counts accounts deleted since."""
+
+    backup: str
+    made_at: datetime
+    counts: Counts
+    operators: list[str]
+    damaged_files: int
+    other_server: bool
+    returning: int = 0
+
+
+class WentBack(Struct, kw_only=True):
+    """The last restore of `backup`, or rollback to `version`. `returned` are deleted accounts."""
+
+    at: str
+    backup: str
+    version: str
+    failure: str
+    returned: list[str]
+
+
+class RecoveryState(Struct, kw_only=True):
+    """Restores. `obstacle` says why the console cannot, and `kept` are folders with older data."""
+
+    obstacle: str | None
+    prepared: Prepared | None
+    kept: list[str]
+    last: WentBack | None = None
 
 
 class MachineState(Struct, kw_only=True):
@@ -125,4 +179,5 @@ class MachineState(Struct, kw_only=True):
     backups: BackupsState
     certificate: CertificateState
     updates: UpdatesState
+    recovery: RecoveryState
     voice_processes: list[Health]

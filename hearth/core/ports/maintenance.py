@@ -7,9 +7,12 @@ from hearth.core.models.maintenance import (
     Figures,
     Finding,
     MachineState,
+    RecoveryAsked,
     SettingsShown,
     StoredSettings,
+    Task,
 )
+from hearth.core.models.operators import OperatorEntry
 
 MachineTask = Literal["doctor", "voice", "mail", "renew", "look", "upgrade", "restart"]
 
@@ -54,6 +57,12 @@ class Machine(Protocol):
 
     async def run(self, task: MachineTask, address: str) -> list[Finding]:
         """Do some long work. `address` gets the test mail."""
+        ...
+
+    async def recover(
+        self, asked: RecoveryAsked, entry: OperatorEntry, task: Task
+    ) -> list[Finding]:
+        """Do a step of a restore or a rollback, which has `entry` in the operator log."""
         ...
 
     async def new_backup_key(self) -> tuple[str, str]:

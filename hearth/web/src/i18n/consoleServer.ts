@@ -72,7 +72,7 @@ export const consoleServer = texts("consoleServer", {
     list: "Your backups",
     next: "The next one starts {time}.",
     running: "A backup is running …",
-    none: "No backup has been made at this place yet.",
+    none: "This server hasn't made a backup at this place yet.",
     made: "Created",
     name: "Name",
     size: "Size",
@@ -113,8 +113,6 @@ export const consoleServer = texts("consoleServer", {
     },
     schedule: "Schedule",
     restore: {
-      title: "Restore",
-      intro: "A restore replaces the whole server, so it needs a terminal.",
       install: "Install Hearth in this version or a newer one, and copy your key file there.",
       run: "Restore the newest backup into an empty folder. Fill in what is written in capitals.",
       start: "Start Hearth with this folder. Then open this page, and choose “Use this place anyway”.",
@@ -157,7 +155,7 @@ export const consoleServer = texts("consoleServer", {
       title: "Go back",
       until: "You can return to the version and the data from before the last update until {time}. Newer messages are then set aside.",
       program: "You can return to version {version} and keep all data.",
-      how: "Stop the server, and run this command with the options of your server:",
+      how: "This installation can't go back by itself. Stop the server, and run this command with the options of your server:",
     },
   },
   voice: {

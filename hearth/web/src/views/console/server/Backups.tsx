@@ -11,7 +11,8 @@ import { saveFile } from "../../../ui/saveFile.ts";
 import { attempt } from "../../../ui/toast.tsx";
 import { Buttons, FormDialog, Loaded, Page, Part, Table, Tag } from "../pieces.tsx";
 import type { Name, Settings } from "./fields.ts";
-import styles from "./server.module.css";
+import { ACCESS, type Kind, KINDS } from "./places.ts";
+import { Restore } from "./Restore.tsx";
 import { createSettings, SettingsForm, type StoredSettings } from "./SettingsForm.tsx";
 import { type Backup, createServer, type Server, type ServerState } from "./state.ts";
 import { Alert, Command, moment, TaskButton, TaskResult } from "./tasks.tsx";
@@ -20,23 +21,15 @@ const text = consoleServer.backups;
 
 const KEY_FILE = "hearth-backups.key";
 
-/** The settings of each kind of place, besides its address. */
-const ACCESS = {
-  folder: [],
-  s3: ["backups.s3_endpoint", "backups.s3_region", "backups.s3_key_id", "backups.s3_secret"],
-  sftp: ["backups.sftp_password", "backups.sftp_host_keys"],
-} satisfies Record<string, Name[]>;
-
-type Kind = keyof typeof ACCESS;
-
-const KINDS = Object.keys(ACCESS) as Kind[];
-
 const kindOf = (settings: Settings): Kind => KINDS.find((kind) => String(settings["backups.place"].value).startsWith(`${kind}://`)) ?? "folder";
 const hasKey = (settings: Settings) => (settings["backups.public_keys"].value as string[]).length > 0;
 
 export default function Backups(): JSX.Element {
   const server = createServer();
   const settings = createSettings(server.reload);
+  const restore = (now: () => Settings) => (
+    <Show when={server.value()}>{(state) => <Restore server={server} state={state()} command={restoreCommand(now())} fixed={now()["backups.place"].fixed} />}</Show>
+  );
   return (
     <Page title={consoleFrame.names.backups} intro={text.intro}>
       <Loaded call={server}>
@@ -50,22 +43,13 @@ export default function Backups(): JSX.Element {
         <Loaded call={settings}>
           {(now) => (
             <>
+              <Show when={now()["backups.place"].value}>{restore(now)}</Show>
               <Key settings={settings} now={now()} />
               <Show when={hasKey(now())} fallback={<Part title={text.place.title} intro={text.place.first} />}>
                 <Place settings={settings} now={now()} />
               </Show>
-              <Show when={now()["backups.place"].value}>
+              <Show when={now()["backups.place"].value} fallback={restore(now)}>
                 <SettingsForm settings={settings} title={text.schedule} names={["backups.at", "backups.test_days", "backups.keep_days", "backups.keep_weeks", "backups.keep_months"]} />
-                <Part title={text.restore.title} intro={text.restore.intro}>
-                  <ol class={styles.steps}>
-                    <li>{text.restore.install}</li>
-                    <li>
-                      {text.restore.run}
-                      <Command text={restoreCommand(now())} />
-                    </li>
-                    <li>{text.restore.start}</li>
-                  </ol>
-                </Part>
               </Show>
             </>
           )}
@@ -210,5 +194,5 @@ function restoreCommand(settings: Settings): string {
     const { value, secret } = settings[name];
     return value && String(value) ? [`HEARTH_${name.replace(".", "_").toUpperCase()}=${quoted(secret ? "SECRET" : value)} \\\n`] : [];
   });
-  return `${variables.join("")}hearth backups restore --place ${quoted(settings["backups.place"].value)} --key ${KEY_FILE} --data FOLDER`;
+  return `${variables.join("")}hearth backups restore --place ${quoted(settings["backups.place"].value ?? "PLACE")} --key ${KEY_FILE} --data FOLDER`;
 }

@@ -1,11 +1,14 @@
 // Updates: the installed version, a newer release, its installation, and the way back.
-import { type JSX, Show } from "solid-js";
+import { createSignal, type JSX, Show } from "solid-js";
 import { full, stamp } from "../../../core/time.ts";
 import { consoleFrame } from "../../../i18n/console.ts";
+import { consoleRestore } from "../../../i18n/consoleRestore.ts";
 import { consoleServer } from "../../../i18n/consoleServer.ts";
-import { Facts, Loaded, Page, Part, Tag } from "../pieces.tsx";
+import { Button } from "../../../ui/Button.tsx";
+import { ask, Facts, Loaded, Page, Part, Tag } from "../pieces.tsx";
+import { ConfirmLoss, WentBack } from "./goingBack.tsx";
 import { createSettings, SettingsForm } from "./SettingsForm.tsx";
-import { createServer, type ServerState } from "./state.ts";
+import { createServer, type Server, type ServerState } from "./state.ts";
 import { Command, Notice, Said, TaskButton, TaskResult } from "./tasks.tsx";
 
 const text = consoleServer.updates;
@@ -59,19 +62,40 @@ export default function Updates(): JSX.Element {
                 <TaskResult server={server} names={["upgrade"]} />
               </Part>
               <Loaded call={settings}>{() => <SettingsForm settings={settings} title={text.notices} intro={text.noticesIntro} names={["updates.url"]} />}</Loaded>
-              <Show when={updates().rollback_version !== null}>
-                <Part title={text.back.title}>
-                  <Show when={updates().rollback_until} fallback={<p>{text.back.program({ version: updates().rollback_version ?? "" })}</p>}>
-                    {(until) => <p>{text.back.until({ time: full(Date.parse(until())) })}</p>}
-                  </Show>
-                  <p class="soft">{text.back.how}</p>
-                  <Command text="hearth rollback" />
-                </Part>
-              </Show>
+              <GoBack server={server} state={state()} />
             </>
           );
         }}
       </Loaded>
     </Page>
+  );
+}
+
+function GoBack(props: { server: Server; state: ServerState }): JSX.Element {
+  const [asks, setAsks] = createSignal(false);
+  const updates = () => props.state.machine.updates;
+  const words = consoleRestore.rollback;
+  const title = () => words.title({ version: updates().rollback_version ?? "" });
+  const run = () => props.server.recover("rollback");
+  const press = () => (updates().rollback_since ? setAsks(true) : ask({ title: title(), text: words.program, action: words.action, harmless: true, run }));
+  return (
+    <Show when={updates().rollback_version !== null || props.state.machine.recovery.last?.version}>
+      <Part title={text.back.title} actions={updates().can_roll_back && <Button onClick={press}>{words.action}</Button>}>
+        <Show when={updates().rollback_version !== null}>
+          <Show when={updates().rollback_until} fallback={<p>{text.back.program({ version: updates().rollback_version ?? "" })}</p>}>
+            {(until) => <p>{text.back.until({ time: full(Date.parse(until())) })}</p>}
+          </Show>
+          <Show when={!updates().can_roll_back}>
+            <p class="soft">{text.back.how}</p>
+            <Command text="hearth rollback" />
+          </Show>
+        </Show>
+        <TaskResult server={props.server} names={["rollback"]} />
+        <WentBack server={props.server} state={props.state} of="version" />
+        <Show when={asks() && updates().rollback_since}>
+          {(since) => <ConfirmLoss title={title()} action={words.action} since={full(Date.parse(since()))} run={run} onClose={() => setAsks(false)} />}
+        </Show>
+      </Part>
+    </Show>
   );
 }

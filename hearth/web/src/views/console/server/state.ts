@@ -9,6 +9,9 @@ import { type Call, createCall } from "../calls.ts";
 
 export type TaskName = "doctor" | "voice" | "mail" | "renew" | "look" | "upgrade" | "restart" | "check" | "search" | "stats" | "backup" | "backup_test" | "take_over";
 
+/** The steps of restores and rollbacks. They are tasks too. */
+export type Step = "find" | "test_key" | "prepare" | "restore" | "discard" | "rollback" | "delete_kept";
+
 export interface Finding {
   check: string;
   state: "ok" | "warning" | "trouble";
@@ -34,10 +37,21 @@ export interface Backup {
   archive_damaged: boolean;
 }
 
+/** A backup that is fetched and verified. */
+export interface Prepared {
+  backup: string;
+  made_at: string;
+  counts: { messages: number; users: number; blobs: number };
+  operators: string[];
+  damaged_files: number;
+  other_server: boolean;
+  returning: number;
+}
+
 export interface ServerState {
   version: string;
   alerts: ServerAlert[];
-  tasks: Partial<Record<TaskName, Task>>;
+  tasks: Partial<Record<TaskName | Step, Task>>;
   rooms: { guild: string | null; channel: string | null; people: number }[];
   search_ready: boolean;
   machine: {
@@ -64,6 +78,14 @@ export interface ServerState {
       steps: string;
       rollback_version: string | null;
       rollback_until: string | null;
+      rollback_since: string | null;
+      can_roll_back: boolean;
+    };
+    recovery: {
+      obstacle: string | null;
+      prepared: Prepared | null;
+      kept: string[];
+      last: { at: string; backup: string; version: string; failure: string; returned: string[] } | null;
     };
     voice_processes: { process: string; port: number; peers: number; lag_s: number; resident_bytes: number; restarts: number }[];
   };
@@ -72,6 +94,8 @@ export interface ServerState {
 export interface Server extends Call<ServerState> {
   /** Start a task, unless it runs. */
   start: (name: TaskName, more?: object) => Promise<void>;
+  /** Start a step of a restore or a rollback. */
+  recover: (step: Step, more?: object) => Promise<void>;
 }
 
 /** Time between two loads, and the same while a task runs. */
@@ -103,5 +127,6 @@ export function createServer(): Server {
     value: () => kept.state,
     error: () => (call.error() && kept.state && isBusy() ? text.away : call.error()),
     start: (name, more) => consoleCall("start_task", { name, ...more }).then(call.reload),
+    recover: (step, more) => consoleCall("start_recovery", { step, ...more }).then(call.reload),
   };
 }

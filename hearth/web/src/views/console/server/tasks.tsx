@@ -13,7 +13,7 @@ import { attempt } from "../../../ui/toast.tsx";
 import { ask, Buttons, Tag } from "../pieces.tsx";
 import { remediesOf, type Remedy, remedyOfCheck } from "./remedies.ts";
 import styles from "./server.module.css";
-import type { Finding, Server, TaskName } from "./state.ts";
+import type { Finding, Server, Step, TaskName } from "./state.ts";
 
 const TONES = { ok: "ok", warning: "warn", trouble: "bad" } as const;
 
@@ -70,7 +70,7 @@ export function TaskButton(props: { server: Server; name: TaskName; icon?: IconN
 }
 
 /** The state of the newest of these tasks. With `verdict`, a task without findings says that all is well. */
-export function TaskResult(props: { server: Server; names: TaskName[]; verdict?: boolean; remedies?: boolean }): JSX.Element {
+export function TaskResult(props: { server: Server; names: (TaskName | Step)[]; verdict?: boolean; remedies?: boolean }): JSX.Element {
   const task = () => props.names.flatMap((name) => props.server.value()?.tasks[name] ?? []).sort((a, b) => b.started_at.localeCompare(a.started_at))[0];
   const all = () => task()?.findings ?? [];
   const bad = () => [...all().filter((one) => one.state === "trouble"), ...all().filter((one) => one.state === "warning")];

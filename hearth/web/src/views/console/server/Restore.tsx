@@ -1,0 +1,205 @@
+// Restores: the place and the key of a backup, the test of the key, and the confirmation.
+import { createSignal, For, type JSX, Show } from "solid-js";
+import { consoleCall } from "../../../actions/console.ts";
+import { Refusal } from "../../../core/refusal.ts";
+import { full, stamp } from "../../../core/time.ts";
+import { consoleRestore as text } from "../../../i18n/consoleRestore.ts";
+import { consoleServer } from "../../../i18n/consoleServer.ts";
+import { consoleSettings } from "../../../i18n/consoleSettings.ts";
+import { Button } from "../../../ui/Button.tsx";
+import { Choice, SelectField, TextField } from "../../../ui/Field.tsx";
+import { attempt } from "../../../ui/toast.tsx";
+import { Buttons, FormDialog, Part } from "../pieces.tsx";
+import { ConfirmLoss, WentBack } from "./goingBack.tsx";
+import { ACCESS, type Kind, KINDS } from "./places.ts";
+import styles from "./server.module.css";
+import type { Backup, Prepared, Server, ServerState, Step, Task } from "./state.ts";
+import { Command, Notice, Said, TaskResult } from "./tasks.tsx";
+
+const backups = consoleServer.backups;
+
+/** Maximum size of a key file that is read. */
+const KEY_BYTES = 16_384;
+
+const LOOK_MS = 500;
+
+/** Time for which the dialog waits for a task, so that a wrong key can be corrected in it. */
+const KEY_MS = 6000;
+
+type Place = Record<string, string | string[]>;
+
+/** The backups to choose from, and what happens to the chosen one. An empty `place` is the server's own. */
+interface Choosing {
+  step: "test_key" | "prepare";
+  found: Backup[];
+  place: Place;
+}
+
+/** Start a step, and wait for its end or for `waitMs`. Return its value, or throw its problem. */
+async function run(step: Step, more: object, waitMs = Infinity): Promise<unknown> {
+  let task: Task | undefined = await consoleCall<Task>("start_recovery", { step, ...more });
+  for (let waited = 0; task && !task.ended_at && waited < waitMs; waited += LOOK_MS) {
+    await new Promise((done) => setTimeout(done, LOOK_MS));
+    task = (await consoleCall<ServerState>("show_server")).tasks[step];
+  }
+  const problem = task?.findings.find((one) => one.state === "trouble");
+  if (!task || problem) throw new Refusal(400, 0, problem ? `${problem.text} ${problem.todo}` : consoleServer.away);
+  return task.value;
+}
+
+const find = (place: Place) => run("find", { place }) as Promise<Backup[]>;
+
+/** `command` restores in a terminal. With `fixed`, the settings file decides the place. */
+export function Restore(props: { server: Server; state: ServerState; command: string; fixed: boolean }): JSX.Element {
+  const [choosing, setChoosing] = createSignal<Choosing>();
+  const [asksPlace, setAsksPlace] = createSignal(false);
+  const [finding, setFinding] = createSignal<Choosing["step"]>();
+  const recovery = () => props.state.machine.recovery;
+  const hasPlace = () => props.state.machine.backups.place !== null;
+  const choose = (step: Choosing["step"]) => {
+    setFinding(step);
+    void attempt(async () => setChoosing({ step, found: await find({}), place: {} })).then(() => setFinding(undefined));
+  };
+  return (
+    <Part title={text.title} intro={recovery().obstacle ? undefined : hasPlace() ? text.intro : text.introNew}>
+      <Buttons>
+        <Show when={hasPlace()}>
+          <Button icon="key" busy={finding() === "test_key"} onClick={() => choose("test_key")}>
+            {text.test}
+          </Button>
+        </Show>
+        <Show when={hasPlace() && !recovery().obstacle}>
+          <Button busy={finding() === "prepare"} onClick={() => choose("prepare")}>
+            {text.restore}
+          </Button>
+        </Show>
+        <Show when={!props.fixed && !recovery().obstacle}>
+          <Button onClick={() => setAsksPlace(true)}>{hasPlace() ? text.elsewhere : text.earlier}</Button>
+        </Show>
+      </Buttons>
+      <TaskResult server={props.server} names={recovery().prepared ? ["test_key", "restore"] : ["test_key", "prepare", "restore"]} />
+      <Show when={recovery().prepared}>{(prepared) => <Ready server={props.server} prepared={prepared()} />}</Show>
+      <WentBack server={props.server} state={props.state} of="backup" />
+      <Show when={recovery().obstacle}>
+        {(obstacle) => (
+          <>
+            <Said text={obstacle()} />
+            <ol class={styles.steps}>
+              <li>{backups.restore.install}</li>
+              <li>
+                {backups.restore.run}
+                <Command text={props.command} />
+              </li>
+              <li>{backups.restore.start}</li>
+            </ol>
+          </>
+        )}
+      </Show>
+      <Show when={asksPlace()}>
+        <PlaceDialog run={async (place) => setChoosing({ step: "prepare", found: await find(place), place })} onClose={() => setAsksPlace(false)} />
+      </Show>
+      <Show when={!asksPlace() && choosing()} keyed>
+        {(one) => <KeyDialog server={props.server} choosing={one} onClose={() => setChoosing(undefined)} />}
+      </Show>
+    </Part>
+  );
+}
+
+function PlaceDialog(props: { run: (place: Place) => Promise<unknown>; onClose: () => void }): JSX.Element {
+  const [kind, setKind] = createSignal<Kind>("folder");
+  const [typed, setTyped] = createSignal<Record<string, string>>({});
+  const names = () => ["backups.place" as const, ...ACCESS[kind()]];
+  const isSecret = (name: string) => /secret|password/.test(name);
+  const place = (): Place => {
+    const given = names().map((name) => [name, isSecret(name) ? (typed()[name] ?? "") : (typed()[name] ?? "").trim()] as const);
+    return Object.fromEntries(given.filter(([, value]) => value).map(([name, value]) => [name, name === "backups.sftp_host_keys" ? value.split(/[\s,]+/) : value]));
+  };
+  const hints = (): Record<string, string> => ({
+    "backups.place": kind() === "folder" ? text.place.folder : backups.place.hints[kind()],
+    "backups.s3_endpoint": consoleSettings.fields["backups.s3_endpoint"].hint,
+    "backups.sftp_host_keys": text.place.hostKey,
+  });
+  return (
+    <FormDialog title={text.place.title} intro={text.place.intro} action={text.place.action} waiting={!place()["backups.place"]} run={() => props.run(place())} onClose={props.onClose}>
+      <Choice label={backups.place.kind} value={kind()} options={KINDS.map((one) => [one, backups.place.kinds[one]])} onChange={setKind} />
+      <For each={names()}>
+        {(name) => (
+          <TextField
+            label={consoleSettings.fields[name].label}
+            hint={hints()[name]}
+            type={isSecret(name) ? "password" : "text"}
+            autocomplete={isSecret(name) ? "new-password" : "off"}
+            autocapitalize="off"
+            spellcheck={false}
+            autofocus={name === "backups.place"}
+            value={typed()[name] ?? ""}
+            onInput={(event) => setTyped({ ...typed(), [name]: event.currentTarget.value })}
+          />
+        )}
+      </For>
+    </FormDialog>
+  );
+}
+
+function KeyDialog(props: { server: Server; choosing: Choosing; onClose: () => void }): JSX.Element {
+  const { step, found, place } = props.choosing;
+  const options = found.map((one): [string, string] => [one.name, stamp(Date.parse(one.made_at), Date.now()) + (one.faults.length || one.archive_damaged ? ` (${backups.failed})` : "")]).reverse();
+  const [backup, setBackup] = createSignal(options[0]?.[0] ?? "");
+  const [key, setKey] = createSignal("");
+  let input!: HTMLInputElement;
+  const read = async () => {
+    const content = (await input.files?.[0]?.slice(0, KEY_BYTES).text()) ?? "";
+    setKey(content.replace(/\s+/g, " "));
+    input.value = "";
+  };
+  return (
+    <FormDialog
+      title={step === "prepare" ? text.restore : text.test}
+      intro={text.key.intro}
+      action={step === "prepare" ? text.key.fetch : text.key.test}
+      waiting={!key().trim()}
+      run={() => run(step, { backup: backup(), key: key(), place }, KEY_MS).then(props.server.reload)}
+      onClose={props.onClose}
+    >
+      <SelectField label={text.key.backup} value={backup()} options={options} onChange={(event) => setBackup(event.currentTarget.value)} />
+      {/* No password field: browsers would offer to store the key as the account's password. */}
+      <TextField label={text.key.label} hint={text.key.hint} autofocus autocomplete="off" autocapitalize="off" spellcheck={false} maxLength={KEY_BYTES} value={key()} onInput={(event) => setKey(event.currentTarget.value)} />
+      <Buttons>
+        <input ref={input} class="unseen" type="file" tabindex="-1" aria-label={text.key.file} onChange={() => void attempt(read)} />
+        <Button onClick={() => input.click()}>{text.key.file}</Button>
+      </Buttons>
+    </FormDialog>
+  );
+}
+
+function Ready(props: { server: Server; prepared: Prepared }): JSX.Element {
+  const [asks, setAsks] = createSignal(false);
+  const time = () => full(Date.parse(props.prepared.made_at));
+  const warnings = () => {
+    const { other_server, operators, returning, damaged_files } = props.prepared;
+    const all = [other_server && text.ready.foreign, text.ready.operators({ names: operators.join(", ") }), returning && text.ready.returning({ count: returning }), damaged_files && text.ready.damaged({ count: damaged_files })];
+    return all.filter((one) => typeof one === "string");
+  };
+  const counts = () => props.prepared.counts;
+  return (
+    <Notice
+      actions={
+        <>
+          <Button kind="bad" onClick={() => setAsks(true)}>
+            {text.ready.action}
+          </Button>
+          <Button kind="quiet" onClick={() => void attempt(() => props.server.recover("discard"))}>
+            {text.ready.discard}
+          </Button>
+        </>
+      }
+    >
+      <b>{text.ready.title({ time: time() })}</b>
+      <p class="soft">{text.ready.contents({ messages: counts().messages, users: counts().users, files: counts().blobs })}</p>
+      <For each={warnings()}>{(one) => <p>{one}</p>}</For>
+      <Show when={asks()}>
+        <ConfirmLoss title={text.confirm.title} action={text.confirm.action} since={time()} more={warnings()} run={() => props.server.recover("restore", { backup: props.prepared.backup })} onClose={() => setAsks(false)} />
+      </Show>
+    </Notice>
+  );
+}

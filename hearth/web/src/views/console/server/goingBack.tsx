@@ -1,0 +1,63 @@
+// The parts that restores and rollbacks share: the confirmation, and what the last one has left.
+import { createSignal, For, type JSX, Show } from "solid-js";
+import { consoleRestore as text } from "../../../i18n/consoleRestore.ts";
+import { Button } from "../../../ui/Button.tsx";
+import { Switch } from "../../../ui/Field.tsx";
+import { ask, Buttons, FormDialog } from "../pieces.tsx";
+import styles from "./server.module.css";
+import type { Server, ServerState } from "./state.ts";
+import { Findings, moment, Notice, Said } from "./tasks.tsx";
+
+/** Asks before everything since a moment is undone. */
+export function ConfirmLoss(props: { title: string; action: string; since: string; more?: string[]; run: () => Promise<unknown>; onClose: () => void }): JSX.Element {
+  const [sure, setSure] = createSignal(false);
+  return (
+    <FormDialog bad title={props.title} action={props.action} waiting={!sure()} run={props.run} onClose={props.onClose}>
+      <b>{text.confirm.lost({ time: props.since })}</b>
+      <ul class={styles.losses}>
+        <For each={[text.confirm.back, ...(props.more ?? []), text.confirm.kept]}>{(one) => <li>{one}</li>}</For>
+      </ul>
+      <Switch label={text.confirm.sure} checked={sure()} onChange={setSure} />
+    </FormDialog>
+  );
+}
+
+/** The result of the last restore of a `backup` or rollback to a `version`, and the data that were set aside. */
+export function WentBack(props: { server: Server; state: ServerState; of: "backup" | "version" }): JSX.Element {
+  const recovery = () => props.state.machine.recovery;
+  const run = () => props.server.recover("delete_kept");
+  return (
+    <>
+      <Show when={recovery().last?.[props.of] ? recovery().last : null}>
+        {(last) => (
+          <Show
+            when={!last().failure}
+            fallback={
+              <Notice>
+                <b>{text.last.failed({ time: moment(last().at) })}</b>
+                <Said text={last().failure} />
+              </Notice>
+            }
+          >
+            <b>{last().backup ? text.last.restored({ name: last().backup, time: moment(last().at) }) : text.last.rolledBack({ version: last().version, time: moment(last().at) })}</b>
+            <Show when={last().returned.length}>
+              <Notice>
+                <p>{text.last.returned({ names: last().returned.join(", ") })}</p>
+              </Notice>
+            </Show>
+          </Show>
+        )}
+      </Show>
+      <Show when={recovery().kept.length}>
+        <div>
+          <p class="soft">{text.kept.text}</p>
+          <For each={recovery().kept}>{(folder) => <Said text={`\`${folder}\``} />}</For>
+        </div>
+        <Buttons>
+          <Button onClick={() => ask({ title: text.kept.title, text: text.kept.question, action: text.kept.action, run })}>{text.kept.action}</Button>
+        </Buttons>
+        <Findings server={props.server} findings={props.state.tasks.delete_kept?.findings ?? []} />
+      </Show>
+    </>
+  );
+}

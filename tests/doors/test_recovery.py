@@ -1,0 +1,319 @@
+"""Tests of the key, restores and rollbacks from the console, on servers that restart themselves."""
+
+import asyncio
+import os
+import shutil
+import signal
+import subprocess
+import sys
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from hearth import __version__
+from hearth.core.models.operators import OperatorEntry
+from hearth.store import replacing
+from hearth.store.restore import restore
+from hearth.store.vault.age import new_private_key
+from tests import earlier
+from tests.command import hearth
+from tests.doors.maintenance import change, state_with, task
+from tests.doors.test_new_version import MIGRATION, Machine
+from tests.doors.test_rollback import good, kill_at, refused
+from tests.earlier import FILES, TEXTS, history
+from tests.first_start import NewServer
+from tests.harness import Held, Server, until
+from tests.s3_server import S3Server
+
+Start = Callable[..., Server]
+
+KINDS = pytest.mark.parametrize(
+    ("kind", "workers"),
+    [(Held, 2), (Server, 2), (Held, 1), (Server, 1)],
+    ids=["systemd-workers", "workers", "systemd", "alone"],
+)
+
+
+@pytest.fixture
+def start(tmp_path: Path) -> Iterator[Start]:
+    """Return the function that starts a server as a program of its own, which can start anew."""
+    servers: list[Server] = []
+
+    def started(name: str, kind: type[Server] = Server, **env: Any) -> Server:
+        servers.append(server := kind(tmp_path / name, **env))
+        server.prefix = server.prefix or ("env",)
+        return server.start()
+
+    yield started
+    for each in servers:
+        if each.process is not None:
+            each.stop()
+        if isinstance(each, Held):
+            each.socket.close()
+
+
+async def step(server: Server, name: str, **more: Any) -> str:
+    """Run a step to its end, and return its findings as one text."""
+    server.operate("start_recovery", {"step": name, **more})
+    state = await state_with(server, lambda state: state["tasks"][name]["ended_at"])
+    return " ".join(f"{each['text']} {each['todo']}" for each in state["tasks"][name]["findings"])
+
+
+async def go_back(server: Server, name: str, **more: Any) -> Any:
+    """Run a step that restarts the server, and return the state afterwards."""
+    before = server.operate("show_server")["machine"]["started_at"]
+    server.operate("start_recovery", {"step": name, **more})
+
+    def has_restarted(state: Any) -> bool:
+        assert not state["tasks"].get(name, {}).get("findings")
+        return state["machine"]["started_at"] != before
+
+    return await state_with(server, has_restarted)
+
+
+async def back_up(server: Server, place: Path | dict[str, Any]) -> dict[str, str]:
+    """Make ann an operator and set backups up. Return the first one with its key."""
+    server.operate("add_operator", {"user": "ann"})
+    keys = server.operate("create_backup_key")
+    values = {"backups.public_keys": [keys["public_key"]], "backups.test_days": 0}
+    change(server, values | (place if isinstance(place, dict) else {"backups.place": str(place)}))
+    state = await state_with(server, lambda state: state["machine"]["backups"]["kept"])
+    return {"backup": state["machine"]["backups"]["kept"][0]["name"], "key": keys["private_key"]}
+
+
+def files_in(folder: Path) -> dict[Path, bytes]:
+    return {each: each.read_bytes() for each in folder.rglob("*") if each.is_file()}
+
+
+def people(data: Path) -> str:
+    return good(hearth("admin", "--data", data, "user", "list"))
+
+
+def logged(server: Server) -> list[str]:
+    return [each["summary"] for each in server.operate("read_operator_log", {})["entries"]]
+
+
+async def test_steps_that_cannot_be_done_are_refused(tmp_path: Path) -> None:
+    data = tmp_path / "data"
+    server = Server(data).start()
+    try:
+        assert "not ready" in await step(server, "restore", backup="2027-01-01.1")
+        assert "cannot replace its own program" in await step(server, "rollback")
+        assert "no place" in await step(server, "find")
+        assert "Enter the address" in await step(server, "find", place={"backups.sftp_key": "/k"})
+        assert "Must be" in await step(server, "find", place={"backups.place": "relative"})
+        (data / "blobs").rename(tmp_path / "blobs")
+        (data / "blobs").symlink_to(tmp_path / "blobs")
+        assert "link or a mount" in await step(server, "prepare", place={"backups.place": "/none"})
+    finally:
+        assert server.stop() == 0
+
+
+@pytest.mark.soak
+@KINDS
+async def test_a_backup_replaces_the_data_of_a_running_server(
+    start: Start, tmp_path: Path, kind: type[Server], workers: int
+) -> None:
+    server = start("data", kind, HEARTH_SERVER_WORKERS=str(workers))
+    lived = await earlier.live(server)
+    server.person("cat")
+    first = await back_up(server, tmp_path / "place")
+    server.person("bob")
+    server.operate("delete_user", {"user": "cat"})
+    change(server, {"server.name": "Later"})
+    assert "This key restores" in await step(server, "test_key", **first)
+    assert await step(server, "prepare", **first) == ""
+    prepared = server.operate("show_server")["machine"]["recovery"]["prepared"]
+    assert (prepared["operators"], prepared["returning"]) == (["ann"], 1)
+    assert not prepared["other_server"]
+    assert "bob" in people(server.data)
+    assert "not ready" in await step(server, "restore", backup="2020-01-01.9")
+
+    recovery = (await go_back(server, "restore", backup=first["backup"]))["machine"]["recovery"]
+    assert (recovery["last"]["failure"], recovery["last"]["returned"]) == ("", ["cat"])
+    assert "bob" not in people(server.data)
+    assert await history(server, lived) == [*TEXTS, *FILES]
+    assert server.operate("show_server_settings")["settings"]["server.name"]["value"] == "Hearth"
+    assert logged(server)[0] == f"Replace all data by the backup {first['backup']}"
+    assert any("Later" in each for each in logged(server))
+    assert await task(server, "check") == await task(server, "backup") == []
+    written = [*files_in(server.data).values(), server.log.read_bytes()]
+    assert not any(first["key"].encode() in each for each in written)
+    (kept,) = map(Path, recovery["kept"])
+    assert "bob" in people(kept)
+    assert await step(server, "delete_kept") == ""
+    assert not kept.exists()
+    assert server.stop() == 0
+
+
+@pytest.mark.soak
+async def test_a_new_machine_restores_and_leaves_the_place_alone(
+    start: Start, tmp_path: Path
+) -> None:
+    lost, place = start("lost"), tmp_path / "moved"
+    lived = await earlier.live(lost)
+    first = await back_up(lost, tmp_path / "place")
+    assert lost.stop() == 0
+    before = files_in((tmp_path / "place").rename(place))
+    asked = {**first, "place": {"backups.place": str(place)}}
+
+    full = start("full", HEARTH_STORAGE_RESERVE_BYTES=str(shutil.disk_usage(place).free - 10**8))
+    record = next(place.glob("backups/2*.json"))
+    record.write_bytes(before[record].replace(b'"file_bytes": ', b'"file_bytes": 10000000000'))
+    assert "too little space" in await step(full, "prepare", **asked)
+    record.write_bytes(before[record])
+    assert full.stop() == 0
+
+    server = start("new")
+    server.person("newcomer")
+    assert "no backups in" in await step(server, "find", place={"backups.place": str(tmp_path)})
+    assert "no private key" in await step(server, "prepare", **asked | {"key": first["key"][:-1]})
+    assert "does not open" in await step(server, "prepare", **asked | {"key": new_private_key()})
+    archive, file = next(place.glob("backups/*.age")), next(place.glob("files/*/*.age"))
+    archive.write_bytes(before[archive][:-1])
+    assert "is damaged" in await step(server, "prepare", **asked)
+    assert not any(server.data.glob("restore*"))
+    archive.write_bytes(before[archive])
+    file.unlink()
+    assert "damaged or missing" in await step(server, "test_key", **asked)
+    assert await step(server, "prepare", **asked) == ""
+    assert server.operate("show_server")["machine"]["recovery"]["prepared"]["damaged_files"] == 1
+    file.write_bytes(before[file])
+
+    assert await step(server, "prepare", **asked) == ""
+    await go_back(server, "restore", backup=first["backup"])
+    assert await history(server, lived) == [*TEXTS, *FILES]
+    (alert,) = (await state_with(server, lambda state: state["alerts"]))["alerts"]
+    assert "--take-over" in alert["remedy"]
+    assert files_in(place) == before
+    assert await task(server, "take_over") == []
+    assert len(server.operate("show_server")["machine"]["backups"]["kept"]) == 2
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("workers", ["1", "2"])
+async def test_a_server_from_the_setup_page_restores_from_a_bucket(
+    start: Start, tmp_path: Path, s3: S3Server, workers: str
+) -> None:
+    bucket = s3.place()
+    place = {"backups.place": bucket.name, "backups.s3_endpoint": bucket.endpoint}
+    place |= {"backups.s3_key_id": bucket.key_id, "backups.s3_secret": bucket.secret}
+    lost = start("lost")
+    await earlier.live(lost)
+    first = await back_up(lost, place)
+    assert lost.stop() == 0
+    server = start("new", NewServer, host="127.0.0.2", HEARTH_SERVER_WORKERS=workers)
+    assert isinstance(server, NewServer)
+    assert (await server.choose("home", "127.0.0.2"))["state"] == "ready"
+    server.person("newcomer", "a long password")
+    await until(lambda: "setup page closed" in server.log.read_text())
+    certificates = files_in(server.data / "tls")
+    assert await step(server, "find", place=place | {"backups.s3_secret": "wrong"}) != ""
+    assert await step(server, "prepare", **first, place=place) == ""
+    await go_back(server, "restore", backup=first["backup"])
+    assert "ann" in people(server.data)
+    assert files_in(server.data / "tls") == certificates
+    assert not any(bucket.secret in each for each in logged(server))
+    assert await task(server, "take_over") == []
+
+
+_SWAP = """
+import sys
+from hearth.config import load
+from hearth.server.going_back import carry_out
+from tests import killing
+config = load(None, {}, {"server.data": sys.argv[1]})
+killing.arm()
+carry_out(config)
+"""
+
+
+@pytest.mark.parametrize("stride", [25, pytest.param(1, marks=pytest.mark.soak)])
+def test_a_killed_swap_leaves_the_old_or_the_new_data(tmp_path: Path, stride: int) -> None:
+    ready, data, kept = tmp_path / "ready", tmp_path / "data", "upgrades/replaced-then"
+    lost = earlier.from_dump(tmp_path / "lost", earlier.SCHEMAS[-1])
+    good(hearth("admin", "--data", lost, "user", "create", "restored", "--link"))
+    good(hearth("admin", "--data", lost, "backup", tmp_path / "backup"))
+    good(hearth("admin", "--data", ready, "user", "create", "present", "--link"))
+    (ready / replacing.STAGE).mkdir()
+    restore(tmp_path / "backup", ready / replacing.STAGE)
+    shutil.copytree(lost / "blobs", ready / replacing.STAGE / "blobs", dirs_exist_ok=True)
+    entry = OperatorEntry(id=1, at_ms=1, uid=0, action="start_recovery", target_id=0)
+    order = replacing.Order(entry=entry, backup="2027-01-01.1", kept=kept)
+    replacing.save(ready / replacing.STAGE / "order.json", order)
+    outcomes: list[bool] = []
+    for number in range(1, 200, stride):
+        shutil.rmtree(data, ignore_errors=True)
+        shutil.copytree(ready, data)
+        env = os.environ | kill_at(number, data)
+        code = subprocess.run([sys.executable, "-c", _SWAP, data], env=env, cwd=earlier.ROOT)
+        if is_torn := (data / "restore.part").exists():
+            assert "Start the server" in refused(hearth("admin", "--data", data, "user", "list"))
+        server = Server(data).start()
+        names = str(server.operate("list_users", {}))
+        assert server.stop() == 0
+        outcomes.append(is_new := "restored" in names)
+        assert "present" in (people(data / kept) if is_new else names)
+        assert (data / "key").read_bytes() == ((lost if is_new else ready) / "key").read_bytes()
+        assert earlier.blob(data, FILES[0]).exists() == is_new
+        if code.returncode != -signal.SIGKILL or (is_torn and stride > 1):
+            break
+    assert (outcomes[0], outcomes[-1], sorted(outcomes)) == (False, True, outcomes)
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize(("workers", "migration"), [(1, MIGRATION), (2, MIGRATION), (1, "")])
+async def test_the_console_rolls_an_upgrade_back(
+    tmp_path: Path, workers: int, migration: str
+) -> None:
+    machine = Machine(tmp_path)
+    server = machine.serve(Server(machine.data, HEARTH_SERVER_WORKERS=str(workers)))
+    try:
+        lived = await earlier.live(server)
+        assert "not there" in await step(server, "rollback")
+        good(await asyncio.to_thread(machine.run, "upgrade", machine.release("9.0.0", migration)))
+        server.person("bob")
+        assert server.operate("show_server")["machine"]["updates"]["can_roll_back"]
+        if migration:  # A damaged snapshot is found after the stop. The server returns unchanged.
+            file = machine.data / "upgrades/snapshot/metadata.db"
+            sound = file.read_bytes()
+            file.write_bytes(sound[:-1])
+            state = await go_back(server, "rollback")
+            assert state["version"] == "9.0.0"
+            assert "is damaged" in state["machine"]["recovery"]["last"]["failure"]
+            file.write_bytes(sound)
+        state = await go_back(server, "rollback")
+        assert state["version"] == __version__
+        assert len(state["machine"]["recovery"]["kept"]) == bool(migration)
+        assert machine.is_untouched()
+        assert await history(server, lived) == [*TEXTS, *FILES]
+        assert ("bob" in people(machine.data)) == (not migration)
+        assert logged(server)[0] == "Roll the last upgrade back"
+    finally:
+        assert server.stop() == 0
+
+
+@pytest.mark.soak
+async def test_a_start_completes_a_killed_rollback_of_the_console(tmp_path: Path) -> None:
+    machine = Machine(tmp_path)
+    good(machine.run("admin", "user", "create", "ann", "--link"))
+    good(machine.run("upgrade", machine.release("9.0.0", MIGRATION)))
+    server = machine.serve(Server(machine.data))
+    server.person("bob")
+    assert server.stop() == 0
+    for number in range(2, 40):
+        machine.run("rollback", "--yes", **kill_at(number, machine.data / "upgrades" / "rollback"))
+        if (machine.data / "upgrades" / "rollback").exists():
+            break
+    assert "was interrupted" in refused(machine.run("admin", "user", "list"))
+    entry = OperatorEntry(id=1, at_ms=1, uid=0, action="start_recovery", target_id=0)
+    order = replacing.Order(entry=entry, version=__version__)
+    replacing.save(machine.data / replacing.STAGE / "order.json", order)
+    server.start()
+    try:
+        assert server.operate("show_server")["version"] == __version__
+        assert "bob" not in people(machine.data)
+    finally:
+        assert server.stop() == 0

@@ -1,0 +1,132 @@
+"""An owner restores a lost server and rolls an upgrade back, with a browser alone."""
+
+import asyncio
+from pathlib import Path
+
+import pytest
+from playwright.async_api import Browser, Page, expect
+
+from hearth import __version__
+from hearth.store.vault.age import new_private_key
+from tests.doors.test_new_version import MIGRATION, Machine
+from tests.doors.test_recovery import back_up
+from tests.doors.test_rollback import good
+from tests.e2e.people import CHROMIUM, PASSWORD, Reader
+from tests.e2e.test_console_server import PICTURES, TASK_MS, console, prove
+from tests.e2e.test_screens import AXE, Inspector
+from tests.harness import Server
+
+pytestmark = [
+    pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
+    pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup"),
+    pytest.mark.soak,
+]
+
+
+class Owner:
+    """Uses a page of the console, and inspects it."""
+
+    def __init__(self, page: Page) -> None:
+        self.page, self.inspector = page, Inspector()
+
+    async def look(self, name: str) -> None:
+        for width, scheme in ((390, "dark"), (1024, "light"), (1440, "dark")):
+            await self.page.set_viewport_size({"width": width, "height": 1100})
+            await self.page.emulate_media(color_scheme="dark" if scheme == "dark" else "light")
+            await self.inspector.look(self.page, f"{name} {width}")
+            if PICTURES:
+                await self.page.screenshot(path=f"{PICTURES}/{name}-{width}.png")
+
+    async def press(self, name: str) -> None:
+        await self.page.get_by_role("button", name=name, exact=True).last.click()
+
+    async def sees(self, text: str) -> None:
+        await expect(self.page.get_by_text(text).first).to_be_visible(timeout=TASK_MS)
+
+    async def confirm(self, action: str) -> None:
+        dialog = self.page.get_by_role("dialog")
+        await expect(dialog.get_by_role("button", name=action)).to_be_disabled()
+        await dialog.get_by_role("switch").check()
+        await self.look(action.replace(" ", "-").lower())
+        await self.press(action)
+
+
+async def test_an_owner_restores_a_lost_server(
+    server: Server, browser: Browser, tmp_path: Path
+) -> None:
+    first = await back_up(server, tmp_path / "place")
+    (file := tmp_path / "hearth-backups.key").write_text(f"# A comment\n{first['key']}\n")
+    new = Server(tmp_path / "new", HEARTH_SERVER_WORKERS="2")
+    new.prefix = ("env",)  # A program of its own, which can start itself anew.
+    await asyncio.to_thread(new.start)
+    try:
+        new.person("newcomer", PASSWORD)
+        new.operate("add_operator", {"user": "newcomer"})
+        page = (await Reader.open(browser, new, "newcomer")).page
+        await page.goto(f"{new.url}/console/backups")
+        owner = Owner(page)
+        await owner.sees("Are you replacing a lost server?")
+        await owner.look("new")
+        await owner.press("Find earlier backups")
+        await page.get_by_label("Address", exact=True).fill(str(tmp_path / "typo"))
+        await page.keyboard.press("Enter")
+        await prove(page)
+        await owner.sees("There are no backups in")
+        await owner.look("place")
+        await page.get_by_label("Address", exact=True).fill(str(tmp_path / "place"))
+        await page.keyboard.press("Enter")
+        await expect(page.get_by_label("Private key")).to_be_focused(timeout=TASK_MS)
+        await page.get_by_label("Private key").fill(new_private_key())
+        await page.keyboard.press("Enter")
+        await owner.sees("This key does not open")
+        await owner.look("wrong-key")
+        await page.get_by_label("Choose key file").set_input_files(file)
+        await owner.press("Fetch and verify")
+        await owner.sees("in the backup are: ann.")
+        await owner.look("ready")
+        await owner.press("Restore now")
+        await owner.confirm("Replace all data")
+
+        await page.get_by_label("Username").fill("ann", timeout=TASK_MS)
+        await page.get_by_label("Password", exact=True).fill(PASSWORD)
+        await page.keyboard.press("Enter")
+        await page.get_by_role("link", name="Fix it in the console").click(timeout=TASK_MS)
+        await owner.press("Open backups")
+        await owner.sees(f"The backup {first['backup']} was restored")
+        await owner.sees("Another copy of this server")
+        await owner.look("restored")
+        await owner.press("Test your key")
+        await prove(page)
+        await page.get_by_label("Private key").fill(first["key"])
+        await page.keyboard.press("Enter")
+        await owner.sees("This key restores")
+        await expect(page.get_by_role("dialog")).to_be_hidden(timeout=TASK_MS)
+        await owner.press("Delete replaced data")
+        await page.locator("dialog").get_by_role("button", name="Delete replaced data").click()
+        await expect(page.get_by_text("The replaced data is kept")).to_be_hidden(timeout=TASK_MS)
+        await page.get_by_role("link", name="Operator log").click()
+        await owner.sees(f"Replace all data by the backup {first['backup']} (by newcomer,")
+        assert owner.inspector.faults == []
+    finally:
+        assert await asyncio.to_thread(new.stop) == 0
+
+
+async def test_an_owner_rolls_an_upgrade_back(browser: Browser, tmp_path: Path) -> None:
+    (tmp_path / "machine").mkdir()
+    machine = Machine(tmp_path / "machine")
+    server = await asyncio.to_thread(machine.serve, Server(machine.data))
+    try:
+        server.person("ann", PASSWORD)
+        owner = Owner(await console(browser, server, "updates"))
+        file = machine.release("9.0.0", MIGRATION)
+        good(await asyncio.to_thread(machine.run, "upgrade", file))
+        await owner.sees("You can return to the version")
+        await owner.look("upgraded")
+        await owner.press("Go back")
+        await owner.confirm("Go back")
+        await prove(owner.page)
+        await owner.sees(f"The server went back to version {__version__}")
+        await owner.look("rolled-back")
+        assert owner.inspector.faults == []
+    finally:
+        assert await asyncio.to_thread(server.stop) == 0
