@@ -133,7 +133,7 @@ async def test_an_owner_sets_up_backups_and_restarts(
     await shows("Some settings count only after a restart.")
     await look("voice")
     await press("Restart server")
-    await press("Restart server")
+    await page.locator("dialog").get_by_role("button", name="Restart server").click()
     await shows("The server has restarted.")
     await expect(page.get_by_text("Some settings count")).to_be_hidden()
     assert inspector.faults == []
