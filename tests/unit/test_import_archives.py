@@ -250,6 +250,15 @@ def test_items_behind_the_end_of_a_list_are_not_lost_silently(indent: int | None
         assert listed(text.encode())[1].torn
 
 
+@pytest.mark.parametrize("size", [1_000, 1 << 16])
+def test_a_list_without_indentation_is_divided_only_between_its_items(size: int) -> None:
+    wanted = [Item(n, '}, {"n": 0}, {' * (n % 5)) for n in range(3_000)]
+    written = [{"n": each.n, "text": each.text, "inner": [{}] * (each.n % 12)} for each in wanted]
+    written.insert(1_500, {"n": "no number"})
+    found, items = listed(document(*written, indent=None).encode(), size)
+    assert (found, items.skipped, items.torn) == (wanted, 1, False)
+
+
 def test_half_an_emoji_does_not_lose_its_message() -> None:
     text = document({"n": 1, "text": "cut HALF"}).replace("HALF", "\\ud83d")
     assert listed(text.encode())[0] == [Item(1, "cut ?")]

@@ -2,7 +2,8 @@
 
 Exports are indented, and a line break cannot stand within a JSON string. The indentation therefore
 shows where items end, and `msgspec` decodes many of them at once. After a damaged item, it shows
-where the next one starts. Files without indentation are read item by item, up to the first damage.
+where the next one starts. In files without indentation, the end of an item is guessed, and decoding
+proves the guess. They are read up to the first damage.
 """
 
 import json
@@ -26,6 +27,10 @@ _MOST_MEMBERS = 50
 _PAGE = 200
 """Maximum items per page, if they are read one by one."""
 
+_GUESSES, _TAIL_CHARS = 8, 16 << 10
+"""Ends of objects that are tried in a file without indentation, and the text that has them."""
+
+_BETWEEN_OBJECTS = re.compile(r"\}\s*,\s*\{")
 _SPACE = re.compile(r"\s*")
 _LENIENT = json.JSONDecoder(strict=False, parse_constant=lambda _: None)
 
@@ -92,21 +97,29 @@ class JsonList(Generic[T]):
         return False
 
     def _many(self) -> list[T]:
-        """Return all whole items in the buffer, or nothing if one of them is unusual."""
-        if not self._indent:
-            return []
+        """Return the whole items in the buffer, or nothing if one of them is unusual."""
+        for end in self._marked_end() if self._indent else self._guessed_ends():
+            with suppress(msgspec.DecodeError, RecursionError):
+                items = self._decode(f"[{self._buffer[self._at : end]}]")
+                self._at = end
+                self._skip(",")
+                return items
+        return []
+
+    def _marked_end(self) -> list[int]:
         closing = self._indent + "}"
         while (end := self._buffer.rfind(closing, self._at)) < 0:
             if not self._grow():
                 return []
-        end += len(closing)
-        try:
-            items = self._decode(f"[{self._buffer[self._at : end]}]")
-        except (msgspec.DecodeError, RecursionError):
-            return []
-        self._at = end
-        self._skip(",")
-        return items
+        return [end + len(closing)]
+
+    def _guessed_ends(self) -> list[int]:
+        """Return the last places between two objects. Some lie within an item or a text."""
+        if len(self._buffer) - self._at < _TAIL_CHARS:
+            self._more(_TAIL_CHARS)
+        start = max(self._at, len(self._buffer) - _TAIL_CHARS)
+        ends = [each.start() + 1 for each in _BETWEEN_OBJECTS.finditer(self._buffer, start)]
+        return ends[::-1][:_GUESSES]
 
     def _singly(self) -> list[T]:
         """Return the next items. Each is mended if that is possible, and else skipped."""
