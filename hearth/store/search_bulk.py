@@ -14,12 +14,15 @@ import signal
 import sys
 import time
 from asyncio.subprocess import PIPE, Process
+from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import BinaryIO
 
 import msgspec
+from msgspec.structs import replace
 
+from hearth.core.search import Document
 from hearth.edge.parent import end_with
 from hearth.edge.priority import use_spare_time
 from hearth.store.copying import flush_disk
@@ -38,6 +41,9 @@ SHUNNED_S = 300.0
 UNUSED_S = 30.0
 """Time without changes after which the process gets no more. It ends after twice this time."""
 
+FRAME, FRAME_S = 200, 0.002
+"""Documents that go to the process at once, and the pause in which the server does other work."""
+
 PIECE_BYTES = 128 << 10
 """Size of the part of a file that goes to the disk at once."""
 
@@ -55,6 +61,7 @@ _WRITE_AND_WAIT = 7
 
 _SIZE_BYTES = 4
 _DONE = b"."
+_decode_frame = msgspec.msgpack.Decoder(list[Document] | Change).decode
 
 
 class BulkWriter:
@@ -81,10 +88,14 @@ class BulkWriter:
             except OSError as error:
                 self._shun(error)
                 return False
-        assert self._process.stdin is not None
-        if not self._process.stdin.is_closing():
-            data = msgspec.msgpack.encode(change)
-            self._process.stdin.writelines([len(data).to_bytes(_SIZE_BYTES), data])
+        try:
+            for start in range(0, len(change.documents), FRAME):
+                self._say(change.documents[start : start + FRAME])
+                await asyncio.sleep(FRAME_S)
+        except asyncio.CancelledError:
+            await self.close()
+            raise
+        self._say(replace(change, documents=()))
         self._is_flushing = await self._heard()
         self._used_at = time.monotonic()
         return self._is_flushing
@@ -109,6 +120,13 @@ class BulkWriter:
             # Opening that file here would end SQLite's locks on it.
             await asyncio.to_thread(flush_disk, self._path.parent)
         self._process, self._is_flushing = None, False
+
+    def _say(self, frame: Sequence[Document] | Change) -> None:
+        assert self._process is not None
+        assert self._process.stdin is not None
+        if not self._process.stdin.is_closing():
+            data = msgspec.msgpack.encode(frame)
+            self._process.stdin.write(len(data).to_bytes(_SIZE_BYTES) + data)
 
     async def _heard(self) -> bool:
         """Return whether the process has finished its next step. If not, it has been ended."""
@@ -154,14 +172,24 @@ def _serve(path: Path, asked: BinaryIO, answers: BinaryIO) -> None:
     # Both stay open: closing a file ends all locks of this process on it.
     main_file, log_file = os.open(path, os.O_RDWR), os.open(f"{path}-wal", os.O_RDWR)
     while select.select([asked], [], [], 2 * UNUSED_S)[0]:
-        data = asked.read(int.from_bytes(asked.read(_SIZE_BYTES)))
+        change = _next_change(asked)
         connection.execute("PRAGMA synchronous = NORMAL")
         connection.begin(write=True)
-        apply(connection, msgspec.msgpack.decode(data, type=Change))
+        apply(connection, change)
         connection.commit()
         os.write(answers.fileno(), _DONE)
         _checkpoint(connection, main_file, log_file)
         os.write(answers.fileno(), _DONE)
+
+
+def _next_change(asked: BinaryIO) -> Change:
+    """Read frames of documents, up to the frame with the rest of their change."""
+    documents: list[Document] = []
+    while True:
+        frame = _decode_frame(asked.read(int.from_bytes(asked.read(_SIZE_BYTES))))
+        if isinstance(frame, Change):
+            return replace(frame, documents=documents)
+        documents += frame
 
 
 def _checkpoint(connection: Connection, main_file: int, log_file: int) -> None:

@@ -56,8 +56,10 @@ async def test_bulks_and_small_changes_take_turns(index: FtsSearch, tmp_path: Pa
     (writer,) = writers(tmp_path)
     assert os.sched_getscheduler(writer) == os.SCHED_IDLE
     await index.clear()
-    await index.put(said("old", 7), [], Progress(4), bulk=True)
+    several_frames = [*said("new", *range(10, 2 * search_bulk.FRAME + 10)), *said("old", 7)]
+    await index.put(several_frames, [], Progress(4), bulk=True)
     assert (await found(index, "old"), writers(tmp_path)) == ([7], [writer])
+    assert await index.count() == len(several_frames)
 
 
 @pytest.mark.soak

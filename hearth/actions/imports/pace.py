@@ -14,7 +14,7 @@ from hearth.world.world import World
 QUIET_STEP, BUSY_STEP = 200, 25
 """Work of one step with members or threads, in messages: on a quiet server, and in use."""
 
-BUSY_MESSAGES_PER_S = 2_500
+BUSY_MESSAGES_PER_S = 2_000
 """Maximum speed while people use the server."""
 
 LOOK_S = 1.0

@@ -5,12 +5,13 @@ Nothing here is trusted: texts may be too long, and IDs may refer to nothing. A 
 the source needs to find the file again.
 """
 
+from collections.abc import Sequence
 from typing import Any
 
 from msgspec import Struct
 
 
-class ForeignUser(Struct, kw_only=True, omit_defaults=True):
+class ForeignUser(Struct, kw_only=True, omit_defaults=True, gc=False):
     """An author, or somebody who was mentioned or has reacted."""
 
     id: int
@@ -210,11 +211,12 @@ class ForeignInteraction(Struct, kw_only=True, omit_defaults=True):
     name: str = ""
 
 
-class ForeignMessage(Struct, kw_only=True, omit_defaults=True):
+class ForeignMessage(Struct, kw_only=True, omit_defaults=True, gc=False):
     """A message. Its ID gives its time, and its `content` is Discord's Markdown.
 
     `embeds`, `components`, `poll` and `message_snapshots` have the forms of Discord's replies.
     A picture in them is copied if it has a `file_url` beside its `url`, or an `icon_file_url`.
+    Empty lists as defaults would start the garbage collector for every page, and delay posts.
     """
 
     id: int
@@ -226,16 +228,16 @@ class ForeignMessage(Struct, kw_only=True, omit_defaults=True):
     pinned: bool = False
     webhook_id: int | None = None
     mention_everyone: bool = False
-    mentions: list[ForeignUser] = []
-    mention_roles: list[int] = []
-    attachments: list[ForeignAttachment] = []
-    sticker_items: list[ForeignSticker] = []
-    reactions: list[ForeignReaction] = []
+    mentions: Sequence[ForeignUser] = ()
+    mention_roles: Sequence[int] = ()
+    attachments: Sequence[ForeignAttachment] = ()
+    sticker_items: Sequence[ForeignSticker] = ()
+    reactions: Sequence[ForeignReaction] = ()
     message_reference: ForeignReference | None = None
     interaction: ForeignInteraction | None = None
-    embeds: list[dict[str, Any]] = []
-    components: list[dict[str, Any]] = []
-    message_snapshots: list[dict[str, Any]] = []
+    embeds: Sequence[dict[str, Any]] = ()
+    components: Sequence[dict[str, Any]] = ()
+    message_snapshots: Sequence[dict[str, Any]] = ()
     poll: dict[str, Any] | None = None
     voters: dict[int, list[ForeignUser]] = {}
     """The people who chose each answer of the poll, by the answer's ID."""

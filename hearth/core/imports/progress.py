@@ -9,7 +9,7 @@ from hearth.core.imports.foreign import Loss, Survey
 from hearth.core.imports.state import Counts, Import, State
 from hearth.core.models.imports import Step
 
-MESSAGES_PER_S, FILES_PER_S, FILE_BYTES_PER_S = 2_500, 20, 10_000_000
+MESSAGES_PER_S, FILES_PER_S, FILE_BYTES_PER_S = 2_000, 20, 10_000_000
 """The speeds that the check expects."""
 
 MESSAGE_BYTES, TEXT_COPIES = 400, 4

@@ -10,6 +10,7 @@ import logging
 import time
 from collections.abc import Container, Sequence
 
+from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.messages.consumers.follow import (
@@ -121,16 +122,16 @@ async def _step(world: World) -> tuple[int, bool]:
             await search.clear()
             return 1, True
         since, indexing.since = indexing.since, None
-        rows, more, bulk = await _next_rows(world, progress.cursor)
-        if rows:
-            progress = replace(progress, cursor=rows[-1].n)
-            await search.put(*await _changes(world, rows), progress, bulk=bulk)
-        if more and indexing.since is None:
+        changes = await _next_changes(world, progress.cursor)
+        if changes.rows:
+            progress, documents = replace(progress, cursor=changes.cursor), changes.documents
+            await search.put([*documents.values()], changes.gone, progress, bulk=changes.bulk)
+        if changes.more and indexing.since is None:
             indexing.since = since
         if progress.built:
             indexing.renewing = False
-            return len(rows), more
-        return len(rows) + await _build(world, search, progress), True
+            return changes.rows, changes.more
+        return changes.rows + await _build(world, search, progress), True
 
 
 async def _has_gap(world: World, progress: Progress) -> bool:
@@ -142,41 +143,51 @@ async def _has_gap(world: World, progress: Progress) -> bool:
     return progress.built and bool(last) and last[0].n != 1
 
 
-async def _next_rows(world: World, after: int) -> tuple[list[JournalRow], bool, bool]:
-    """Return the rows for one step, whether there are more, and whether they are a bulk."""
-    rows, more = await next_rows(world, after)
-    imported = _imported(rows) if world.calls.in_use else 0
-    if imported < BULK:
-        return rows, more, False
-    further = rows
-    while more and imported < MOST_BULK and _imported(further):
+class _Changes(Struct):
+    """The effect of some rows of the journal, which end with row `cursor`."""
+
+    cursor: int
+    rows: int = 0
+    more: bool = False
+    bulk: bool = False
+    documents: dict[int, Document] = {}
+    gone: set[int] = set()
+    """The changed messages that have no document."""
+
+
+async def _next_changes(world: World, after: int) -> _Changes:
+    """Return the changes for one step. Rows are dropped early, to spare the garbage collector."""
+    changes, imported = _Changes(after), 0
+    while True:
+        rows, changes.more = await next_rows(world, changes.cursor)
+        async for some in in_groups(world, rows):
+            await _add(world, changes, some)
+        imported += (new := _imported(rows) if world.calls.in_use else 0)
+        changes.bulk = imported >= BULK
+        if not (changes.bulk and changes.more and new and imported < MOST_BULK):
+            return changes
+        rows.clear()
         await world.calls.share()
-        further, more = await next_rows(world, rows[-1].n)
-        rows, imported = [*rows, *further], imported + _imported(further)
-    return rows, more, True
 
 
 def _imported(rows: list[JournalRow]) -> int:
     return [entry[0] for row in rows for entry in row.entries].count(Kind.IMPORT)
 
 
-async def _changes(world: World, rows: list[JournalRow]) -> tuple[list[Document], set[int]]:
-    """Return the documents of the messages that these rows changed, and the IDs without one."""
-    documents: dict[int, Document] = {}
-    gone: set[int] = set()
-    async for some in in_groups(world, rows):
-        touched = places_of(some, _CHANGES)
-        # A pin has its own entry, so new messages without one need no lookup.
-        unpinned = places_of(some, _NEW).keys() - places_of(some, {Kind.PIN})
-        may_be_pinned = {id for _, id in touched.keys() - unpinned}
-        found: dict[int, Document] = {}
-        async for messages in messages_at(world, touched):
-            found |= {each.id: each for each in await _documents(world, messages, may_be_pinned)}
-        for id in {id for _, id in touched} - found.keys():
-            gone.add(id)
-            documents.pop(id, None)
-        documents |= found
-    return [*documents.values()], gone
+async def _add(world: World, changes: _Changes, rows: list[JournalRow]) -> None:
+    """Add the effect of the next rows."""
+    touched = places_of(rows, _CHANGES)
+    # A pin has its own entry, so new messages without one need no lookup.
+    unpinned = places_of(rows, _NEW).keys() - places_of(rows, {Kind.PIN})
+    may_be_pinned = {id for _, id in touched.keys() - unpinned}
+    found: dict[int, Document] = {}
+    async for messages in messages_at(world, touched):
+        found |= {each.id: each for each in await _documents(world, messages, may_be_pinned)}
+    for id in {id for _, id in touched} - found.keys():
+        changes.gone.add(id)
+        changes.documents.pop(id, None)
+    changes.documents |= found
+    changes.cursor, changes.rows = rows[-1].n, changes.rows + len(rows)
 
 
 async def _documents(

@@ -126,7 +126,7 @@ class Messages:
             description=file.alt_txt,
             content_type=file.mimetype,
         )
-        message.attachments.append(attachment)
+        message.attachments = [*message.attachments, attachment]
 
     def _reactions(self, said: Message, tally: Tally) -> list[ForeignReaction]:
         """Return the reactions. Two of Slack's names can mean one emoji."""
