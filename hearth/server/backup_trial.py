@@ -25,11 +25,13 @@ class Trial(Struct):
     """The contents of the restored backup, if it could be opened, and a sentence for each fault.
 
     `damaged_files` has the hashes of those that are damaged or missing at the place.
+    `damaged_messages` counts the faults about messages that the backup has copied with damage.
     """
 
     counts: Counts | None = None
     faults: list[str] = []
     damaged_files: list[str] = []
+    damaged_messages: int = 0
 
 
 async def try_restore(
@@ -64,6 +66,8 @@ async def try_restore(
         config = Config(server=Server(data=scratch), storage=own, updates=Updates(snapshot=False))
         async with opened(config) as world:
             trial.faults += await check(world, files=False)
+            known = set(map(_fault_of, manifest.damaged_messages))
+            trial.damaged_messages = sum(each.partition(":")[0] in known for each in trial.faults)
             trial.faults += await _forgotten(world, sound.union(damaged, manifest.lost))
             if adapt is not None:
                 await adapt(world)
@@ -77,6 +81,14 @@ async def try_restore(
         if not keep:
             await asyncio.to_thread(shutil.rmtree, scratch, ignore_errors=True)
     return trial
+
+
+def _fault_of(message: str) -> str:
+    """Return the check's sentence, up to its colon, for a damaged message of a manifest."""
+    channel, _, id = message.partition("/")
+    if not id:
+        return f"The key {message} belongs to no message."
+    return f"Message {id} of channel {channel} cannot be read"
 
 
 async def _forgotten(world: World, listed: set[str]) -> list[str]:

@@ -3,13 +3,17 @@
 import logging
 import os
 import subprocess
+from contextlib import suppress
 from pathlib import Path
 
 from msgspec.structs import replace
 
 from hearth.config import Config
+from hearth.core.ports.backups import METADATA
+from hearth.server.backup_schedule import STATE
 from hearth.server.own_commands import command_of
 from hearth.store import replacing
+from hearth.store.carrying import at_rest, carry_log
 from hearth.store.lock import AlreadyRunning, lock
 from hearth.store.replacing import LAST, STAGE, Order
 from hearth.store.upgrades.snapshot import ROLLBACK
@@ -29,13 +33,18 @@ def carry_out(config: Config) -> None:
     try:
         held = lock(data)
         try:
-            replacing.decide(data)
+            if order.new_place:  # Without its mark, the server writes there only after a take-over.
+                (data / STATE).unlink(missing_ok=True)
+            replacing.decide(data, order)
             replacing.swap(data)
         finally:
             os.close(held)
     except (AlreadyRunning, OSError) as error:
         logger.error("restore interrupted reason=%s", error)
         if not (data / RESTORING).exists():  # Otherwise the next start completes it.
+            if isinstance(error, OSError):
+                with suppress(OSError):
+                    replacing.drop(data)  # A full disk then has room for the note.
             _note(data, replace(order, failure=str(error)))
 
 
@@ -66,10 +75,26 @@ def _roll_back(config: Config, order: Order) -> bool:
         failure = str(error)
     if failure:
         logger.error("rollback failed reason=%s", failure)
+    elif order.with_data:
+        order = replace(order, log_lost=not _carry_log(data))
     _note(data, replace(order, failure=failure))
     if not (data / ROLLBACK).exists():
         replacing.drop(data)
     return not failure
+
+
+def _carry_log(data: Path) -> bool:
+    """Copy the newer operator log into the data that a rollback has put back."""
+    try:
+        held = lock(data)
+        try:
+            kept = replacing.rolled_back(data)
+            return bool(kept) and carry_log(at_rest(kept[-1]), data / METADATA)
+        finally:
+            os.close(held)
+    except (AlreadyRunning, OSError) as error:
+        logger.warning("operator log not carried over reason=%s", error)
+        return False
 
 
 def _note(data: Path, order: Order) -> None:

@@ -40,8 +40,9 @@ from hearth.server.installation import executable
 from hearth.server.stored_settings import LiveSettings
 from hearth.server.succession import TRIAL_S, trial_error
 from hearth.store import replacing
+from hearth.store.carrying import at_rest, entries_in, in_use, returning
 from hearth.store.free_space import disk_full, free_bytes
-from hearth.store.replacing import LAST, STAGE, Order
+from hearth.store.replacing import LAST, STAGE, Order, Returned
 from hearth.store.upgrades import snapshot
 from hearth.store.upgrades.metadata import StoredMetadata, known_schema
 from hearth.store.upgrades.program import Previous, Program
@@ -55,25 +56,29 @@ WORK = "restore.work"
 READY_S = 86_400.0
 """Time for which a fetched backup waits for its confirmation."""
 
+FIND_S = 120.0
+"""Time in which a place must list its backups."""
+
 SHOWN_S = 14 * 86_400.0
 """Time for which the console tells of the last restore or rollback."""
 
 MOST_NAMES = 100
-"""Maximum deleted accounts that are named after a restore."""
+"""Maximum deleted accounts that are named for one restore or rollback."""
 
 _UNCHANGED = "Nothing was changed."
 
 
 class Wish(Struct, frozen=True, kw_only=True):
-    """The input of the process. `place` has the console's settings for the place in `settings`."""
+    """The input of the process. `settings` name the place that it reads."""
 
     step: str
     backup: str
     key: str
     settings: Backups
     place: dict[str, Any]
-    tls: dict[str, Any]
-    """The console's settings for the certificate, which a restore keeps."""
+    """The console's settings for that place, if the server has none and takes this one."""
+    staying: dict[str, Any]
+    """The console's settings that a restore keeps."""
     storage: Storage
     data: Path
     work: Path
@@ -100,7 +105,9 @@ class Recovery:
         self._data = live.config.server.data.absolute()
         self._prepared: Prepared | None = None
         self._expiry: asyncio.Task[None] | None = None
-        self._turn = asyncio.Lock()
+        self._staying: dict[str, Any] = {}
+        """The settings that the prepared data have got from the present ones."""
+        self._turn, self._cancelled = asyncio.Lock(), asyncio.Event()
         world.tasks.start(self._begin(), name="recovery")
 
     async def _begin(self) -> None:
@@ -115,49 +122,73 @@ class Recovery:
 
     async def state(self) -> RecoveryState:
         """Return whether a restore is possible, which one waits, and how the last one ended."""
-        config, data, world = self._live.config, self._data, self._world
+        config, data = self._live.config, self._data
 
-        def read() -> tuple[str | None, list[Path], Order | None]:
-            return _obstacle(config), replacing.kept_folders(data), replacing.order_in(data / LAST)
+        def read() -> tuple[str | None, list[Path]]:
+            return obstacle_of(config), replacing.kept_folders(data)
 
-        obstacle, kept, last = await asyncio.to_thread(read)
+        obstacle, kept = await asyncio.to_thread(read)
         state = RecoveryState(obstacle=obstacle, prepared=self._prepared, kept=[*map(str, kept)])
-        if last is not None and world.wall_ms() < last.entry.at_ms + SHOWN_S * 1000:
-            back: list[int] = []
-            for id in () if last.failure else last.returned:
-                account = await world.directory.account(id)
-                back += [id] if account is None or account.disabled != DELETED else []
+        last, back = await self._last()
+        if last is not None:
+            users = await self._world.directory.users(back.accounts)
             state.last = WentBack(
                 at=timestamp(last.entry.at_ms),
                 backup=last.backup,
                 version=last.version,
                 failure=last.failure,
-                returned=sorted(each.username for each in await world.directory.users(back)),
+                returned=sorted(each.username for each in users),
+                authors_returned=back.authors,
+                log_lost=last.log_lost,
             )
         return state
 
+    async def _last(self) -> tuple[Order | None, Returned]:
+        """Return the last order if it is recent, and all that is back and not deleted again."""
+        world, last = self._world, await asyncio.to_thread(replacing.order_in, self._data / LAST)
+        if last is None or world.wall_ms() >= last.entry.at_ms + SHOWN_S * 1000:
+            return None, Returned()
+        lists = [last.earlier] if last.failure else [last.earlier, last.returned]
+        back: list[int] = []
+        for id in sorted({id for each in lists for id in each.accounts}):
+            account = await world.directory.account(id)
+            back += [id] if account is None or account.disabled != DELETED else []
+        return last, Returned(back, any(each.authors for each in lists))
+
     async def run(self, asked: RecoveryAsked, entry: OperatorEntry, task: Task) -> list[Finding]:
         """Do a step. `restore` and `rollback` return only if they fail."""
-        async with self._turn:
-            try:
+        try:
+            if asked.step == "discard":
+                await self._cancel(asked.preparation)
+                return []
+            async with self._turn:
                 match asked.step:
                     case "find" | "test_key" | "prepare":
                         return await self._fetch(asked, task)
                     case "restore":
-                        await self._restore(asked.backup, entry)
+                        await self._restore(asked, entry)
                     case "rollback":
-                        await self._roll_back(entry)
-                    case "discard":
-                        await self._discard()
+                        await self._roll_back(asked.version, entry)
                     case "delete_kept":
-                        await asyncio.to_thread(_delete_kept, self._data)
-            except (Unusable, StorageFull, OSError) as error:
-                return [trouble(str(error), _UNCHANGED)]
-            return []
+                        await self._delete_kept()
+        except (Unusable, StorageFull, OSError) as error:
+            return [trouble(str(error), _UNCHANGED)]
+        return []
+
+    async def _cancel(self, preparation: str) -> None:
+        """End the running step. Discard the fetched backup if it is named, or if no step runs."""
+        if preparation and (self._prepared is None or self._prepared.id != preparation):
+            raise Unusable("This backup is discarded already.")
+        spared = self._prepared if self._turn.locked() and not preparation else None
+        self._cancelled.set()
+        async with self._turn:
+            self._cancelled.clear()
+            if spared is None:
+                await self._discard()
 
     async def _fetch(self, asked: RecoveryAsked, task: Task) -> list[Finding]:
         config = self._live.config
-        settings, place = _place(config, asked.place)
+        settings = _place(config, asked.place)
         if asked.step == "prepare":
             await asyncio.to_thread(_require_restorable, config)
             await self._discard()
@@ -166,22 +197,41 @@ class Recovery:
             backup=asked.backup,
             key=asked.key,
             settings=settings,
-            place=place,
-            tls={k: value_of(config, k) for k in config.source.stored if k.startswith("tls.")},
+            place=asked.place if config.backups.place is None else {},
+            staying=_staying(config),
             storage=config.storage,
             data=self._data,
             work=self._data / WORK,
         )
-        answer = await _ask(wish)
+        answer = await self._answer(wish)
         await asyncio.to_thread(shutil.rmtree, wish.work, ignore_errors=True)
         task.value = answer.found
         if (prepared := answer.prepared) is not None:
-            prepared.returning = len(await asyncio.to_thread(replacing.returning, self._data))
-            self._prepared = prepared
+            stores = in_use(self._data / METADATA), in_use(self._data / STAGE / METADATA)
+            accounts, prepared.authors_return = await asyncio.to_thread(returning, *stores)
+            prepared.returning = len(accounts)
+            self._prepared, self._staying = prepared, wish.staying
             self._expiry = self._world.tasks.start(self._expire(), name="restore-expiry")
         elif asked.step == "prepare":
             await self._discard()
         return answer.findings
+
+    async def _answer(self, wish: Wish) -> Answer:
+        """Return the answer of the process, unless it is cancelled or lists for too long."""
+        start, limit = self._world.tasks.start, FIND_S if wish.step == "find" else None
+        asking = start(_ask(wish), name="restore-process")
+        both = asking, start(self._cancelled.wait(), name="restore-cancelling")
+        try:
+            await asyncio.wait(both, timeout=limit, return_when=asyncio.FIRST_COMPLETED)
+        finally:
+            for each in both:
+                each.cancel()
+        await asyncio.wait(both)  # The process has ended before its folders are deleted.
+        if not asking.cancelled():
+            return asking.result()
+        if self._cancelled.is_set():
+            return Answer([trouble("An operator has cancelled this.", _UNCHANGED)])
+        return Answer([trouble("The place does not answer.", "Check its address, and try again.")])
 
     async def _expire(self) -> None:
         await asyncio.sleep(READY_S)
@@ -195,21 +245,44 @@ class Recovery:
         self._prepared = self._expiry = None
         await asyncio.to_thread(replacing.drop, self._data)
 
-    async def _restore(self, backup: str, entry: OperatorEntry) -> None:
-        data = self._data
-        if self._prepared is None or self._prepared.backup != backup:
+    async def _restore(self, asked: RecoveryAsked, entry: OperatorEntry) -> None:
+        data, config, ready = self._data, self._live.config, self._prepared
+        if ready is None or (ready.backup, ready.id) != (asked.backup, asked.preparation):
             raise Unusable("This backup is not ready. Fetch it again.")
-        await asyncio.to_thread(_require_restorable, self._live.config)
-        returned = (await asyncio.to_thread(replacing.returning, data))[:MOST_NAMES]
+        if _staying(config) != self._staying:
+            raise Unusable("The settings of backups or certificates have changed. Fetch it again.")
+        await asyncio.to_thread(_require_restorable, config)
         kept = await asyncio.to_thread(replacing.free_name, data, entry.at_ms / 1000)
-        await self._stop_for(Order(entry=entry, backup=backup, kept=kept, returned=returned))
+        returned = await self._returning(in_use(data / STAGE / METADATA))
+        order = Order(entry=entry, backup=ready.backup, kept=kept, new_place=ready.new_place)
+        await self._stop_for(replace(order, returned=returned))
 
-    async def _roll_back(self, entry: OperatorEntry) -> None:
+    async def _roll_back(self, version: str, entry: OperatorEntry) -> None:
         config = self._live.config
         program, previous = await asyncio.to_thread(way_back, config)
-        if not known_schema() <= previous.schema:
+        with_data = not known_schema() <= previous.schema
+        upgrade = await asyncio.to_thread(snapshot.last_upgrade, self._data) if with_data else None
+        if version != (upgrade or previous).version:  # As the page of updates names it.
+            raise Unusable("The earlier version is another one now. Confirm it again.")
+        order = Order(entry=entry, version=previous.version)
+        if with_data:
             await asyncio.to_thread(_require_room, config)
-        await self._stop_for(Order(entry=entry, version=previous.version), program.kept)
+            returned = await self._returning(at_rest(self._data / snapshot.SNAPSHOT / METADATA))
+            order = replace(order, with_data=True, returned=returned)
+        await self._stop_for(order, program.kept)
+
+    async def _returning(self, older: str) -> Returned:
+        accounts, authors = await asyncio.to_thread(returning, in_use(self._data / METADATA), older)
+        return Returned(accounts[:MOST_NAMES], authors)
+
+    async def _delete_kept(self) -> None:
+        """Delete the replaced data. `hearth rollback` leaves newer operator entries only there."""
+        directory = self._world.directory
+        for path in await asyncio.to_thread(replacing.rolled_back, self._data):
+            entries = await asyncio.to_thread(entries_in, at_rest(path)) or []
+            if lacking := [each for each in entries if not await directory.operator_entry(each.id)]:
+                await self._world.write(lacking)
+        await asyncio.to_thread(_delete_kept, self._data)
 
     async def _stop_for(self, order: Order, program: Path | None = None) -> None:
         """Stop all workers for an order, if `program` can start afterwards. Raises `Unusable`."""
@@ -219,6 +292,7 @@ class Recovery:
         upgrade = self._world.console_tasks.get("upgrade")
         if upgrade is not None and upgrade.ended_at is None:
             raise Unusable("A new version is being installed. Wait for it.")
+        order = replace(order, earlier=(await self._last())[1])
         await asyncio.to_thread(replacing.save, self._data / STAGE / ORDER, order)
         os.kill(os.getpid(), restart.GO_BACK)
         await asyncio.sleep(5 * TRIAL_S)
@@ -241,16 +315,18 @@ async def _ask(wish: Wish) -> Answer:
     return msgspec.json.decode(said, type=Answer)
 
 
-def _place(config: Config, given: dict[str, Any]) -> tuple[Backups, dict[str, Any]]:
-    """Return the place that an operator has typed, or else the server's own. Raises `Unusable`.
+def _staying(config: Config) -> dict[str, Any]:
+    """Return the console's settings for the certificate, and for backups if they have a place."""
+    sections = ("tls.",) if config.backups.place is None else ("tls.", "backups.")
+    return {k: value_of(config, k) for k in config.source.stored if k.startswith(sections)}
 
-    The second value has its settings, as the console would store them.
-    """
+
+def _place(config: Config, given: dict[str, Any]) -> Backups:
+    """Return the place that an operator has typed, or else the server's own. Raises `Unusable`."""
     if not given:
         if config.backups.place is None:
             raise Unusable("Backups have no place. Enter the place that has them.")
-        stored = config.source.stored.intersection(PLACE)
-        return config.backups, {name: value_of(config, name) for name in stored}
+        return config.backups
     if "backups.place" in fixed_in(config):
         raise Unusable("The settings file or the environment decides the place of backups.")
     if not given.keys() <= set(PLACE) - {"backups.public_keys"} or not given.get("backups.place"):
@@ -259,7 +335,7 @@ def _place(config: Config, given: dict[str, Any]) -> tuple[Backups, dict[str, An
     typed, faults = with_stored(replace(config, backups=Backups(public_keys=("",))), given)
     if faults:
         raise Unusable(" ".join(f"{name}: {text}" for name, text in faults.items()))
-    return replace(typed.backups, public_keys=()), given
+    return replace(typed.backups, public_keys=())
 
 
 def _on_servers(config: Config) -> bool:
@@ -268,7 +344,7 @@ def _on_servers(config: Config) -> bool:
     return bool(named or bucket_of(config.server.data))
 
 
-def _obstacle(config: Config) -> str | None:
+def obstacle_of(config: Config) -> str | None:
     """Return why the console cannot restore a backup on this server."""
     if config.cluster.address is not None:
         return "The console cannot restore a cluster."
@@ -280,7 +356,7 @@ def _obstacle(config: Config) -> str | None:
 
 
 def _require_restorable(config: Config) -> None:
-    if (obstacle := _obstacle(config)) is not None:
+    if (obstacle := obstacle_of(config)) is not None:
         raise Unusable(obstacle)
 
 

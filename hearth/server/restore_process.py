@@ -80,8 +80,9 @@ async def _fetch(wish: Wish, vault: Vault, record: Record) -> Answer:
     folder = wish.data / STAGE if keep else wish.work / "scratch"
     adapt = partial(_adapt, wish, fitting, operators) if keep else None
     trial = await try_restore(vault, record.name, folder, wish.storage, keys, lambda _: keys, adapt)
-    # Lost files do not prevent a restore. The operator hears of them first.
-    if trial.counts is None or len(trial.faults) > keep * len(trial.damaged_files):
+    # Lost files and messages do not prevent a restore. The operator hears of them first.
+    accepted = trial.damaged_messages + keep * len(trial.damaged_files)
+    if trial.counts is None or len(trial.faults) > accepted:
         faults = " ".join(trial.faults[-FAULTS:])
         return Answer(
             [trouble(f"{record.name} cannot be restored whole. {faults}", "Try another.")]
@@ -89,32 +90,39 @@ async def _fetch(wish: Wish, vault: Vault, record: Record) -> Answer:
     counts = trial.counts
     if not keep:
         numbers = f"Messages: {counts.messages}, accounts: {counts.users}, files: {counts.blobs}."
-        return Answer([Finding("backups", "ok", f"This key restores {record.name}.", numbers)])
+        findings = [Finding("backups", "ok", f"This key restores {record.name}.", numbers)]
+        if trial.damaged_messages:
+            text = f"Messages that were damaged before the backup: {trial.damaged_messages}."
+            findings.append(Finding("backups", "warning", text, "They stay hidden."))
+        return Answer(findings)
     if not operators:
         text = f"{record.name} has no operator, so nobody could open the console afterwards."
         return Answer([trouble(text, "Choose a later backup, or restore it in a terminal.")])
     prepared = Prepared(
+        id=secrets.token_hex(8),
         backup=record.name,
         made_at=record.made_at,
         counts=counts,
         operators=operators,
         damaged_files=len(trial.damaged_files),
+        damaged_messages=trial.damaged_messages,
+        new_place=bool(wish.place),
         other_server=(folder / KEY).read_bytes() != (wish.data / KEY).read_bytes(),
     )
     return Answer(prepared=prepared)
 
 
 async def _adapt(wish: Wish, public_keys: list[str], operators: list[str], world: World) -> None:
-    """Give restored data the place that they came from, and fill `operators` with their names.
+    """Give restored data the settings that stay, and fill `operators` with their names.
 
-    The backup may know the place by an old address or password. The certificate's names stay too.
+    The backup may have an old address or password of the place, an old key, or shorter periods.
     """
     ids = [each.id for each in await world.directory.operators() if each.disabled == ACTIVE]
     operators += sorted(each.username for each in await world.directory.users(ids))
     key, row = world.settings.key, await world.directory.stored_settings()
     stored = (None if row is None else values_in(key, row.content)) or {}
-    values = {k: v for k, v in stored.items() if k not in PLACE and not k.startswith("tls.")}
-    values |= wish.tls
+    dropped = ("tls.", *PLACE) if wish.place else ("tls.", "backups.")
+    values = {k: v for k, v in stored.items() if not k.startswith(dropped)} | wish.staying
     if wish.place:
         values["backups.public_keys"] = stored.get("backups.public_keys") or public_keys
         values |= wish.place

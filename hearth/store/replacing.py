@@ -11,17 +11,17 @@ The swap only renames, so it needs no space, and works with damaged data too.
 import logging
 import re
 import shutil
-import sqlite3
 import time
-from contextlib import closing, suppress
+from contextlib import suppress
 from pathlib import Path
 
 import msgspec
 from msgspec import Struct
+from msgspec.structs import replace
 
-from hearth.core.models.accounts import DELETED
 from hearth.core.models.operators import OperatorEntry
 from hearth.core.ports.backups import BLOBS, KEY, MESSAGES, METADATA
+from hearth.store.carrying import carry_log, in_use
 from hearth.store.copying import flush, flush_disk, folders
 from hearth.store.moving_state import write
 from hearth.store.upgrades.snapshot import FOLDER, KEPT, SNAPSHOT, forget_derived
@@ -31,6 +31,7 @@ logger = logging.getLogger(__name__)
 
 STAGE, LAST = "restore.new", "restore.json"
 
+_MOUNTS = Path("/proc/self/mountinfo")
 _REPLACED = "replaced-"
 _OLD = "old"
 """Folder in `RESTORING` that exists until all present stores have left."""
@@ -38,17 +39,31 @@ _OLD = "old"
 _STORES = (METADATA, f"{METADATA}-wal", f"{METADATA}-shm", str(Path(MESSAGES).parent), BLOBS, KEY)
 
 
+class Returned(Struct, frozen=True):
+    """The deleted `accounts` that older data have. `authors` is true if they have erased ones."""
+
+    accounts: list[int] = []
+    authors: bool = False
+
+
 class Order(Struct, frozen=True, kw_only=True):
     """A restore of `backup`, or a rollback to `version`, that an operator has confirmed.
 
-    `entry` is its line in the operator log. `returned` are deleted accounts that the backup has.
+    `entry` is its line in the operator log. `returned` comes back with it, and `earlier` has come
+    back with the orders before it.
     """
 
     entry: OperatorEntry
     backup: str = ""
     version: str = ""
     kept: str = ""
-    returned: list[int] = []
+    new_place: bool = False
+    """Whether the restored data have a place for backups, and the present ones have none."""
+    with_data: bool = False
+    """Whether a rollback replaces the data too."""
+    returned: Returned = Returned()
+    earlier: Returned = Returned()
+    log_lost: bool = False
     failure: str = ""
 
 
@@ -77,18 +92,32 @@ def drop(data: Path) -> None:
 def unmovable(data: Path) -> Path | None:
     """Return a store that no rename can move, because it is a link or a mount."""
     data = data.resolve()
-    lines = Path("/proc/self/mountinfo").read_text(errors="surrogateescape").splitlines()
+    try:
+        lines = _MOUNTS.read_text(errors="surrogateescape").splitlines()
+    except OSError:
+        lines = []
     mounts = {
         re.sub(r"\\([0-7]{3})", lambda found: chr(int(found[1], 8)), line.split(" ")[4])
         for line in lines
     }
-    paths = (data / name for name in (*_STORES, MESSAGES, FOLDER))
-    return next((each for each in paths if each.is_symlink() or str(each) in mounts), None)
+    for each in (data / name for name in (*_STORES, MESSAGES, FOLDER)):
+        if each.is_symlink() or str(each) in mounts:
+            return each
+        # On an overlay, a file can have another device than its folder.
+        with suppress(FileNotFoundError):
+            if (each.is_dir() or not mounts) and each.stat().st_dev != data.stat().st_dev:
+                return each
+    return None
 
 
 def kept_folders(data: Path) -> list[Path]:
     """Return the folders with data that restores and rollbacks have set aside."""
     return sorted(each for name in (_REPLACED, KEPT) for each in (data / FOLDER).glob(f"{name}*"))
+
+
+def rolled_back(data: Path) -> list[Path]:
+    """Return the metadata that rollbacks have set aside, the newest last."""
+    return sorted((data / FOLDER).glob(f"{KEPT}*/{METADATA}"))
 
 
 def free_name(data: Path, wall: float) -> str:
@@ -97,53 +126,13 @@ def free_name(data: Path, wall: float) -> str:
     return free_name(data, wall + 1) if (data / name).exists() else name
 
 
-def returning(data: Path) -> list[int]:
-    """Return the accounts of the stage that are deleted in the present data, if those can tell."""
-    text = (
-        "SELECT id FROM present.accounts JOIN main.users ON id = user_id WHERE disabled = ?1"
-        " AND id NOT IN (SELECT user_id FROM main.accounts WHERE disabled = ?1)"
-    )
-    try:
-        with closing(_joined(data)) as sql:
-            return [id for (id,) in sql.execute(text, (DELETED,))]
-    except sqlite3.DatabaseError as error:
-        logger.warning("deleted accounts not compared reason=%s", error)
-        return []
-
-
-def _joined(data: Path) -> sqlite3.Connection:
-    """Open the metadata of the stage, with the present ones as `present`, which are only read."""
-    data = data.absolute()
-    sql = sqlite3.connect(f"{(data / STAGE / METADATA).as_uri()}?mode=rw", uri=True)
-    try:
-        sql.execute("ATTACH ? AS present", (f"{(data / METADATA).as_uri()}?mode=ro",))
-    except BaseException:
-        sql.close()
-        raise
-    return sql
-
-
-def _carry_log(data: Path) -> None:
-    """Copy the operator log into the stage: a restore must not erase what operators have done."""
-    text = """
-        INSERT OR IGNORE INTO main.operator_log
-            (id, at_ms, uid, action, target_id, person_id, summary, refused)
-        SELECT id, at_ms, uid, action, target_id, person_id, summary || coalesce(
-            (SELECT ' (by ' || username || ', whose account the backup lacks)' FROM present.users u
-             WHERE u.id = person_id AND u.id NOT IN (SELECT id FROM main.users)), ''), refused
-        FROM present.operator_log"""
-    try:
-        with closing(_joined(data)) as sql, sql:
-            sql.execute(text)
-    except sqlite3.DatabaseError as error:  # Damage may be the reason for the restore.
-        logger.warning("operator log not carried over reason=%s", error)
-
-
-def decide(data: Path) -> None:
+def decide(data: Path, order: Order) -> None:
     """Decide the swap by one rename. The caller holds the lock. A failure changes no store."""
     for name in (METADATA, MESSAGES, BLOBS, KEY):
         (data / STAGE / name).stat()  # Somebody may have deleted the stage while it waited.
-    _carry_log(data)
+    # A restore must not erase what operators have done.
+    if not carry_log(in_use(data / METADATA), data / STAGE / METADATA):
+        save(data / STAGE / ORDER, replace(order, log_lost=True))
     folders(data / STAGE / _OLD / FOLDER)
     flush_disk(data)
     (data / STAGE).rename(data / RESTORING)

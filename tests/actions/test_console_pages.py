@@ -175,6 +175,7 @@ async def test_a_link_creates_one_operator_while_its_maker_is_one(house: House) 
     await do(house, None, "register", form(made, "eve"))
     await refused(house, INVALID_LINK, None, "register", form(made, "fay"))
     assert await names(console, only="operators") == ["eve", "dan"]
+    assert (await log(console))[0] == "Make eve an operator, with a link from dan"
     made = await console.call("create_claim_link")
     await command(house, "remove_operator", user="dan")
     await refused(house, INVALID_LINK, None, "register", form(made, "fay"))

@@ -4,34 +4,45 @@ import asyncio
 import os
 import shutil
 import signal
+import socket
+import sqlite3
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
+import lmdb
 import pytest
 
 from hearth import __version__
+from hearth.config import load
 from hearth.core.models.operators import OperatorEntry
+from hearth.core.ports.failures import Unusable
+from hearth.server.recovery import obstacle_of, way_back
 from hearth.store import replacing
+from hearth.store.carrying import at_rest, carry_log, entries_in, in_use, returning
 from hearth.store.restore import restore
 from hearth.store.vault.age import new_private_key
 from tests import earlier
 from tests.command import hearth
 from tests.doors.maintenance import change, state_with, task
 from tests.doors.test_new_version import MIGRATION, Machine
-from tests.doors.test_rollback import good, kill_at, refused
+from tests.doors.test_rollback import good, kill_at, refused, upgrade
 from tests.earlier import FILES, TEXTS, history
 from tests.first_start import NewServer
 from tests.harness import Held, Server, until
-from tests.s3_server import S3Server
+from tests.s3_server import S3Server, settings
 
 Start = Callable[..., Server]
 
 KINDS = pytest.mark.parametrize(
     ("kind", "workers"),
-    [(Held, 2), (Server, 2), (Held, 1), (Server, 1)],
+    [
+        pytest.param(*each, marks=() if each == (Server, 2) else pytest.mark.soak)
+        for each in ((Held, 2), (Server, 2), (Held, 1), (Server, 1))
+    ],
     ids=["systemd-workers", "workers", "systemd", "alone"],
 )
 
@@ -73,6 +84,12 @@ async def go_back(server: Server, name: str, **more: Any) -> Any:
     return await state_with(server, has_restarted)
 
 
+def confirmation(server: Server) -> dict[str, str]:
+    """Return what confirms the fetched backup."""
+    prepared = server.operate("show_server")["machine"]["recovery"]["prepared"]
+    return {"backup": prepared["backup"], "preparation": prepared["id"]}
+
+
 async def back_up(server: Server, place: Path | dict[str, Any]) -> dict[str, str]:
     """Make ann an operator and set backups up. Return the first one with its key."""
     server.operate("add_operator", {"user": "ann"})
@@ -100,10 +117,24 @@ async def test_steps_that_cannot_be_done_are_refused(tmp_path: Path) -> None:
     server = Server(data).start()
     try:
         assert "not ready" in await step(server, "restore", backup="2027-01-01.1")
+        assert server.operate("read_operator_log", {})["entries"][0]["refused"]
         assert "cannot replace its own program" in await step(server, "rollback")
         assert "no place" in await step(server, "find")
         assert "Enter the address" in await step(server, "find", place={"backups.sftp_key": "/k"})
         assert "Must be" in await step(server, "find", place={"backups.place": "relative"})
+        with socket.create_server(("127.0.0.1", 0)) as silent:
+            place = {"backups.s3_endpoint": f"http://127.0.0.1:{silent.getsockname()[1]}"}
+            place |= {
+                "backups.place": "s3://old",
+                "backups.s3_key_id": "a",
+                "backups.s3_secret": "b",
+            }
+            server.operate("start_recovery", {"step": "prepare", "place": place})
+            silent.settimeout(60)
+            with (await asyncio.to_thread(silent.accept))[0]:
+                assert await step(server, "discard") == ""
+        assert "cancelled" in str(server.operate("show_server")["tasks"]["prepare"]["findings"])
+        assert not any(data.glob("restore*"))
         (data / "blobs").rename(tmp_path / "blobs")
         (data / "blobs").symlink_to(tmp_path / "blobs")
         assert "link or a mount" in await step(server, "prepare", place={"backups.place": "/none"})
@@ -111,7 +142,61 @@ async def test_steps_that_cannot_be_done_are_refused(tmp_path: Path) -> None:
         assert server.stop() == 0
 
 
+def test_a_cluster_is_refused(tmp_path: Path) -> None:
+    env = {"HEARTH_CLUSTER_ADDRESS": "127.0.0.1:1", "HEARTH_CLUSTER_KEY": "k" * 32}
+    env |= {"HEARTH_CLUSTER_NODES": "127.0.0.1:1", "HEARTH_STORAGE_FILES": "s3://files"}
+    env |= {"HEARTH_STORAGE_S3_KEY_ID": "a", "HEARTH_STORAGE_S3_SECRET": "b"}
+    env |= {"HEARTH_STORAGE_METADATA": "postgresql://127.0.0.1/hearth"}
+    env |= {"HEARTH_STORAGE_MESSAGES": "cassandra://127.0.0.1/hearth"}
+    config = load(None, env, {"server.data": str(tmp_path)})
+    assert obstacle_of(config) == "The console cannot restore a cluster."
+    with pytest.raises(Unusable, match="cannot roll a cluster back"):
+        way_back(config)
+
+
 @pytest.mark.soak
+async def test_data_on_a_storage_server_are_refused(
+    start: Start, tmp_path: Path, s3: S3Server
+) -> None:
+    server = start("data", **settings(s3.place()))
+    assert "storage servers" in server.operate("show_server")["machine"]["recovery"]["obstacle"]
+    assert "storage servers" in await step(server, "prepare", place={"backups.place": "/none"})
+
+
+def test_stores_are_checked_without_proc(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(replacing, "_MOUNTS", tmp_path / "none")
+    (tmp_path / "blobs").mkdir()
+    assert replacing.unmovable(tmp_path) is None
+    (tmp_path / "key").symlink_to("elsewhere")
+    assert replacing.unmovable(tmp_path) == tmp_path / "key"
+
+
+@pytest.mark.parametrize("is_early", [True, False])
+def test_the_newer_log_wins_in_data_of_any_version(tmp_path: Path, is_early: bool) -> None:
+    old, new = (earlier.from_dump(tmp_path / n, "0006_accounts") / "metadata.db" for n in "ab")
+    good(upgrade(new.parent))
+    if not is_early:
+        shutil.copy(new, old)
+    with closing(sqlite3.connect(new)) as sql, sql:
+        sql.execute("UPDATE operator_log SET action = 'true' WHERE id = 1009")
+        sql.execute("INSERT INTO operator_log VALUES (7, 1, 0, 'later', 0, 5, 'Read it', 1)")
+        sql.execute("INSERT INTO objections VALUES ('later', 2)")
+    assert returning(in_use(new), in_use(old))[1]
+    assert returning(in_use(new), in_use(new)) == ([], False)
+    with closing(sqlite3.connect(old)) as other:
+        other.execute("PRAGMA journal_mode = DELETE")
+        other.execute("CREATE TRIGGER no BEFORE INSERT ON operator_log BEGIN SELECT none(); END")
+        with pytest.raises(OSError, match="cannot be carried over"):  # Only damage is tolerated.
+            carry_log(in_use(new), old)
+        other.execute("DROP TRIGGER no")
+    assert carry_log(in_use(new), old)
+    entries = {each.id: each for each in entries_in(at_rest(old)) or ()}
+    assert entries[1009].action == "true"
+    assert "Read it" in entries[7].action + entries[7].summary
+    new.write_bytes(b"damaged" * 1000)
+    assert not carry_log(at_rest(new), old)
+
+
 @KINDS
 async def test_a_backup_replaces_the_data_of_a_running_server(
     start: Start, tmp_path: Path, kind: type[Server], workers: int
@@ -122,23 +207,33 @@ async def test_a_backup_replaces_the_data_of_a_running_server(
     first = await back_up(server, tmp_path / "place")
     server.person("bob")
     server.operate("delete_user", {"user": "cat"})
-    change(server, {"server.name": "Later"})
-    assert "This key restores" in await step(server, "test_key", **first)
-    assert await step(server, "prepare", **first) == ""
+    copy = shutil.copytree(tmp_path / "place", tmp_path / "copy")
+    archived, keys = files_in(copy), [server.operate("create_backup_key")["public_key"]]
+    later = {"backups.keep_months": 99, "backups.public_keys": keys}
+    change(server, {"server.name": "Later", **later})
+    assert await step(server, "prepare", **first, place={"backups.place": str(copy)}) == ""
     prepared = server.operate("show_server")["machine"]["recovery"]["prepared"]
     assert (prepared["operators"], prepared["returning"]) == (["ann"], 1)
     assert not prepared["other_server"]
     assert "bob" in people(server.data)
-    assert "not ready" in await step(server, "restore", backup="2020-01-01.9")
+    assert "not ready" in await step(
+        server, "restore", **confirmation(server) | {"preparation": "old"}
+    )
+    change(server, {"backups.keep_months": 100})
+    assert "have changed" in await step(server, "restore", **confirmation(server))
+    change(server, later)
 
-    recovery = (await go_back(server, "restore", backup=first["backup"]))["machine"]["recovery"]
+    recovery = (await go_back(server, "restore", **confirmation(server)))["machine"]["recovery"]
     assert (recovery["last"]["failure"], recovery["last"]["returned"]) == ("", ["cat"])
     assert "bob" not in people(server.data)
     assert await history(server, lived) == [*TEXTS, *FILES]
-    assert server.operate("show_server_settings")["settings"]["server.name"]["value"] == "Hearth"
+    shown = server.operate("show_server_settings")["settings"]
+    wanted = {"server.name": "Hearth", "backups.place": str(tmp_path / "place"), **later}
+    assert {name: shown[name]["value"] for name in wanted} == wanted
     assert logged(server)[0] == f"Replace all data by the backup {first['backup']}"
     assert any("Later" in each for each in logged(server))
     assert await task(server, "check") == await task(server, "backup") == []
+    assert files_in(copy) == archived
     written = [*files_in(server.data).values(), server.log.read_bytes()]
     assert not any(first["key"].encode() in each for each in written)
     (kept,) = map(Path, recovery["kept"])
@@ -146,6 +241,37 @@ async def test_a_backup_replaces_the_data_of_a_running_server(
     assert await step(server, "delete_kept") == ""
     assert not kept.exists()
     assert server.stop() == 0
+
+
+@pytest.mark.soak
+async def test_a_server_without_a_place_restores_twice_from_a_copy_with_damage(
+    start: Start, tmp_path: Path
+) -> None:
+    server = start("data")
+    await earlier.live(server)
+    server.person("cat")
+    assert server.stop() == 0
+    with (
+        lmdb.open(str(server.data / "messages"), max_dbs=16, map_size=1 << 30) as env,
+        env.begin(db=env.open_db(b"messages"), write=True) as txn,
+    ):
+        key, stored = next(iter(txn.cursor()))
+        txn.put(key, stored[:-1] + bytes([stored[-1] ^ 1]))
+    first = await back_up(server.start(), tmp_path / "place")
+    server.operate("delete_user", {"user": "cat"})
+    said = await step(server, "test_key", **first)
+    assert "This key restores" in said
+    assert "damaged before the backup: 1." in said
+    change(server, {"backups.place": None})
+    archived = files_in(copy := shutil.copytree(tmp_path / "place", tmp_path / "copy"))
+    for place in ({"backups.place": str(copy)}, {}):
+        assert await step(server, "prepare", **first, place=place) == ""
+        prepared = server.operate("show_server")["machine"]["recovery"]["prepared"]
+        assert (prepared["damaged_messages"], prepared["new_place"]) == (1, bool(place))
+        state = await go_back(server, "restore", **confirmation(server))
+        assert state["machine"]["recovery"]["last"]["returned"] == ["cat"]
+        assert "--take-over" in str(await task(server, "backup"))
+        assert files_in(copy) == archived
 
 
 @pytest.mark.soak
@@ -183,7 +309,7 @@ async def test_a_new_machine_restores_and_leaves_the_place_alone(
     file.write_bytes(before[file])
 
     assert await step(server, "prepare", **asked) == ""
-    await go_back(server, "restore", backup=first["backup"])
+    await go_back(server, "restore", **confirmation(server))
     assert await history(server, lived) == [*TEXTS, *FILES]
     (alert,) = (await state_with(server, lambda state: state["alerts"]))["alerts"]
     assert "--take-over" in alert["remedy"]
@@ -212,7 +338,7 @@ async def test_a_server_from_the_setup_page_restores_from_a_bucket(
     certificates = files_in(server.data / "tls")
     assert await step(server, "find", place=place | {"backups.s3_secret": "wrong"}) != ""
     assert await step(server, "prepare", **first, place=place) == ""
-    await go_back(server, "restore", backup=first["backup"])
+    await go_back(server, "restore", **confirmation(server))
     assert "ann" in people(server.data)
     assert files_in(server.data / "tls") == certificates
     assert not any(bucket.secret in each for each in logged(server))
@@ -272,25 +398,33 @@ async def test_the_console_rolls_an_upgrade_back(
     server = machine.serve(Server(machine.data, HEARTH_SERVER_WORKERS=str(workers)))
     try:
         lived = await earlier.live(server)
+        server.person("cat")
         assert "not there" in await step(server, "rollback")
         good(await asyncio.to_thread(machine.run, "upgrade", machine.release("9.0.0", migration)))
         server.person("bob")
-        assert server.operate("show_server")["machine"]["updates"]["can_roll_back"]
+        server.operate("delete_user", {"user": "cat"})
+        change(server, {"server.name": "Later"})
+        updates = server.operate("show_server")["machine"]["updates"]
+        assert (updates["can_roll_back"], updates["rollback_version"]) == (True, __version__)
+        assert "Confirm it again" in await step(server, "rollback", version="0.0.1")
         if migration:  # A damaged snapshot is found after the stop. The server returns unchanged.
             file = machine.data / "upgrades/snapshot/metadata.db"
             sound = file.read_bytes()
             file.write_bytes(sound[:-1])
-            state = await go_back(server, "rollback")
+            state = await go_back(server, "rollback", version=__version__)
             assert state["version"] == "9.0.0"
             assert "is damaged" in state["machine"]["recovery"]["last"]["failure"]
             file.write_bytes(sound)
-        state = await go_back(server, "rollback")
+        state = await go_back(server, "rollback", version=__version__)
         assert state["version"] == __version__
         assert len(state["machine"]["recovery"]["kept"]) == bool(migration)
         assert machine.is_untouched()
         assert await history(server, lived) == [*TEXTS, *FILES]
         assert ("bob" in people(machine.data)) == (not migration)
         assert logged(server)[0] == "Roll the last upgrade back"
+        assert any("Later" in each for each in logged(server))
+        last = state["machine"]["recovery"]["last"]
+        assert (last["returned"], last["log_lost"]) == (["cat"] if migration else [], False)
     finally:
         assert server.stop() == 0
 
@@ -302,6 +436,7 @@ async def test_a_start_completes_a_killed_rollback_of_the_console(tmp_path: Path
     good(machine.run("upgrade", machine.release("9.0.0", MIGRATION)))
     server = machine.serve(Server(machine.data))
     server.person("bob")
+    change(server, {"server.name": "Later"})
     assert server.stop() == 0
     for number in range(2, 40):
         machine.run("rollback", "--yes", **kill_at(number, machine.data / "upgrades" / "rollback"))
@@ -315,5 +450,7 @@ async def test_a_start_completes_a_killed_rollback_of_the_console(tmp_path: Path
     try:
         assert server.operate("show_server")["version"] == __version__
         assert "bob" not in people(machine.data)
+        assert await step(server, "delete_kept") == ""
+        assert any("Later" in each for each in logged(server))
     finally:
         assert server.stop() == 0

@@ -3,9 +3,11 @@
 import logging
 from collections import Counter
 from collections.abc import Awaitable
+from contextlib import suppress
 from typing import Annotated, Literal
 
 from msgspec import Meta, Struct
+from msgspec.structs import replace
 
 from hearth import __version__
 from hearth.actions.messages.search import clear
@@ -22,7 +24,7 @@ from hearth.core.models.maintenance import (
     RecoveryStep,
     Task,
 )
-from hearth.core.models.operators import AlertObject, alert_object
+from hearth.core.models.operators import AlertObject, OperatorEntry, alert_object
 from hearth.core.operations import operation
 from hearth.core.ports.maintenance import Machine, MachineTask
 from hearth.core.wire import timestamp
@@ -56,10 +58,13 @@ _STEPS: dict[RecoveryStep, str] = {
     "test_key": "Test a private key with the backup {}",
     "prepare": "Fetch the backup {} for a restore",
     "restore": "Replace all data by the backup {}",
-    "discard": "Discard the fetched backup",
+    "discard": "Cancel a fetch, or discard the fetched backup",
     "rollback": "Roll the last upgrade back",
     "delete_kept": "Delete the data that restores and rollbacks have set aside",
 }
+
+_CANCELLABLE = "find", "test_key", "prepare"
+"""The steps that `discard` ends."""
 
 MOST_FINDINGS = 100
 """Maximum faults that the check of the data shows."""
@@ -179,16 +184,36 @@ async def start_task(here: AsOperator, body: TaskAsked) -> Task:
 async def start_recovery(here: AsOperator, body: RecoveryAsked) -> Task:
     """Start a step of a restore or a rollback in the background. `show_server` has its result."""
     world, tasks = here.world, here.world.console_tasks
-    machine = _machine(world)
+    _machine(world)
     entry_id = await write_down(here, "start_recovery", summary=recovery_summary(body))
     entry = await world.directory.operator_entry(entry_id)
     assert entry is not None
-    if any(name in tasks and tasks[name].ended_at is None for name in _STEPS):
+    running = {name for name in _STEPS if name in tasks and tasks[name].ended_at is None}
+    if running.difference(_CANCELLABLE if body.step == "discard" else ()):
         raise invalid_form((("step",), "RECOVERY_RUNNING", "Another step is running. Wait for it."))
     task = tasks[body.step] = Task(started_at=timestamp(world.wall_ms()))
-    work = _run(world, body.step, machine.recover(body, entry, task), task)
+    work = _run(world, body.step, _recover(world, body, entry, task), task)
     world.tasks.start(work, name=f"task-{body.step}")
     return task
+
+
+async def _recover(
+    world: World, asked: RecoveryAsked, entry: OperatorEntry, task: Task
+) -> list[Finding]:
+    """Do a step, and mark its entry in the operator log if it fails."""
+
+    async def mark() -> None:
+        with suppress(Refused):
+            await world.write([replace(entry, refused=True)])
+
+    try:
+        findings = await _machine(world).recover(asked, entry, task)
+    except Exception:
+        await mark()
+        raise
+    if any(each.state == "trouble" for each in findings):
+        await mark()
+    return findings
 
 
 async def _run(world: World, name: str, work: Awaitable[list[Finding]], task: Task) -> None:

@@ -13,16 +13,13 @@ from hearth.core.errors import UNKNOWN_CHANNEL, Refused
 from hearth.core.ids import MAX_ID, created_ms
 from hearth.core.letters import one_line
 from hearth.core.models.messages import author_of
-from hearth.core.models.operators import OperatorEntry
+from hearth.core.models.operators import NOBODY, OperatorEntry
 from hearth.core.models.users import user_object
 from hearth.core.names import normal
 from hearth.core.operations import operation
 from hearth.core.wire import Snowflake, timestamp
 from hearth.world.scopes import AsOperator, Scope
 from hearth.world.world import World
-
-NOBODY = (1 << 32) - 1
-"""The system user of a call whose caller is unknown."""
 
 SUMMARY_CHARACTERS = 500
 """Maximum length of the summary of an entry."""

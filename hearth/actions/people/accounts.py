@@ -46,6 +46,7 @@ from hearth.core.models.accounts import (
     ResetObject,
     password_problem,
 )
+from hearth.core.models.operators import NOBODY, OperatorEntry
 from hearth.core.models.settings import LEGACY, Setting, UserSettingsPatch
 from hearth.core.models.users import Credential, User
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
@@ -151,7 +152,22 @@ async def register(here: Open, body: Register) -> Registered:
     nouns: list[Noun] = [await make_credential(user.id, body.password)]
     if link is not None:
         nouns.append(Account(user_id=user.id, operator=True, claim=link.hash))
+        nouns.append(_claim_entry(world, user.id, link.user_id))
     return await welcome(here, user, nouns, code, [] if link is None else [link])
+
+
+def _claim_entry(world: World, user_id: int, maker_id: int | None) -> OperatorEntry:
+    """Return the entry of the operator log for a used claim link."""
+    maker = "the server or a command" if maker_id is None else f"<@{maker_id}>"
+    return OperatorEntry(
+        id=world.make_id(),
+        at_ms=world.wall_ms(),
+        uid=NOBODY,
+        action="use_claim_link",
+        target_id=user_id,
+        person_id=maker_id or 0,
+        summary=f"Make <@{user_id}> an operator, with a link from {maker}",
+    )
 
 
 async def _claim_link(world: World, code: str) -> OneTimeLink:

@@ -130,25 +130,34 @@ class RecoveryAsked(Struct):
     """A step of a restore or a rollback.
 
     `key` is the private key of `backup`. `place` has the settings of a place that is only read, by
-    `section.key`. Without them, the step reads the server's own place.
+    `section.key`. Without them, the step reads the server's own place. `restore` names the
+    `preparation` that the operator has seen, and `rollback` the `version` to return to.
     """
 
     step: RecoveryStep
     backup: Annotated[str, Meta(pattern=r"\A(\d{4}-\d\d-\d\d\.\d{1,9})?\Z")] = ""
     key: Annotated[str, Meta(max_length=16_384)] = ""
     place: Annotated[dict[str, Any], Meta(max_length=20)] = {}
+    preparation: Annotated[str, Meta(max_length=64)] = ""
+    version: Annotated[str, Meta(max_length=64)] = ""
 
 
 class Prepared(Struct, kw_only=True):
     """A backup that is fetched and verified. `returning` counts accounts deleted since."""
 
+    id: str
     backup: str
     made_at: datetime
     counts: Counts
     operators: list[str]
     damaged_files: int
+    damaged_messages: int
     other_server: bool
+    new_place: bool
+    """Whether the place of the backup becomes that of the server, which has none."""
     returning: int = 0
+    authors_return: bool = False
+    """Whether erased imported authors come back, or objections to imports are lost."""
 
 
 class WentBack(Struct, kw_only=True):
@@ -159,6 +168,9 @@ class WentBack(Struct, kw_only=True):
     version: str
     failure: str
     returned: list[str]
+    authors_returned: bool
+    log_lost: bool
+    """Whether the newer entries of the operator log could not be carried over."""
 
 
 class RecoveryState(Struct, kw_only=True):

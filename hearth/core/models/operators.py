@@ -4,6 +4,9 @@ from msgspec import Struct
 
 from hearth.core.wire import timestamp
 
+NOBODY = (1 << 32) - 1
+"""The system user of a call whose caller is unknown."""
+
 
 class OperatorEntry(Struct, frozen=True, gc=False, kw_only=True):
     """One access by an operator. `uid` is the user of the operating system, for commands."""

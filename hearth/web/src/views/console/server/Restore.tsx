@@ -3,6 +3,7 @@ import { createSignal, For, type JSX, Show } from "solid-js";
 import { consoleCall } from "../../../actions/console.ts";
 import { Refusal } from "../../../core/refusal.ts";
 import { full, stamp } from "../../../core/time.ts";
+import { common } from "../../../i18n/common.ts";
 import { consoleRestore as text } from "../../../i18n/consoleRestore.ts";
 import { consoleServer } from "../../../i18n/consoleServer.ts";
 import { consoleSettings } from "../../../i18n/consoleSettings.ts";
@@ -56,6 +57,7 @@ export function Restore(props: { server: Server; state: ServerState; command: st
   const [finding, setFinding] = createSignal<Choosing["step"]>();
   const recovery = () => props.state.machine.recovery;
   const hasPlace = () => props.state.machine.backups.place !== null;
+  const isFetching = () => [props.state.tasks.test_key, props.state.tasks.prepare].some((task) => task?.ended_at === null);
   const choose = (step: Choosing["step"]) => {
     setFinding(step);
     void attempt(async () => setChoosing({ step, found: await find({}), place: {} })).then(() => setFinding(undefined));
@@ -78,6 +80,11 @@ export function Restore(props: { server: Server; state: ServerState; command: st
         </Show>
       </Buttons>
       <TaskResult server={props.server} names={recovery().prepared ? ["test_key", "restore"] : ["test_key", "prepare", "restore"]} />
+      <Show when={isFetching()}>
+        <Buttons>
+          <Button onClick={() => void attempt(() => props.server.recover("discard"))}>{common.cancel}</Button>
+        </Buttons>
+      </Show>
       <Show when={recovery().prepared}>{(prepared) => <Ready server={props.server} prepared={prepared()} />}</Show>
       <WentBack server={props.server} state={props.state} of="backup" />
       <Show when={recovery().obstacle}>
@@ -96,7 +103,7 @@ export function Restore(props: { server: Server; state: ServerState; command: st
         )}
       </Show>
       <Show when={asksPlace()}>
-        <PlaceDialog run={async (place) => setChoosing({ step: "prepare", found: await find(place), place })} onClose={() => setAsksPlace(false)} />
+        <PlaceDialog hasPlace={hasPlace()} run={async (place) => setChoosing({ step: "prepare", found: await find(place), place })} onClose={() => setAsksPlace(false)} />
       </Show>
       <Show when={!asksPlace() && choosing()} keyed>
         {(one) => <KeyDialog server={props.server} choosing={one} onClose={() => setChoosing(undefined)} />}
@@ -105,7 +112,7 @@ export function Restore(props: { server: Server; state: ServerState; command: st
   );
 }
 
-function PlaceDialog(props: { run: (place: Place) => Promise<unknown>; onClose: () => void }): JSX.Element {
+function PlaceDialog(props: { hasPlace: boolean; run: (place: Place) => Promise<unknown>; onClose: () => void }): JSX.Element {
   const [kind, setKind] = createSignal<Kind>("folder");
   const [typed, setTyped] = createSignal<Record<string, string>>({});
   const names = () => ["backups.place" as const, ...ACCESS[kind()]];
@@ -120,7 +127,7 @@ function PlaceDialog(props: { run: (place: Place) => Promise<unknown>; onClose: 
     "backups.sftp_host_keys": text.place.hostKey,
   });
   return (
-    <FormDialog title={text.place.title} intro={text.place.intro} action={text.place.action} waiting={!place()["backups.place"]} run={() => props.run(place())} onClose={props.onClose}>
+    <FormDialog title={text.place.title} intro={props.hasPlace ? text.place.intro : text.place.introNew} action={text.place.action} waiting={!place()["backups.place"]} run={() => props.run(place())} onClose={props.onClose}>
       <Choice label={backups.place.kind} value={kind()} options={KINDS.map((one) => [one, backups.place.kinds[one]])} onChange={setKind} />
       <For each={names()}>
         {(name) => (
@@ -173,11 +180,20 @@ function KeyDialog(props: { server: Server; choosing: Choosing; onClose: () => v
 }
 
 function Ready(props: { server: Server; prepared: Prepared }): JSX.Element {
-  const [asks, setAsks] = createSignal(false);
+  // The ID of the preparation that the dialog asks about. Another operator can replace it meanwhile.
+  const [asked, setAsked] = createSignal<string>();
   const time = () => full(Date.parse(props.prepared.made_at));
   const warnings = () => {
-    const { other_server, operators, returning, damaged_files } = props.prepared;
-    const all = [other_server && text.ready.foreign, text.ready.operators({ names: operators.join(", ") }), returning && text.ready.returning({ count: returning }), damaged_files && text.ready.damaged({ count: damaged_files })];
+    const { other_server, new_place, operators, returning, authors_return, damaged_files, damaged_messages } = props.prepared;
+    const all = [
+      other_server && text.ready.foreign,
+      other_server && !new_place && text.ready.foreignPlace,
+      text.ready.operators({ names: operators.join(", ") }),
+      returning && text.ready.returning({ count: returning }),
+      authors_return && text.ready.authors,
+      damaged_files && text.ready.damaged({ count: damaged_files }),
+      damaged_messages && text.ready.damagedMessages({ count: damaged_messages }),
+    ];
     return all.filter((one) => typeof one === "string");
   };
   const counts = () => props.prepared.counts;
@@ -185,10 +201,10 @@ function Ready(props: { server: Server; prepared: Prepared }): JSX.Element {
     <Notice
       actions={
         <>
-          <Button kind="bad" onClick={() => setAsks(true)}>
+          <Button kind="bad" onClick={() => setAsked(props.prepared.id)}>
             {text.ready.action}
           </Button>
-          <Button kind="quiet" onClick={() => void attempt(() => props.server.recover("discard"))}>
+          <Button kind="quiet" onClick={() => void attempt(() => props.server.recover("discard", { preparation: props.prepared.id }))}>
             {text.ready.discard}
           </Button>
         </>
@@ -197,8 +213,8 @@ function Ready(props: { server: Server; prepared: Prepared }): JSX.Element {
       <b>{text.ready.title({ time: time() })}</b>
       <p class="soft">{text.ready.contents({ messages: counts().messages, users: counts().users, files: counts().blobs })}</p>
       <For each={warnings()}>{(one) => <p>{one}</p>}</For>
-      <Show when={asks()}>
-        <ConfirmLoss title={text.confirm.title} action={text.confirm.action} since={time()} more={warnings()} run={() => props.server.recover("restore", { backup: props.prepared.backup })} onClose={() => setAsks(false)} />
+      <Show when={asked() === props.prepared.id}>
+        <ConfirmLoss title={text.confirm.title} action={text.confirm.action} since={time()} more={warnings()} run={() => props.server.recover("restore", { backup: props.prepared.backup, preparation: asked() })} onClose={() => setAsked(undefined)} />
       </Show>
     </Notice>
   );

@@ -75,9 +75,15 @@ function GoBack(props: { server: Server; state: ServerState }): JSX.Element {
   const [asks, setAsks] = createSignal(false);
   const updates = () => props.state.machine.updates;
   const words = consoleRestore.rollback;
-  const title = () => words.title({ version: updates().rollback_version ?? "" });
-  const run = () => props.server.recover("rollback");
-  const press = () => (updates().rollback_since ? setAsks(true) : ask({ title: title(), text: words.program, action: words.action, harmless: true, run }));
+  // The version that the operator has seen. Another operator can upgrade while the dialog is open.
+  let version = "";
+  const title = () => words.title({ version });
+  const run = () => props.server.recover("rollback", { version });
+  const press = () => {
+    version = updates().rollback_version ?? "";
+    if (updates().rollback_since) setAsks(true);
+    else ask({ title: title(), text: words.program, action: words.action, harmless: true, run });
+  };
   return (
     <Show when={updates().rollback_version !== null || props.state.machine.recovery.last?.version}>
       <Part title={text.back.title} actions={updates().can_roll_back && <Button onClick={press}>{words.action}</Button>}>

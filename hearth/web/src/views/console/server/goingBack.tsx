@@ -26,26 +26,32 @@ export function ConfirmLoss(props: { title: string; action: string; since: strin
 export function WentBack(props: { server: Server; state: ServerState; of: "backup" | "version" }): JSX.Element {
   const recovery = () => props.state.machine.recovery;
   const run = () => props.server.recover("delete_kept");
+  const warnings = () => {
+    const { returned = [], authors_returned, log_lost } = recovery().last ?? {};
+    return [returned.length && text.last.returned({ names: returned.join(", ") }), authors_returned && text.last.authors, log_lost && text.last.logLost].filter((one) => typeof one === "string");
+  };
   return (
     <>
       <Show when={recovery().last?.[props.of] ? recovery().last : null}>
         {(last) => (
-          <Show
-            when={!last().failure}
-            fallback={
+          <>
+            <Show
+              when={!last().failure}
+              fallback={
+                <Notice>
+                  <b>{text.last.failed({ time: moment(last().at) })}</b>
+                  <Said text={last().failure} />
+                </Notice>
+              }
+            >
+              <b>{last().backup ? text.last.restored({ name: last().backup, time: moment(last().at) }) : text.last.rolledBack({ version: last().version, time: moment(last().at) })}</b>
+            </Show>
+            <Show when={warnings().length}>
               <Notice>
-                <b>{text.last.failed({ time: moment(last().at) })}</b>
-                <Said text={last().failure} />
-              </Notice>
-            }
-          >
-            <b>{last().backup ? text.last.restored({ name: last().backup, time: moment(last().at) }) : text.last.rolledBack({ version: last().version, time: moment(last().at) })}</b>
-            <Show when={last().returned.length}>
-              <Notice>
-                <p>{text.last.returned({ names: last().returned.join(", ") })}</p>
+                <For each={warnings()}>{(one) => <p>{one}</p>}</For>
               </Notice>
             </Show>
-          </Show>
+          </>
         )}
       </Show>
       <Show when={recovery().kept.length}>

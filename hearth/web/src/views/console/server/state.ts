@@ -39,13 +39,17 @@ export interface Backup {
 
 /** A backup that is fetched and verified. */
 export interface Prepared {
+  id: string;
   backup: string;
   made_at: string;
   counts: { messages: number; users: number; blobs: number };
   operators: string[];
   damaged_files: number;
+  damaged_messages: number;
   other_server: boolean;
+  new_place: boolean;
   returning: number;
+  authors_return: boolean;
 }
 
 export interface ServerState {
@@ -85,7 +89,7 @@ export interface ServerState {
       obstacle: string | null;
       prepared: Prepared | null;
       kept: string[];
-      last: { at: string; backup: string; version: string; failure: string; returned: string[] } | null;
+      last: { at: string; backup: string; version: string; failure: string; returned: string[]; authors_returned: boolean; log_lost: boolean } | null;
     };
     voice_processes: { process: string; port: number; peers: number; lag_s: number; resident_bytes: number; restarts: number }[];
   };

@@ -1,0 +1,130 @@
+"""Compares newer metadata with the older ones that replace them, and carries the operator log over.
+
+Both are SQLite files of any version.
+"""
+
+import logging
+import sqlite3
+from contextlib import closing
+from pathlib import Path
+from typing import Any
+
+from msgspec.structs import replace
+
+from hearth.core.models.accounts import DELETED
+from hearth.core.models.operators import OperatorEntry
+
+logger = logging.getLogger(__name__)
+
+_DAMAGE = sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB
+_FIRST_COLUMNS = "id, at_ms, uid, action, target_id"
+"""The operator log had only these before the console."""
+
+
+def in_use(path: Path) -> str:
+    """Return the address that only reads a file of a server."""
+    return f"{path.absolute().as_uri()}?mode=ro"
+
+
+def at_rest(path: Path) -> str:
+    """Return the address that reads a file of a backup. No files appear beside it."""
+    return f"{in_use(path)}&immutable=1"
+
+
+def returning(newer: str, older: str) -> tuple[list[int], bool]:
+    """Return the accounts that only `newer` has deleted, as far as damaged data can tell.
+
+    The second value says whether only `newer` has erased an imported author, or has an objection.
+    """
+    accounts: list[int] = []
+    try:
+        with closing(_open(newer)) as new, closing(_open(older)) as old:
+            deleted = f"user_id FROM accounts WHERE disabled = {DELETED}"
+            gone = {*_rows(new, "accounts", deleted)} - {*_rows(old, "accounts", deleted)}
+            accounts = sorted(
+                id for (id,) in gone.intersection(_rows(old, "users", "id FROM users"))
+            )
+            authors = dict(_rows(old, "imported_authors", "id, state FROM imported_authors"))
+            hidden = _rows(new, "imported_authors", "id, state FROM imported_authors WHERE state")
+            known = dict(_rows(old, "objections", "mark, state FROM objections"))
+            objections = _rows(new, "objections", "mark, state FROM objections")
+    except sqlite3.DatabaseError as error:
+        logger.warning("deletions not compared reason=%s", error)
+        return accounts, False
+    is_shown = any(authors.get(id, state) < state for id, state in hidden)
+    return accounts, is_shown or any(known.get(mark, 0) < state for mark, state in objections)
+
+
+def entries_in(source: str) -> list[OperatorEntry] | None:
+    """Return the operator log of a file, or None if it is damaged. Raises OSError."""
+    try:
+        with closing(_open(source)) as sql:
+            return _entries(sql)
+    except sqlite3.DatabaseError as error:
+        _tolerate_damage(error)
+        return None
+
+
+def carry_log(newer: str, older: Path) -> bool:
+    """Copy the operator log into `older`, whose entries with the same IDs it replaces.
+
+    Return False if damage prevents it: damage may be the reason to go back. Raises OSError.
+    """
+    address = f"{older.absolute().as_uri()}?mode=rw"
+    try:
+        with closing(_open(newer)) as new, closing(_open(address)) as old, old:
+            if not (columns := _columns(old, "operator_log")):
+                return False
+            names = dict(_rows(new, "users", "id, username FROM users"))
+            known = {id for (id,) in _rows(old, "users", "id FROM users")}
+            rows: list[tuple[Any, ...]] = []
+            for each in _entries(new):
+                summary, person = each.summary, each.person_id
+                if person in names and person not in known:
+                    summary += f" (by {names[person]}, whose account the older data lack)"
+                if "summary" in columns:
+                    action, more = each.action, (person, summary, each.refused)
+                else:
+                    action, more = _in_one_text(each), ()
+                rows.append((each.id, each.at_ms, each.uid, action, each.target_id, *more))
+            into = _FIRST_COLUMNS + ", person_id, summary, refused" * ("summary" in columns)
+            marks = ", ".join("?" for _ in into.split(","))
+            old.executemany(f"REPLACE INTO operator_log ({into}) VALUES ({marks})", rows)  # noqa: S608
+    except sqlite3.DatabaseError as error:
+        _tolerate_damage(error)
+        return False
+    return True
+
+
+def _in_one_text(entry: OperatorEntry) -> str:
+    """Return the action of an entry, with the facts that an early table has no columns for."""
+    person = f"by account {entry.person_id}" if entry.person_id else ""
+    return ", ".join(filter(None, (entry.action, entry.summary, person, "failed" * entry.refused)))
+
+
+def _tolerate_damage(error: sqlite3.DatabaseError) -> None:
+    if getattr(error, "sqlite_errorcode", sqlite3.SQLITE_CORRUPT) & 0xFF not in _DAMAGE:
+        raise OSError(f"The operator log cannot be carried over: {error}.") from error
+    logger.warning("operator log not carried over reason=%s", error)
+
+
+def _entries(sql: sqlite3.Connection) -> list[OperatorEntry]:
+    columns = _columns(sql, "operator_log")
+    names = [each for each in OperatorEntry.__struct_fields__ if each in columns]
+    rows = _rows(sql, "operator_log", f"{', '.join(names)} FROM operator_log")
+    found = (dict[str, Any](zip(names, row, strict=True)) for row in rows)
+    entries = (OperatorEntry(**each) for each in found)
+    return [replace(each, refused=bool(each.refused)) for each in entries]
+
+
+def _open(address: str) -> sqlite3.Connection:
+    return sqlite3.connect(address, uri=True)
+
+
+def _columns(sql: sqlite3.Connection, table: str) -> set[str]:
+    return {name for (name,) in sql.execute("SELECT name FROM pragma_table_info(?)", (table,))}
+
+
+def _rows(sql: sqlite3.Connection, table: str, selected: str) -> list[Any]:
+    """Return the rows of SELECT `selected`, or none if this version lacks the table."""
+    return sql.execute(f"SELECT {selected}").fetchall() if _columns(sql, table) else []
