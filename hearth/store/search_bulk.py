@@ -169,6 +169,7 @@ def _serve(path: Path, asked: BinaryIO, answers: BinaryIO) -> None:
     connection = Sqlite(path).connect(write=True)
     connection.execute("PRAGMA wal_autocheckpoint = 0")
     connection.execute("PRAGMA cache_size = -16000")
+    connection.now_and_then(os.sched_yield)  # Flushes of posts would wait for the next tick.
     # Both stay open: closing a file ends all locks of this process on it.
     main_file, log_file = os.open(path, os.O_RDWR), os.open(f"{path}-wal", os.O_RDWR)
     while select.select([asked], [], [], 2 * UNUSED_S)[0]:

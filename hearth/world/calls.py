@@ -13,6 +13,9 @@ MOST_S: Final = 0.02
 WORK_S, LONGEST_WORK_S = 0.00025, 0.005
 """Time for which other work keeps the event loop: between calls, and while calls never end."""
 
+TURNS: Final = 2
+"""Turns of the event loop that a request needs before it counts as a call."""
+
 IN_USE_PER_S: Final = 3.0
 """Calls from which on a server is in use. A page that watches an import makes fewer."""
 
@@ -62,15 +65,21 @@ class Calls:
     async def share(self, *, patient: bool = True) -> None:
         """Stop for a moment if the time for other work is over. Call this between small pieces.
 
-        On a server in use, the stop is a real sleep. A request needs several turns of the event
-        loop before it counts as a call, and the log's writer needs the interpreter. `patient` work
-        also waits for the end of running calls. Work that a call may be waiting for must not.
+        On a server in use, the stop is a real sleep, because the log's writer needs the
+        interpreter. `patient` work also waits for the end of running calls. Work that a call may
+        be waiting for must not.
         """
         stopped = monotonic()
         if stopped < self._until:
             return
         patient_until = stopped + MOST_S if patient and not self.crowded else 0.0
-        await asyncio.sleep(STEP_S if self.running or self.in_use else 0)
+        if self.running or self.in_use:
+            await asyncio.sleep(STEP_S)
+            for _ in range(TURNS):
+                if not self.running:
+                    await asyncio.sleep(0)
+        else:
+            await asyncio.sleep(0)
         while self.running and (now := monotonic()) < patient_until:
             stopped = now
             await asyncio.sleep(STEP_S)

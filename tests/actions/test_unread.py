@@ -9,6 +9,9 @@ from hearth.actions.messages import counting
 from hearth.actions.messages.consumers import attachments, follow, unread
 from hearth.actions.notifications.notifier import Notifier
 from hearth.actions.webhooks import crossposts
+from hearth.core.models.messages import Message
+from hearth.core.ports.message_log import Entry, Kind
+from hearth.core.record import encode
 from hearth.world.upkeep import check, purge_orphans, trim_journal
 from tests.actions.house import ANN, BOB, CAT, GUILD, MODS, TEXT, House
 from tests.actions.undoing import expire
@@ -170,6 +173,25 @@ async def test_a_step_processes_a_limited_number_of_entries(
     # A single row with more entries is processed whole.
     monkeypatch.setattr(follow, "ENTRIES", 0)
     assert await follow.next_rows(house.owner, 0) == (rows[:1], True)
+
+
+async def test_imported_messages_do_not_fill_a_step(house: House, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setattr(follow, "ENTRIES", 2)
+    monkeypatch.setattr(follow, "GROUP", 1)
+    world = house.owner
+    home = await world.home(GUILD)
+    first = await say(house, ANN, "first")
+    for id in range(1, 6):
+        old = Message(id=id, channel_id=TEXT, author_id=ANN, type=0, content="old")
+        await world.post(home, Entry(Kind.IMPORT, TEXT, id, encode(old)))
+    last = await say(house, ANN, "last")
+
+    async def step(*imported) -> tuple[list[int], int, bool]:
+        rows, more = await follow.next_rows(world, 0, *imported)
+        return [id for row in rows for _, _, id in row.entries], rows[-1].n, more
+
+    assert await step() == ([first, last], 7, False)
+    assert await step(lambda channel_id: channel_id == TEXT) == ([first, 1], 2, True)
 
 
 async def test_reactions_and_pins_do_not_count_as_unread(house: House):

@@ -23,6 +23,12 @@ R = TypeVar("R")
 COUNTED = 5_000
 """Maximum messages that one job of the reader counts."""
 
+FEW_ENTRIES, RECENT = 250, 2_000
+"""So few entries of the last rows of the journal are read on the event loop.
+
+They are in memory, and a thread would compete with posts for the interpreter.
+"""
+
 _pack = message_key.pack
 
 
@@ -125,6 +131,8 @@ class LogReads:
         return self._tables.nonce(key, wall_ms)
 
     async def journal(self, after: int, limit: int, entries: int | None = None) -> list[JournalRow]:
+        if entries is not None and entries <= FEW_ENTRIES and self.last_row() - after <= RECENT:
+            return self._tables.rows(after, limit, entries)
         return await self._loop.run_in_executor(
             self._readers, self._tables.rows, after, limit, entries
         )

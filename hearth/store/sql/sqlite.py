@@ -44,6 +44,10 @@ class SqliteConnection:
     def __init__(self, raw: sqlite3.Connection) -> None:
         self._raw = raw
 
+    def now_and_then(self, work: Callable[[], None]) -> None:
+        """Call `work` after every few hundred steps of a statement."""
+        self._raw.set_progress_handler(work, 300)
+
     def execute(self, sql: str, parameters: Sequence[Value] = ()) -> None:
         """Run a statement that returns no rows."""
         self._raw.execute(sql, parameters)

@@ -9,7 +9,7 @@ from hearth.actions.messages.reading import all_readable
 from hearth.core.commits import Noun
 from hearth.core.models.messages import Message
 from hearth.core.ports.failures import StorageFull
-from hearth.core.ports.message_log import JournalRow
+from hearth.core.ports.message_log import JournalRow, Kind
 from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
@@ -18,8 +18,11 @@ ROWS = 1_000
 ENTRIES = 1_000
 """Maximum entries in one step. A single row may have more, up to 1,024."""
 
+MOST_READ = 10_000
+"""Maximum entries that one step reads, with the imported ones that it leaves out."""
+
 GROUP = 200
-"""Entries that can be sorted by their kind without a noticeable pause."""
+"""Entries that can be read, or sorted by their kind, without a noticeable pause."""
 
 STEP = 25
 """Entries that are processed before the event loop gets its turn."""
@@ -29,6 +32,8 @@ PAUSE_S = 1.0
 
 LONGEST_PAUSE_S = 4.0
 """Pause after several failures because of storage."""
+
+_IMPORT = int(Kind.IMPORT)
 
 Place = tuple[int, int]
 """The IDs of a channel and of a message."""
@@ -84,15 +89,30 @@ async def _take(world: World, name: str, derive: Derive) -> tuple[int, bool]:
     return len(rows), more
 
 
-async def next_rows(world: World, after: int) -> tuple[list[JournalRow], bool]:
-    """Return the rows after row `after` for one step, and whether there are more."""
-    rows = await world.log.journal(after, ROWS, ENTRIES)
-    entries = 0
-    for i, row in enumerate(rows):
-        entries += len(row.entries)
-        if i and entries > ENTRIES:
-            return rows[:i], True
-    return rows, len(rows) == ROWS or entries > ENTRIES
+async def next_rows(
+    world: World, after: int, imported: Callable[[int], bool] = lambda _: False
+) -> tuple[list[JournalRow], bool]:
+    """Return the rows after row `after` for one step, and whether there are more.
+
+    The rows list imported messages only of the channels that `imported` accepts. An import thus
+    causes no further steps, each with a flush that posts would wait for.
+    """
+    rows: list[JournalRow] = []
+    read = kept = 0
+    while len(rows) < ROWS and read < MOST_READ:
+        wanted, before = ROWS - len(rows), read
+        some = await world.log.journal(rows[-1].n if rows else after, wanted, GROUP)
+        for row in some:
+            entries = [each for each in row.entries if each[0] != _IMPORT or imported(each[1])]
+            read, kept = read + len(row.entries), kept + len(entries)
+            if rows and kept > ENTRIES:
+                return rows, True
+            is_whole = len(entries) == len(row.entries)
+            rows.append(row if is_whole else JournalRow(row.n, tuple(entries)))
+        if len(some) < wanted and read - before <= GROUP:
+            return rows, False
+        await world.calls.share(patient=False)
+    return rows, True
 
 
 async def entries_of(rows: list[JournalRow]) -> AsyncIterator[tuple[int, int, int]]:
@@ -117,18 +137,20 @@ async def in_groups(world: World, rows: list[JournalRow]) -> AsyncIterator[list[
     for end, row in enumerate(rows, 1):
         entries += len(row.entries)
         if entries >= GROUP or end == len(rows):
-            if start:
+            if start or end < len(rows):
                 await world.calls.share()
             yield rows[start:end]
             start, entries = end, 0
 
 
-async def messages_at(world: World, places: Iterable[Place]) -> AsyncIterator[list[Message]]:
+async def messages_at(
+    world: World, places: Iterable[Place], *, patient: bool = False
+) -> AsyncIterator[list[Message]]:
     """Yield the messages that still exist, a few at a time. Calls of clients pass in between."""
     wanted = list(places)
     for start in range(0, len(wanted), STEP):
         if start:
-            await world.calls.share(patient=False)
+            await world.calls.share(patient=patient)
         yield all_readable(world.log.get_many(wanted[start : start + STEP]))
 
 

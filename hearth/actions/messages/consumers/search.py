@@ -159,7 +159,7 @@ async def _next_changes(world: World, after: int) -> _Changes:
     """Return the changes for one step. Rows are dropped early, to spare the garbage collector."""
     changes, imported = _Changes(after), 0
     while True:
-        rows, changes.more = await next_rows(world, changes.cursor)
+        rows, changes.more = await next_rows(world, changes.cursor, lambda _: True)
         async for some in in_groups(world, rows):
             await _add(world, changes, some)
         imported += (new := _imported(rows) if world.calls.in_use else 0)
@@ -181,7 +181,7 @@ async def _add(world: World, changes: _Changes, rows: list[JournalRow]) -> None:
     unpinned = places_of(rows, _NEW).keys() - places_of(rows, {Kind.PIN})
     may_be_pinned = {id for _, id in touched.keys() - unpinned}
     found: dict[int, Document] = {}
-    async for messages in messages_at(world, touched):
+    async for messages in messages_at(world, touched, patient=world.indexing.ready):
         found |= {each.id: each for each in await _documents(world, messages, may_be_pinned)}
     for id in {id for _, id in touched} - found.keys():
         changes.gone.add(id)

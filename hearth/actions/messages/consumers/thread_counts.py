@@ -12,7 +12,8 @@ from hearth.world.world import World
 
 async def counted(world: World, rows: list[JournalRow]) -> list[ThreadCount]:
     """Return the counters that these rows change."""
-    asked = {each for each in {e[1] for row in rows for e in row.entries} if _unsure(world, each)}
+    channels = {entry[1] for row in rows for entry in row.entries}
+    asked = {each for each in channels if may_be_thread(world, each)}
     if not asked:
         return []
     before = {each.thread_id: each for each in await world.directory.thread_counts(asked)}
@@ -24,7 +25,7 @@ async def counted(world: World, rows: list[JournalRow]) -> list[ThreadCount]:
     return [each for each in after.values() if each != before[each.thread_id]]
 
 
-def _unsure(world: World, channel_id: int) -> bool:
+def may_be_thread(world: World, channel_id: int) -> bool:
     """Return whether a channel may be a thread, as far as memory tells."""
     home = world.homes.get(world.known_home_of(channel_id) or 0)
     return home is None or home.snapshot is None or channel_id not in home.snapshot.channels

@@ -5,6 +5,7 @@ counters of threads are stored along with them.
 """
 
 from contextlib import suppress
+from functools import cache, partial
 
 from hearth.actions.messages.consumers import thread_counts
 from hearth.actions.messages.consumers.follow import keep_taking, messages_at, next_rows, places_of
@@ -60,7 +61,8 @@ async def _in_turn(world: World) -> tuple[int, bool]:
 
 async def _count(world: World) -> tuple[int, bool]:
     """Process rows; return their number and whether there are more. The caller has the turn."""
-    rows, more = await next_rows(world, await world.directory.cursor(NAME))
+    after = await world.directory.cursor(NAME)
+    rows, more = await next_rows(world, after, cache(partial(thread_counts.may_be_thread, world)))
     if rows:
         save, delete = await derive(world, rows)
         counts = await thread_counts.counted(world, rows)
