@@ -30,7 +30,7 @@ PROGRAMS = (
 )
 FOLDER = Path(tempfile.gettempdir()) / f"hearth-cassandra-{os.getuid()}"
 
-_START_S = 180.0
+START_S = 180.0
 
 _SETTINGS = """
 cluster_name: hearth-test
@@ -38,9 +38,9 @@ num_tokens: 1
 partitioner: org.apache.cassandra.dht.Murmur3Partitioner
 seed_provider:
   - class_name: org.apache.cassandra.locator.SimpleSeedProvider
-    parameters: [{{seeds: "127.0.0.1:{storage}"}}]
-listen_address: 127.0.0.1
-rpc_address: 127.0.0.1
+    parameters: [{{seeds: "{seeds}"}}]
+listen_address: {host}
+rpc_address: {host}
 native_transport_port: {port}
 storage_port: {storage}
 endpoint_snitch: SimpleSnitch
@@ -116,21 +116,35 @@ def _command(folder: Path) -> list[str]:
     ]  # fmt: skip
 
 
+def start_node(
+    folder: Path, host: str, port: int, storage: int, seeds: list[str], more: str = ""
+) -> subprocess.Popen[bytes]:
+    """Start a node, with `more` lines in its settings."""
+    named = ",".join(f"{each}:{storage}" for each in seeds)
+    settings = _SETTINGS.format(host=host, port=port, storage=storage, seeds=named, folder=folder)
+    (folder / "cassandra.yaml").write_text(settings + more)
+    (folder / "logback.xml").write_text(_LOGGING)
+    with (folder / "output").open("wb") as output:
+        return subprocess.Popen(_command(folder), stdout=output, stderr=output)
+
+
+def require_programs() -> None:
+    """Skip or fail the test if Cassandra is not installed."""
+    if not PROGRAMS.is_dir() or shutil.which("java") is None:
+        missing("Cassandra")
+
+
 def _keep() -> None:
     """Run the server until no test process holds the lock."""
     folder = FOLDER / "node"
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir()
     port = free_port()
-    settings = _SETTINGS.format(port=port, storage=free_port(), folder=folder)
-    (folder / "cassandra.yaml").write_text(settings)
-    (folder / "logback.xml").write_text(_LOGGING)
-    with (folder / "output").open("wb") as output:
-        node = subprocess.Popen(_command(folder), stdout=output, stderr=output)
+    node = start_node(folder, "127.0.0.1", port, free_port(), ["127.0.0.1"])
     ready = False
     users = (FOLDER / "users").open("w")
     while node.poll() is None:
-        if not ready and _accepts(port):
+        if not ready and accepts(port):
             (FOLDER / "port").write_text(str(port))
             ready = True
         try:
@@ -146,9 +160,10 @@ def _keep() -> None:
     shutil.rmtree(folder, ignore_errors=True)
 
 
-def _accepts(port: int) -> bool:
+def accepts(port: int, host: str = "127.0.0.1") -> bool:
+    """Return whether a process listens on a port."""
     try:
-        socket.create_connection(("127.0.0.1", port), 1).close()
+        socket.create_connection((host, port), 1).close()
     except OSError:
         return False
     return True
@@ -157,8 +172,7 @@ def _accepts(port: int) -> bool:
 @cache
 def port() -> int:
     """Return the port of the server. It runs as long as this process."""
-    if not PROGRAMS.is_dir() or shutil.which("java") is None:
-        missing("Cassandra")
+    require_programs()
     FOLDER.mkdir(mode=0o700, exist_ok=True)
     users = (FOLDER / "users").open("w")
     fcntl.flock(users, fcntl.LOCK_SH)  # Waits for the end of a server that nobody needed any more.
@@ -166,14 +180,14 @@ def port() -> int:
     with (FOLDER / "start").open("w") as start:
         fcntl.flock(start, fcntl.LOCK_EX)
         told, failure = FOLDER / "port", FOLDER / "failure"
-        if told.exists() and _accepts(int(told.read_text())):
+        if told.exists() and accepts(int(told.read_text())):
             return int(told.read_text())
         told.unlink(missing_ok=True)
         failure.unlink(missing_ok=True)
         # The keeper outlives this process.
         command = ["setsid", "--fork", sys.executable, "-m", "tests.cassandra"]
         subprocess.run(command, cwd=Path(__file__).parents[1], check=True)
-        end = time.monotonic() + _START_S
+        end = time.monotonic() + START_S
         while not told.exists():
             assert not failure.exists(), failure.read_text()
             assert time.monotonic() < end, "Cassandra does not start"

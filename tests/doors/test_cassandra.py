@@ -5,7 +5,6 @@ import json
 import random
 import shutil
 import signal
-import socket
 from collections.abc import AsyncIterator, Iterator
 from pathlib import Path
 from typing import Any
@@ -60,15 +59,6 @@ async def test_messages_survive_the_loss_of_the_disk(server: Server, ann: Client
     assert (await ann.post(place, {"content": "three"})).status == 200
 
 
-def accepts(host: str, port: int) -> bool:
-    """Return whether a process listens on a port."""
-    try:
-        socket.create_connection((host, port)).close()
-    except OSError:
-        return False
-    return True
-
-
 async def test_messages_are_refused_while_cassandra_is_away(tmp_path: Path) -> None:
     """Reading goes on meanwhile. Later, messages are stored again without a restart."""
     async with Cable(cassandra.port()) as cable:
@@ -109,7 +99,7 @@ async def test_messages_are_refused_while_cassandra_is_away(tmp_path: Path) -> N
         # A new copy has the same messages, and none of those that were refused.
         await asyncio.to_thread(server.kill)
         # The workers end a moment after their launcher.
-        await until(lambda: not accepts(server.host, server.port))
+        await until(lambda: not cassandra.accepts(server.port, server.host))
         shutil.rmtree(server.data / "messages")
         await asyncio.to_thread(server.start)
         assert [each["id"] for each in (await ann.get(place)).body] == kept[::-1]

@@ -33,6 +33,9 @@ RETRY_S = 2
 
 _RECONNECT_MS = 500
 
+_SECOND_NODE_MS = 200
+"""Time after which a second node gets a statement. The driver needs 15 s to notice a hung one."""
+
 _PAUSE_S = 0.2
 """Seconds between two attempts of a statement."""
 
@@ -91,6 +94,8 @@ class Line:
             consistency=_driver.Consistency.LOCAL_QUORUM,
             serial_consistency=_driver.Consistency.LOCAL_SERIAL,
             constant_reconnect_delay_ms=_RECONNECT_MS,
+            speculative_execution_policy=_driver.SpeculativeExecutionPolicy(_SECOND_NODE_MS, 1),
+            prepare_on_all_hosts=False,  # This would wait for a node that hangs.
             coalesce_delay_us=0,
             heartbeat_interval_sec=5,
             idle_timeout_sec=15,
@@ -150,7 +155,8 @@ class Line:
         statement = prepared.bind()
         if values:
             statement.bind_list(list(values))
-        statement.set_is_idempotent(True)
+        # A second node would say that the condition has failed, because the first one has written.
+        statement.set_is_idempotent(" IF " not in text)
         return statement
 
     def all(
