@@ -323,6 +323,14 @@ async def test_ids_of_other_messages_and_of_the_future_stay_out(move: Move) -> N
 
 
 @one_world
+async def test_a_check_promises_no_messages_of_channels_with_taken_ids(move: Move) -> None:
+    await move.whole()
+    move.old.community = replace(move.old.community, id=OLD + 1000)
+    counts = (await move.check())["check"]["counts"]
+    assert (counts["channels"], counts["messages"]) == (0, 0)
+
+
+@one_world
 async def test_an_import_never_enters_another_community(move: Move) -> None:
     move.old.community = replace(move.old.community, id=GUILD)
     failed = await move.check()

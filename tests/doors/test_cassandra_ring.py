@@ -92,9 +92,9 @@ class Poster:
         while not work.done():
             await self.post()
         await work
-        gaps = sorted(b - a for a, b in pairwise([*self.times, time.monotonic()]))
-        print(f"{name}: {len(gaps) - 1} posts, longest pause {gaps[-1]:.1f} s")
-        assert (self.refused, gaps[-1] < LONGEST_PAUSE_S) == (0, True), name
+        assert not self.refused, name
+        pause_s = max(b - a for a, b in pairwise([*self.times, time.monotonic()]))
+        assert pause_s < LONGEST_PAUSE_S, name
 
     async def stored(self) -> list[str]:
         found: list[str] = []

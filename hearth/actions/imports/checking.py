@@ -3,7 +3,7 @@
 from msgspec.structs import replace
 
 from hearth.actions.imports import ledger
-from hearth.actions.imports.convert_structure import foreseen, guild_id_taken
+from hearth.actions.imports.convert_structure import foreseen, guild_id_taken, ids_taken
 from hearth.actions.imports.course import Course, closing, service_of
 from hearth.actions.imports.structure_rounds import news_of
 from hearth.core.ids import MAX_ID
@@ -34,6 +34,7 @@ async def check(course: Course) -> None:
     new = news_of(guild, had[ledger.PART])
     # The check offers to open channels, so being hidden is no loss yet.
     losses = [*survey.losses, *await foreseen(world, new, opened=True)]
+    survey = await _without_taken(world, survey)
     closed = tuple(
         ClosedChannel(each.id, progress.printable(each.name))
         for each in new.channels
@@ -69,6 +70,18 @@ async def _existing_name(world: World, guild_id: int, service: str) -> str:
     if origin is not None and origin.service != service:
         raise SourceFailed("guild_id_taken", snapshot.the_guild.name)
     return snapshot.the_guild.name
+
+
+async def _without_taken(world: World, survey: Survey) -> Survey:
+    """Leave out the channels whose IDs belong to something else here, and their messages."""
+    guild = survey.guild
+    ids = {*survey.messages, *(each.id for each in guild.channels)}
+    taken = await ids_taken(world, guild.id, [id for id in ids if 0 < id <= MAX_ID])
+    return replace(
+        survey,
+        guild=replace(guild, channels=[each for each in guild.channels if each.id not in taken]),
+        messages={id: count for id, count in survey.messages.items() if id not in taken},
+    )
 
 
 def _counts(survey: Survey) -> Counts:

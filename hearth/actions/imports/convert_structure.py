@@ -54,7 +54,8 @@ async def guild_id_taken(world: World, guild_id: int) -> bool:
     return bool(await world.directory.ids_outside(0, [guild_id]))
 
 
-async def _taken(world: World, guild_id: int, ids: Sequence[int]) -> set[int]:
+async def ids_taken(world: World, guild_id: int, ids: Sequence[int]) -> set[int]:
+    """Return those of the IDs that belong to something outside this guild."""
     # Each process remembers the home of a channel, also after the channel was deleted.
     gone = {id for id in ids if world.known_home_of(id) not in (None, guild_id)}
     return gone | await world.directory.ids_outside(guild_id, ids)
@@ -69,7 +70,7 @@ async def foreseen(world: World, foreign: ForeignGuild, *, opened: bool = False)
         snapshot = Snapshot(
             guild=guild, roles={guild.id: everyone}, channels={}, members={}, users={}, presences={}
         )
-    taken = await _taken(world, foreign.id, ids_in(foreign))
+    taken = await ids_taken(world, foreign.id, ids_in(foreign))
     builder = Builder(snapshot, taken, future_id(world), losses)
     builder.roles(foreign.roles)
     builder.channels(foreign.channels, opened=opened)
@@ -101,7 +102,7 @@ async def structure(converter: Converter, foreign: ForeignGuild, *, opened: bool
     """
     world, guild_id = converter.world, converter.guild_id
     foreign, pictures = await _with_pictures(converter, foreign)
-    taken = await _taken(world, guild_id, ids_in(foreign))
+    taken = await ids_taken(world, guild_id, ids_in(foreign))
 
     def step(snapshot: Snapshot) -> Change:
         builder = Builder(snapshot, taken, future_id(world), converter.losses)
@@ -140,7 +141,7 @@ async def _with_pictures(
     The returned community has only those emojis and stickers whose pictures came over.
     """
     world, losses = converter.world, converter.losses
-    taken = await _taken(world, converter.guild_id, ids_in(foreign))
+    taken = await ids_taken(world, converter.guild_id, ids_in(foreign))
     snapshot = (await world.home(converter.guild_id)).snapshot
     if snapshot is None:
         raise SourceFailed("community_deleted")
@@ -183,7 +184,7 @@ async def threads(converter: Converter, page: Sequence[ForeignChannel], authors:
     world, losses = converter.world, converter.losses
     people, _ = await authors([ForeignUser(id=id) for id in {t.owner_id for t in page} if id])
     ids = [id for each in page if (id := valid_id(each.id))]
-    taken = await _taken(world, converter.guild_id, ids)
+    taken = await ids_taken(world, converter.guild_id, ids)
     had = await world.directory.existing_channels(ids) - taken
 
     def step(snapshot: Snapshot) -> Change:
