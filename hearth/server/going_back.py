@@ -8,14 +8,17 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
+from hearth import __version__
 from hearth.config import Config
-from hearth.core.ports.backups import METADATA
+from hearth.core.ports.backups import KEY, METADATA
 from hearth.server.backup_schedule import STATE
+from hearth.server.installation import executable
 from hearth.server.own_commands import command_of
 from hearth.store import replacing
-from hearth.store.carrying import at_rest, carry_log
+from hearth.store.carrying import at_rest, carry_backup_settings, carry_log
 from hearth.store.lock import AlreadyRunning, lock
 from hearth.store.replacing import LAST, STAGE, Order
+from hearth.store.upgrades.program import Program
 from hearth.store.upgrades.snapshot import ROLLBACK
 from hearth.store.whole import ORDER, RESTORING
 
@@ -57,9 +60,23 @@ def complete(config: Config) -> bool:
             replacing.swap(data)
         finally:
             os.close(held)
+    if (order := replacing.order_in(data / STAGE / ORDER)) is None or order.backup:
+        return False
     # Only a rollback that was decided is repeated: a second one could go back further.
-    order = replacing.order_in(data / STAGE / ORDER) if (data / ROLLBACK).exists() else None
-    return order is not None and not order.backup and _roll_back(config, order)
+    if (data / ROLLBACK).exists():
+        return _roll_back(config, order)
+    if _is_rolled_back(data, order):
+        _conclude(data, order)
+    return False
+
+
+def _is_rolled_back(data: Path, order: Order) -> bool:
+    """Return whether `hearth rollback` has done all its work for an order."""
+    if order.with_data:
+        since = replacing.rolled_back(data, order.entry.at_ms / 1000)
+        return bool(since) and not (data / ROLLBACK).exists()
+    path = executable()
+    return order.version == __version__ and path is not None and Program(path).previous() is None
 
 
 def _roll_back(config: Config, order: Order) -> bool:
@@ -73,28 +90,39 @@ def _roll_back(config: Config, order: Order) -> bool:
         failure = failure if done.returncode else ""
     except OSError as error:
         failure = str(error)
-    if failure:
-        logger.error("rollback failed reason=%s", failure)
-    elif order.with_data:
-        order = replace(order, log_lost=not _carry_log(data))
+    if not failure or _is_rolled_back(data, order):
+        _conclude(data, order)
+        return True
+    logger.error("rollback failed reason=%s", failure)
     _note(data, replace(order, failure=failure))
     if not (data / ROLLBACK).exists():
         replacing.drop(data)
-    return not failure
+    return False
 
 
-def _carry_log(data: Path) -> bool:
-    """Copy the newer operator log into the data that a rollback has put back."""
+def _conclude(data: Path, order: Order) -> None:
+    """Do what follows `hearth rollback`. The order goes last, so a start can repeat this."""
+    _note(data, replace(order, log_lost=order.with_data and not _carry_over(data)))
+    replacing.drop(data)
+
+
+def _carry_over(data: Path) -> bool:
+    """Copy the newer operator log and settings of backups into the data that are back.
+
+    Return whether the log is kept.
+    """
+    is_kept = False
     try:
         held = lock(data)
         try:
-            kept = replacing.rolled_back(data)
-            return bool(kept) and carry_log(at_rest(kept[-1]), data / METADATA)
+            for newer in map(at_rest, replacing.rolled_back(data)[-1:]):
+                is_kept = carry_log(newer, data / METADATA)
+                carry_backup_settings(newer, data / METADATA, (data / KEY).read_bytes())
         finally:
             os.close(held)
     except (AlreadyRunning, OSError) as error:
-        logger.warning("operator log not carried over reason=%s", error)
-        return False
+        logger.warning("newer data not carried over reason=%s", error)
+    return is_kept
 
 
 def _note(data: Path, order: Order) -> None:

@@ -1,9 +1,10 @@
-"""Compares newer metadata with the older ones that replace them, and carries the operator log over.
+"""Compares newer metadata with the older ones that replace them, and carries over what must stay.
 
 Both are SQLite files of any version.
 """
 
 import logging
+import secrets
 import sqlite3
 from contextlib import closing
 from pathlib import Path
@@ -13,6 +14,8 @@ from msgspec.structs import replace
 
 from hearth.core.models.accounts import DELETED
 from hearth.core.models.operators import OperatorEntry
+from hearth.core.seal import NONCE_BYTES
+from hearth.core.sealed_settings import sealed, values_in
 
 logger = logging.getLogger(__name__)
 
@@ -75,13 +78,13 @@ def carry_log(newer: str, older: Path) -> bool:
         with closing(_open(newer)) as new, closing(_open(address)) as old, old:
             if not (columns := _columns(old, "operator_log")):
                 return False
-            names = dict(_rows(new, "users", "id, username FROM users"))
             known = {id for (id,) in _rows(old, "users", "id FROM users")}
             rows: list[tuple[Any, ...]] = []
             for each in _entries(new):
                 summary, person = each.summary, each.person_id
-                if person in names and person not in known:
-                    summary += f" (by {names[person]}, whose account the older data lack)"
+                by = f" (by account {person})"  # A name would outlast the account's deletion.
+                if person and person not in known and not summary.endswith(by):
+                    summary += by
                 if "summary" in columns:
                     action, more = each.action, (person, summary, each.refused)
                 else:
@@ -94,6 +97,33 @@ def carry_log(newer: str, older: Path) -> bool:
         _tolerate_damage(error)
         return False
     return True
+
+
+def carry_backup_settings(newer: str, older: Path, key: bytes) -> None:
+    """Give `older` the console's settings of backups from `newer`. Raises OSError.
+
+    Every version that has the table ignores the settings that it does not know.
+    """
+    address = f"{older.absolute().as_uri()}?mode=rw"
+    try:
+        with closing(_open(newer)) as new, closing(_open(address)) as old, old:
+            (_, present), (revision, earlier) = _settings(new, key), _settings(old, key)
+            if present is None or not _columns(old, "stored_settings"):
+                return
+            values = {k: v for k, v in (earlier or {}).items() if not k.startswith("backups.")}
+            values |= {k: v for k, v in present.items() if k.startswith("backups.")}
+            row = revision + 1, sealed(key, values, secrets.token_bytes(NONCE_BYTES))
+            old.execute(
+                "REPLACE INTO stored_settings (id, revision, content) VALUES (1, ?, ?)", row
+            )
+    except sqlite3.DatabaseError as error:
+        raise OSError(f"The settings of backups cannot be carried over: {error}.") from error
+
+
+def _settings(sql: sqlite3.Connection, key: bytes) -> tuple[int, dict[str, Any] | None]:
+    """Return the revision of the console's settings, and their values if they can be read."""
+    rows = _rows(sql, "stored_settings", "revision, content FROM stored_settings WHERE id = 1")
+    return (rows[0][0], values_in(key, rows[0][1])) if rows else (0, None)
 
 
 def _in_one_text(entry: OperatorEntry) -> str:

@@ -50,7 +50,7 @@ class Order(Struct, frozen=True, kw_only=True):
     """A restore of `backup`, or a rollback to `version`, that an operator has confirmed.
 
     `entry` is its line in the operator log. `returned` comes back with it, and `earlier` has come
-    back with the orders before it.
+    back with the orders before it. Other versions read its file: only add fields, with defaults.
     """
 
     entry: OperatorEntry
@@ -115,14 +115,19 @@ def kept_folders(data: Path) -> list[Path]:
     return sorted(each for name in (_REPLACED, KEPT) for each in (data / FOLDER).glob(f"{name}*"))
 
 
-def rolled_back(data: Path) -> list[Path]:
-    """Return the metadata that rollbacks have set aside, the newest last."""
-    return sorted((data / FOLDER).glob(f"{KEPT}*/{METADATA}"))
+def rolled_back(data: Path, wall: float = 0) -> list[Path]:
+    """Return the metadata that rollbacks have set aside since a Unix time, the newest last."""
+    found = (data / FOLDER).glob(f"{KEPT}*/{METADATA}")
+    return sorted(each for each in found if each.parent.name >= KEPT + _moment(wall))
+
+
+def _moment(wall: float) -> str:
+    return time.strftime("%Y-%m-%d-%H%M%S", time.gmtime(wall))
 
 
 def free_name(data: Path, wall: float) -> str:
     """Return the folder for the data that a restore replaces at the Unix time `wall`."""
-    name = f"{FOLDER}/{_REPLACED}{time.strftime('%Y-%m-%d-%H%M%S', time.gmtime(wall))}"
+    name = f"{FOLDER}/{_REPLACED}{_moment(wall)}"
     return free_name(data, wall + 1) if (data / name).exists() else name
 
 

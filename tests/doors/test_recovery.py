@@ -1,6 +1,7 @@
 """Tests of the key, restores and rollbacks from the console, on servers that restart themselves."""
 
 import asyncio
+import json
 import os
 import shutil
 import signal
@@ -8,6 +9,7 @@ import socket
 import sqlite3
 import subprocess
 import sys
+import time
 from collections.abc import Callable, Iterator
 from contextlib import closing
 from pathlib import Path
@@ -195,6 +197,49 @@ def test_the_newer_log_wins_in_data_of_any_version(tmp_path: Path, is_early: boo
     assert "Read it" in entries[7].action + entries[7].summary
     new.write_bytes(b"damaged" * 1000)
     assert not carry_log(at_rest(new), old)
+
+
+@pytest.mark.soak
+def test_the_carried_log_names_a_missing_operator_only_by_id(tmp_path: Path) -> None:
+    old, new = (tmp_path / name / "metadata.db" for name in "ab")
+    good(hearth("admin", "--data", old.parent, "user", "create", "ann", "--link"))
+    shutil.copytree(old.parent, new.parent)
+    good(hearth("admin", "--data", new.parent, "user", "create", "bob", "--link"))
+    with closing(sqlite3.connect(new)) as sql, sql:
+        (bob,) = sql.execute("SELECT id FROM users WHERE username = 'bob'").fetchone()
+        sql.execute("INSERT INTO operator_log VALUES (7, 1, 0, 'later', 0, ?, 'Read', 0)", (bob,))
+    again = shutil.copy(old, tmp_path / "again.db")
+    for newer, older in ((new, old), (old, again)):
+        assert carry_log(in_use(newer), older)
+        summaries = {each.id: each.summary for each in entries_in(in_use(older)) or ()}
+        assert summaries[7] == f"Read (by account {bob})"
+
+
+@pytest.mark.soak
+def test_the_stored_form_of_an_order_is_unchanged(tmp_path: Path) -> None:
+    golden = earlier.ROOT / "tests/unit/golden/order-v1.json"
+    entry = OperatorEntry(
+        id=1, at_ms=2, uid=3, action="a", target_id=4, person_id=5, summary="ü", refused=True
+    )
+    order = replacing.Order(
+        entry=entry,
+        backup="2027-01-01.1",
+        version="1.2.3",
+        kept="upgrades/replaced-2027-01-02-030405",
+        new_place=True,
+        with_data=True,
+        returned=replacing.Returned([6], authors=True),
+        earlier=replacing.Returned([7, 8], authors=True),
+        log_lost=True,
+        failure="The disk is full.",
+    )
+    assert replacing.order_in(golden) == order
+    # After a rollback, an earlier version reads the file. It ignores fields that it does not know.
+    replacing.save(written := tmp_path / "order.json", order)
+    stored = json.loads(golden.read_bytes())
+    assert json.loads(written.read_bytes()).keys() >= stored.keys()
+    written.write_text(json.dumps(stored | {"later": 1}))
+    assert replacing.order_in(written) == order
 
 
 @KINDS
@@ -400,7 +445,9 @@ async def test_the_console_rolls_an_upgrade_back(
         lived = await earlier.live(server)
         server.person("cat")
         assert "not there" in await step(server, "rollback")
+        change(server, {"backups.keep_days": 1, "backups.keep_weeks": 1, "server.name": "Early"})
         good(await asyncio.to_thread(machine.run, "upgrade", machine.release("9.0.0", migration)))
+        change(server, {"backups.keep_days": None, "backups.keep_weeks": 99})
         server.person("bob")
         server.operate("delete_user", {"user": "cat"})
         change(server, {"server.name": "Later"})
@@ -421,6 +468,10 @@ async def test_the_console_rolls_an_upgrade_back(
         assert machine.is_untouched()
         assert await history(server, lived) == [*TEXTS, *FILES]
         assert ("bob" in people(machine.data)) == (not migration)
+        shown = server.operate("show_server_settings")["settings"]
+        wanted = {"backups.keep_days": 7, "backups.keep_weeks": 99}
+        wanted |= {"server.name": "Early" if migration else "Later"}
+        assert {name: shown[name]["value"] for name in wanted} == wanted
         assert logged(server)[0] == "Roll the last upgrade back"
         assert any("Later" in each for each in logged(server))
         last = state["machine"]["recovery"]["last"]
@@ -430,27 +481,48 @@ async def test_the_console_rolls_an_upgrade_back(
 
 
 @pytest.mark.soak
-async def test_a_start_completes_a_killed_rollback_of_the_console(tmp_path: Path) -> None:
+@pytest.mark.parametrize("killed", ["before", "within", "after", "by hand"])
+async def test_a_start_completes_a_killed_rollback_of_the_console(
+    tmp_path: Path, killed: str
+) -> None:
     machine = Machine(tmp_path)
+    marker = machine.data / "upgrades" / "rollback"
     good(machine.run("admin", "user", "create", "ann", "--link"))
     good(machine.run("upgrade", machine.release("9.0.0", MIGRATION)))
     server = machine.serve(Server(machine.data))
     server.person("bob")
-    change(server, {"server.name": "Later"})
+    change(server, {"server.name": "Later", "backups.keep_weeks": 99})
     assert server.stop() == 0
-    for number in range(2, 40):
-        machine.run("rollback", "--yes", **kill_at(number, machine.data / "upgrades" / "rollback"))
-        if (machine.data / "upgrades" / "rollback").exists():
-            break
-    assert "was interrupted" in refused(machine.run("admin", "user", "list"))
-    entry = OperatorEntry(id=1, at_ms=1, uid=0, action="start_recovery", target_id=0)
-    order = replacing.Order(entry=entry, version=__version__)
-    replacing.save(machine.data / replacing.STAGE / "order.json", order)
+    if killed != "by hand":
+        at_ms = int(time.time() * 1000)
+        entry = OperatorEntry(id=1, at_ms=at_ms, uid=0, action="start_recovery", target_id=0)
+        order = replacing.Order(entry=entry, version=__version__, with_data=True)
+        replacing.save(machine.data / replacing.STAGE / "order.json", order)
+    if killed == "before":  # The folder of an earlier rollback proves nothing.
+        (old := machine.data / "upgrades/rolled-back-2020-01-01-000000").mkdir()
+        shutil.copy(machine.data / "metadata.db", old)
+    elif killed == "within":
+        for number in range(2, 40):
+            machine.run("rollback", "--yes", **kill_at(number, marker))
+            if marker.exists():
+                break
+        assert "was interrupted" in refused(machine.run("admin", "user", "list"))
+    else:
+        good(machine.run("rollback", "--yes"))
     server.start()
     try:
-        assert server.operate("show_server")["version"] == __version__
-        assert "bob" not in people(machine.data)
-        assert await step(server, "delete_kept") == ""
+        state = server.operate("show_server")
+        assert state["version"] == ("9.0.0" if killed == "before" else __version__)
+        assert ("bob" in people(machine.data)) == (killed == "before")
+        last = state["machine"]["recovery"]["last"]
+        if killed in ("within", "after"):
+            assert (last["version"], last["failure"], last["log_lost"]) == (__version__, "", False)
+            shown = server.operate("show_server_settings")["settings"]
+            assert shown["backups.keep_weeks"]["value"] == 99
+        else:
+            assert last is None
+        if killed == "by hand":
+            assert await step(server, "delete_kept") == ""
         assert any("Later" in each for each in logged(server))
     finally:
         assert server.stop() == 0
