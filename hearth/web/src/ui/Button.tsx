@@ -14,7 +14,10 @@ export function Button(
     <button
       type="button"
       {...rest}
-      disabled={own.disabled || own.busy}
+      disabled={own.disabled}
+      // A disabled button would lose the focus, so a busy one only ignores clicks.
+      aria-disabled={own.busy || rest["aria-disabled"]}
+      on:click={(event) => own.busy && (event.preventDefault(), event.stopPropagation())}
       class={`${styles.button} ${styles[own.kind ?? "plain"]} ${own.class ?? ""}`}
       classList={{ [styles.wide as string]: own.wide ?? false }}
       aria-busy={own.busy ? "true" : undefined}

@@ -47,13 +47,19 @@ export default function Storage(): JSX.Element {
 function Messages(props: { of: Community }): JSX.Element {
   const [usage, setUsage] = createSignal<{ messages: number; message_bytes: number }>();
   const [busy, setBusy] = createSignal(false);
+  let result!: HTMLSpanElement;
   const measure = async () => {
     setBusy(true);
-    await attempt(async () => setUsage(await consoleCall<{ messages: number; message_bytes: number }>("measure_guild", { guild: props.of.id }, LONG)));
+    await attempt(async () => {
+      const found = await consoleCall<{ messages: number; message_bytes: number }>("measure_guild", { guild: props.of.id }, LONG);
+      // The result replaces the button, so it takes the focus over.
+      if (result.contains(document.activeElement)) result.focus();
+      setUsage(found);
+    });
     setBusy(false);
   };
   return (
-    <span aria-live="polite">
+    <span ref={result} tabindex="-1" aria-live="polite">
       <Show when={usage()} fallback={<Button busy={busy()} aria-label={words.measureOf({ name: props.of.name })} onClick={() => void measure()}>{words.measure}</Button>}>
         {(one) => words.measured({ count: one().messages, size: bytes(one().message_bytes) })}
       </Show>
