@@ -208,7 +208,7 @@ def test_the_carried_log_names_a_missing_operator_only_by_id(tmp_path: Path) -> 
     with closing(sqlite3.connect(new)) as sql, sql:
         (bob,) = sql.execute("SELECT id FROM users WHERE username = 'bob'").fetchone()
         sql.execute("INSERT INTO operator_log VALUES (7, 1, 0, 'later', 0, ?, 'Read', 0)", (bob,))
-    again = shutil.copy(old, tmp_path / "again.db")
+    shutil.copy(old, again := tmp_path / "again.db")
     for newer, older in ((new, old), (old, again)):
         assert carry_log(in_use(newer), older)
         summaries = {each.id: each.summary for each in entries_in(in_use(older)) or ()}

@@ -105,7 +105,7 @@ async def test_an_owner_restores_a_lost_server(
         await page.locator("dialog").get_by_role("button", name="Delete replaced data").click()
         await expect(page.get_by_text("The replaced data is kept")).to_be_hidden(timeout=TASK_MS)
         await page.get_by_role("link", name="Operator log").click()
-        await owner.sees(f"Replace all data by the backup {first['backup']} (by newcomer,")
+        await owner.sees(f"Replace all data by the backup {first['backup']} (by account ")
         assert owner.inspector.faults == []
     finally:
         assert await asyncio.to_thread(new.stop) == 0
