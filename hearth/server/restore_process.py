@@ -89,7 +89,10 @@ async def _fetch(wish: Wish, vault: Vault, record: Record) -> Answer:
         )
     counts = trial.counts
     if not keep:
-        numbers = f"Messages: {counts.messages}, accounts: {counts.users}, files: {counts.blobs}."
+        numbers = (
+            f"Messages: {counts.messages}. Files: {counts.blobs}."
+            f" Accounts, bots and imported authors: {counts.users}."
+        )
         findings = [Finding("backups", "ok", f"This key restores {record.name}.", numbers)]
         if trial.damaged_messages:
             text = f"Messages that were damaged before the backup: {trial.damaged_messages}."

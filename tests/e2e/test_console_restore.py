@@ -1,6 +1,7 @@
 """An owner restores a lost server and rolls an upgrade back, with a browser alone."""
 
 import asyncio
+import re
 from pathlib import Path
 
 import pytest
@@ -30,8 +31,8 @@ class Owner:
         self.page, self.inspector = page, Inspector()
 
     async def look(self, name: str) -> None:
-        for width, scheme in ((390, "dark"), (1024, "light"), (1440, "dark")):
-            await self.page.set_viewport_size({"width": width, "height": 1100})
+        for width, scheme in ((390, "dark"), (1024, "light"), (1440, "light")):
+            await self.page.set_viewport_size({"width": width, "height": 1200})
             await self.page.emulate_media(color_scheme="dark" if scheme == "dark" else "light")
             await self.inspector.look(self.page, f"{name} {width}")
             if PICTURES:
@@ -63,9 +64,17 @@ async def test_an_owner_restores_a_lost_server(
         new.person("newcomer", PASSWORD)
         new.operate("add_operator", {"user": "newcomer"})
         page = (await Reader.open(browser, new, "newcomer")).page
-        await page.goto(f"{new.url}/console/backups")
         owner = Owner(page)
-        await owner.sees("Are you replacing a lost server?")
+        await page.goto(f"{new.url}/console/certificate")
+        await owner.sees("docs/https.md")
+        await owner.look("certificate")
+        for name, path in (("friends", "/"), ("welcome", "/welcome")):
+            await page.goto(new.url + path)
+            await owner.sees("Are you replacing a lost server?")
+            await owner.look(name)
+        await page.get_by_role("link", name="Restore a backup").click()
+        await owner.sees("Restore its backups here.")
+        result = page.get_by_role("group", name="Latest result")
         await owner.look("new")
         await owner.press("Find earlier backups")
         await page.get_by_label("Address", exact=True).fill(str(tmp_path / "typo"))
@@ -77,23 +86,39 @@ async def test_an_owner_restores_a_lost_server(
         await page.keyboard.press("Enter")
         await expect(page.get_by_label("Private key")).to_be_focused(timeout=TASK_MS)
         await page.get_by_label("Private key").fill(new_private_key())
-        await page.keyboard.press("Enter")
+        await owner.press("Fetch and verify")
         await owner.sees("This key does not open")
+        await expect(page.get_by_label("Private key")).to_be_focused()
         await owner.look("wrong-key")
         await page.get_by_label("Choose key file").set_input_files(file)
+        await expect(page.get_by_label("Private key")).to_have_css("-webkit-text-security", "disc")
+        await owner.press("Fetch and verify")
+        await expect(page.get_by_role("dialog")).to_contain_text("is fetching and verifying")
+        await page.get_by_role("dialog").get_by_role("button", name="Cancel").click()
+        await expect(result).to_have_text(re.compile(r"^Cancelled .*changed\.$"), timeout=TASK_MS)
+        assert new.operate("show_server")["machine"]["recovery"]["prepared"] is None
+        await owner.press("Find earlier backups")
+        await page.get_by_label("Address", exact=True).fill(str(tmp_path / "place"))
+        await page.keyboard.press("Enter")
+        await page.get_by_label("Choose key file").set_input_files(file, timeout=TASK_MS)
         await owner.press("Fetch and verify")
         await owner.sees("in the backup are: ann.")
+        await expect(result).to_be_focused(timeout=TASK_MS)
         await owner.look("ready")
         await owner.press("Restore now")
         await owner.confirm("Replace all data")
+        await owner.sees("The server is restarting")
+        await expect(page.get_by_role("button", name="Discard")).to_be_disabled()
 
+        await owner.sees("The restore is done. Log in with your old account")
+        await expect(page.get_by_text("You were logged out")).to_be_hidden()
+        await owner.look("log-in")
         await page.get_by_label("Username").fill("ann", timeout=TASK_MS)
         await page.get_by_label("Password", exact=True).fill(PASSWORD)
         await page.keyboard.press("Enter")
-        await page.get_by_role("link", name="Fix it in the console").click(timeout=TASK_MS)
-        await owner.press("Open backups")
         await owner.sees(f"The backup {first['backup']} was restored")
-        await owner.sees("Another copy of this server")
+        await owner.sees("One step is left")
+        await expect(page.get_by_text("--take-over")).to_be_hidden()
         await owner.look("restored")
         await owner.press("Test your key")
         await prove(page)
@@ -104,6 +129,8 @@ async def test_an_owner_restores_a_lost_server(
         await owner.press("Delete replaced data")
         await page.locator("dialog").get_by_role("button", name="Delete replaced data").click()
         await expect(page.get_by_text("The replaced data is kept")).to_be_hidden(timeout=TASK_MS)
+        await expect(result).to_have_text(re.compile(r"^The replaced data was deleted [^.]*\.$"))
+        await expect(result).to_be_focused()
         await page.get_by_role("link", name="Operator log").click()
         await owner.sees(f"Replace all data by the backup {first['backup']} (by account ")
         assert owner.inspector.faults == []

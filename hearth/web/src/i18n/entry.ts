@@ -71,5 +71,6 @@ export const entry = texts("entry", {
     expiredIntro: "It expired, was used up or was revoked. Ask for a new one.",
     leave: "Continue",
   },
+  restored: "The restore is done. Log in with your old account, as it was in the backup.",
   awaited: "An application asks for access. Log in first, then you can decide.",
 });

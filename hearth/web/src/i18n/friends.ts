@@ -5,6 +5,8 @@ export const friends = texts("friends", {
   firstTitle: "You haven't joined a community yet",
   first: "Create one and invite people, or join with an invite link.",
   firstAction: "Create or join",
+  restore: "Are you replacing a lost server? {link}",
+  restoreLink: "Restore a backup",
   add: "Add a friend by username",
   example: "username",
   send: "Send request",

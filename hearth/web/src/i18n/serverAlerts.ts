@@ -6,6 +6,11 @@ export const serverAlerts = texts("serverAlerts", {
   who: "Only operators see this",
   count: "{number} of {all}",
   open: "Fix it in the console",
+  takeOver: {
+    title: "Backups are waiting for your decision.",
+    restored: "The restore is done. One step is left: continue the backups here.",
+    text: "The place of the backups still belongs to another copy of this server. That is expected after a restore. If that copy no longer runs, choose “Use this place anyway” under Backups.",
+  },
   next: "Next alert",
   hide: "Hide until this changes",
 });

@@ -63,6 +63,8 @@ export const welcome = texts("welcome", {
   skip: "Skip for now",
   moving: "Already have a community on Discord, Slack or another Hearth? {link}",
   movingLink: "Bring it over",
+  restore: "Are you replacing a lost server? {link}",
+  restoreLink: "Restore a backup",
   invite: "Invite your people",
   inviteIntro: "Let them scan the code, or send them the link. It's valid for 7 days.",
   again: "Try again",

@@ -8,6 +8,7 @@ import { Refusal } from "../core/refusal.ts";
 import { entry as text } from "../i18n/entry.ts";
 import { awaited } from "../store/awaited.ts";
 import { movingBy } from "../store/moving.ts";
+import { takeRestoring } from "../store/restoring.ts";
 import { session } from "../store/session.ts";
 import { Button } from "../ui/Button.tsx";
 import { TextField } from "../ui/Field.tsx";
@@ -29,7 +30,8 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
   const [password, setPassword] = createSignal("");
   const [code, setCode] = createSignal("");
   const [errors, setErrors] = createSignal<Record<string, string>>({});
-  const [error, setError] = createSignal(session.reason);
+  const restored = takeRestoring() && session.reason !== "";
+  const [error, setError] = createSignal(restored ? "" : session.reason);
   const [busy, setBusy] = createSignal(false);
   // A signal and no resource: a resource would replace the form by a splash screen, and the field would lose the focus.
   const [server, setServer] = createSignal<Registration>();
@@ -67,6 +69,7 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
     const lost = expired();
     if (lost) return lost.reason;
     if (appointed()) return text.claim.operatorIntro;
+    if (step() === "log" && restored) return text.restored;
     if (step() === "log" && !invited() && awaited()) return text.awaited;
     if (step() === "closed") return mode() === "invite" ? text.create.inviteOnlyIntro : text.create.closedIntro;
     if (!invited() || step() === "second") return text[step() as Exclude<Step, "closed">].intro;
@@ -111,6 +114,7 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
     try {
       await work();
       if (session.phase !== "out" && !guarded()) await arrive(inviteCode());
+      if (session.phase !== "out" && restored) navigate("/console/backups", { replace: true });
     } catch (failure) {
       if (!(failure instanceof Refusal)) throw failure;
       const { login: _, ...fields } = failure.fields;

@@ -7,11 +7,12 @@ import { friends as text } from "../i18n/friends.ts";
 import { shell } from "../i18n/shell.ts";
 import { guildList, nameIn } from "../store/guilds.ts";
 import { relationships } from "../store/relationships.ts";
+import { session } from "../store/session.ts";
 import { statusOf } from "../store/users.ts";
 import { Button, IconButton } from "../ui/Button.tsx";
 import { Choice, TextField } from "../ui/Field.tsx";
 import { Flame } from "../ui/Icon.tsx";
-import { navigate } from "../ui/router.ts";
+import { follow, navigate } from "../ui/router.ts";
 import { attempt, say } from "../ui/toast.tsx";
 import { CustomStatus } from "../parts/CustomStatus.tsx";
 import { openDialog } from "../parts/dialogs.ts";
@@ -55,6 +56,9 @@ export default function Friends(): JSX.Element {
           <Button kind="primary" icon="plus" onClick={() => openDialog({ kind: "add" })}>
             {text.firstAction}
           </Button>
+          <Show when={session.me?.operator}>
+            <p class="soft small">{text.restore({ link: <a href="/console/backups" onClick={follow}>{text.restoreLink}</a> })}</p>
+          </Show>
         </section>
       </Show>
       <form

@@ -74,6 +74,9 @@ export function Create(props: { settingUp: boolean; onCreated: (guildId: Id) => 
       </div>
       <Show when={session.me?.operator}>
         <p class={setup.foot}>{text.moving({ link: moving() })}</p>
+        <Show when={props.settingUp}>
+          <p class={setup.foot}>{text.restore({ link: <a href="/console/backups" onClick={follow}>{text.restoreLink}</a> })}</p>
+        </Show>
       </Show>
     </Page>
   );

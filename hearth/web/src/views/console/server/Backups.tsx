@@ -5,6 +5,7 @@ import { bytes } from "../../../core/duration.ts";
 import { stamp } from "../../../core/time.ts";
 import { consoleFrame } from "../../../i18n/console.ts";
 import { consoleServer } from "../../../i18n/consoleServer.ts";
+import { awaitsTakeOver } from "../../../parts/takeOver.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { Choice, Switch } from "../../../ui/Field.tsx";
 import { saveFile } from "../../../ui/saveFile.ts";
@@ -74,7 +75,7 @@ function List(props: { server: Server; state: ServerState }): JSX.Element {
             alert={alert}
             actions={
               <Show when={alert.remedy.includes("--take-over")}>
-                <TaskButton server={props.server} name="take_over" question={text.takeOver}>
+                <TaskButton server={props.server} name="take_over" primary={awaitsTakeOver(alert)} question={text.takeOver}>
                   {text.takeOver.action}
                 </TaskButton>
               </Show>
@@ -87,7 +88,7 @@ function List(props: { server: Server; state: ServerState }): JSX.Element {
         intro={intro()}
         actions={
           <>
-            <TaskButton server={props.server} name="backup" primary>
+            <TaskButton server={props.server} name="backup" primary={!props.state.alerts.some(awaitsTakeOver)}>
               {consoleServer.remedies.backup}
             </TaskButton>
             <TaskButton server={props.server} name="backup_test">

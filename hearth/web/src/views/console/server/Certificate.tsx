@@ -3,6 +3,7 @@ import { type JSX, Show } from "solid-js";
 import { consoleFrame } from "../../../i18n/console.ts";
 import { consoleServer } from "../../../i18n/consoleServer.ts";
 import { Facts, Loaded, Page, Part, Tag } from "../pieces.tsx";
+import styles from "./server.module.css";
 import { createSettings, SettingsForm } from "./SettingsForm.tsx";
 import { createServer, type Server, type ServerState } from "./state.ts";
 import { Command, Moment, moment, Notice, Said, TaskButton, TaskResult } from "./tasks.tsx";
@@ -19,11 +20,22 @@ function stateOf({ machine, alerts }: ServerState): keyof typeof TONES {
   return alerts.some((one) => one.key === "certificate") ? "soon" : "valid";
 }
 
+/** An address whose port stays on one line. */
+function Address(props: { origin: string }): JSX.Element {
+  const port = () => /:\d+$/.exec(props.origin)?.[0] ?? "";
+  return (
+    <>
+      {props.origin.slice(0, props.origin.length - port().length)}
+      <span class={styles.port}>{port()}</span>
+    </>
+  );
+}
+
 function factsOf(server: ServerState): [string, JSX.Element][] {
   const { source, origin, names, ends_at, renews_at } = server.machine.certificate;
   const facts: [string, JSX.Element][] = [
     [text.state, <Tag tone={TONES[stateOf(server)]}>{text.states[stateOf(server)]}</Tag>],
-    names.length ? [text.names, names.join(", ")] : [text.address, origin],
+    names.length ? [text.names, names.join(", ")] : [text.address, <Address origin={origin} />],
     [text.source, source !== "none" && text.sources[source]],
     [text.ends, ends_at && <Moment at={ends_at} />],
     [text.renews, renews_at && <Moment at={renews_at} />],
@@ -72,6 +84,7 @@ export default function Certificate(): JSX.Element {
                 <Show when={stateOf(state()) === "plain"}>
                   <p class="soft">{text.plain}</p>
                   <Command text={'[tls]\nnames = ["chat.example.org"]'} />
+                  <p class="soft">{text.plainWhere}</p>
                 </Show>
                 <TaskResult server={server} names={["renew"]} />
               </Part>

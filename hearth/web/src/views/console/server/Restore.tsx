@@ -1,5 +1,5 @@
 // Restores: the place and the key of a backup, the test of the key, and the confirmation.
-import { createSignal, For, type JSX, Show } from "solid-js";
+import { createEffect, createMemo, createSignal, For, type JSX, on, Show } from "solid-js";
 import { consoleCall } from "../../../actions/console.ts";
 import { Refusal } from "../../../core/refusal.ts";
 import { full, stamp } from "../../../core/time.ts";
@@ -7,6 +7,7 @@ import { common } from "../../../i18n/common.ts";
 import { consoleRestore as text } from "../../../i18n/consoleRestore.ts";
 import { consoleServer } from "../../../i18n/consoleServer.ts";
 import { consoleSettings } from "../../../i18n/consoleSettings.ts";
+import { restoringIs } from "../../../store/restoring.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { Choice, SelectField, TextField } from "../../../ui/Field.tsx";
 import { attempt } from "../../../ui/toast.tsx";
@@ -15,7 +16,7 @@ import { ConfirmLoss, WentBack } from "./goingBack.tsx";
 import { ACCESS, type Kind, KINDS } from "./places.ts";
 import styles from "./server.module.css";
 import type { Backup, Prepared, Server, ServerState, Step, Task } from "./state.ts";
-import { Command, Notice, Said, TaskResult } from "./tasks.tsx";
+import { Command, Findings, moment, Notice, Said } from "./tasks.tsx";
 
 const backups = consoleServer.backups;
 
@@ -27,6 +28,9 @@ const LOOK_MS = 500;
 /** Time for which the dialog waits for a task, so that a wrong key can be corrected in it. */
 const KEY_MS = 6000;
 
+/** The steps whose newest result the page shows. */
+const SHOWN = ["test_key", "prepare", "restore", "discard", "delete_kept"] as const;
+
 type Place = Record<string, string | string[]>;
 
 /** The backups to choose from, and what happens to the chosen one. An empty `place` is the server's own. */
@@ -36,13 +40,15 @@ interface Choosing {
   place: Place;
 }
 
-/** Start a step, and wait for its end or for `waitMs`. Return its value, or throw its problem. */
-async function run(step: Step, more: object, waitMs = Infinity): Promise<unknown> {
+/** Start a step, and wait for its end or for `waitMs`. Return its value, or throw its problem. `isCancelled` ends the step. */
+async function run(step: Step, more: object, waitMs = Infinity, isCancelled = () => false): Promise<unknown> {
   let task: Task | undefined = await consoleCall<Task>("start_recovery", { step, ...more });
-  for (let waited = 0; task && !task.ended_at && waited < waitMs; waited += LOOK_MS) {
+  for (let waited = 0; task && !task.ended_at && waited < waitMs && !isCancelled(); waited += LOOK_MS) {
     await new Promise((done) => setTimeout(done, LOOK_MS));
     task = (await consoleCall<ServerState>("show_server")).tasks[step];
   }
+  // After the end of a test, `discard` would hit a backup that was fetched earlier.
+  if (isCancelled()) return step === "prepare" || !task?.ended_at ? attempt(() => consoleCall("start_recovery", { step: "discard" })) : undefined;
   const problem = task?.findings.find((one) => one.state === "trouble");
   if (!task || problem) throw new Refusal(400, 0, problem ? `${problem.text} ${problem.todo}` : consoleServer.away);
   return task.value;
@@ -58,6 +64,30 @@ export function Restore(props: { server: Server; state: ServerState; command: st
   const recovery = () => props.state.machine.recovery;
   const hasPlace = () => props.state.machine.backups.place !== null;
   const isFetching = () => [props.state.tasks.test_key, props.state.tasks.prepare].some((task) => task?.ended_at === null);
+  const isRestoring = () => props.state.tasks.restore?.ended_at === null;
+  createEffect(() => restoringIs(isRestoring()));
+  const newest = () => SHOWN.flatMap((step) => (props.state.tasks[step] ? [{ step, ...props.state.tasks[step] }] : [])).sort((a, b) => b.started_at.localeCompare(a.started_at))[0];
+  const words = () => {
+    const task = newest();
+    if (!task) return "";
+    const own = text.steps[task.step];
+    if (!task.ended_at) return own.running;
+    const time = moment(task.ended_at);
+    if (task.findings.some((one) => one.state === "trouble")) return own.failed({ time });
+    // A fetched backup speaks for itself, and a restore that succeeds ends the process.
+    return "done" in own ? own.done({ time }) : "";
+  };
+  let result!: HTMLDivElement;
+  let hasActed = false;
+  /** Move the focus to the result, once the dialog has closed. */
+  const follow = () => {
+    hasActed = true;
+    setTimeout(() => result.focus());
+  };
+  // The button with the focus can vanish at the end of a step.
+  const progress = createMemo(() => `${newest()?.started_at} ${newest()?.ended_at}`);
+  createEffect(on(progress, () => hasActed && document.activeElement === document.body && follow()));
+  const server: Server = { ...props.server, recover: (step, more) => props.server.recover(step, more).then(follow) };
   const choose = (step: Choosing["step"]) => {
     setFinding(step);
     void attempt(async () => setChoosing({ step, found: await find({}), place: {} })).then(() => setFinding(undefined));
@@ -66,27 +96,34 @@ export function Restore(props: { server: Server; state: ServerState; command: st
     <Part title={text.title} intro={recovery().obstacle ? undefined : hasPlace() ? text.intro : text.introNew}>
       <Buttons>
         <Show when={hasPlace()}>
-          <Button icon="key" busy={finding() === "test_key"} onClick={() => choose("test_key")}>
+          <Button icon="key" disabled={isRestoring()} busy={finding() === "test_key"} onClick={() => choose("test_key")}>
             {text.test}
           </Button>
         </Show>
         <Show when={hasPlace() && !recovery().obstacle}>
-          <Button busy={finding() === "prepare"} onClick={() => choose("prepare")}>
+          <Button disabled={isRestoring()} busy={finding() === "prepare"} onClick={() => choose("prepare")}>
             {text.restore}
           </Button>
         </Show>
         <Show when={!props.fixed && !recovery().obstacle}>
-          <Button onClick={() => setAsksPlace(true)}>{hasPlace() ? text.elsewhere : text.earlier}</Button>
+          <Button disabled={isRestoring()} onClick={() => setAsksPlace(true)}>
+            {hasPlace() ? text.elsewhere : text.earlier}
+          </Button>
         </Show>
       </Buttons>
-      <TaskResult server={props.server} names={recovery().prepared ? ["test_key", "restore"] : ["test_key", "prepare", "restore"]} />
-      <Show when={isFetching()}>
-        <Buttons>
-          <Button onClick={() => void attempt(() => props.server.recover("discard"))}>{common.cancel}</Button>
-        </Buttons>
-      </Show>
-      <Show when={recovery().prepared}>{(prepared) => <Ready server={props.server} prepared={prepared()} />}</Show>
-      <WentBack server={props.server} state={props.state} of="backup" />
+      <div ref={result} class={styles.outcome} role="group" aria-label={text.steps.label} tabindex="-1" data-idle={words() || recovery().prepared ? undefined : ""}>
+        <p role="status" classList={{ unseen: !words() }}>
+          <b>{words()}</b>
+        </p>
+        <Findings server={server} findings={newest()?.findings ?? []} />
+        <Show when={isFetching()}>
+          <Buttons>
+            <Button onClick={() => void attempt(() => server.recover("discard"))}>{common.cancel}</Button>
+          </Buttons>
+        </Show>
+        <Show when={recovery().prepared}>{(prepared) => <Ready server={server} prepared={prepared()} restoring={isRestoring()} />}</Show>
+      </div>
+      <WentBack server={server} state={props.state} of="backup" outdated={Boolean(newest())} />
       <Show when={recovery().obstacle}>
         {(obstacle) => (
           <>
@@ -106,7 +143,7 @@ export function Restore(props: { server: Server; state: ServerState; command: st
         <PlaceDialog hasPlace={hasPlace()} run={async (place) => setChoosing({ step: "prepare", found: await find(place), place })} onClose={() => setAsksPlace(false)} />
       </Show>
       <Show when={!asksPlace() && choosing()} keyed>
-        {(one) => <KeyDialog server={props.server} choosing={one} onClose={() => setChoosing(undefined)} />}
+        {(one) => <KeyDialog server={props.server} choosing={one} onStarted={follow} onClose={() => setChoosing(undefined)} />}
       </Show>
     </Part>
   );
@@ -148,12 +185,33 @@ function PlaceDialog(props: { hasPlace: boolean; run: (place: Place) => Promise<
   );
 }
 
-function KeyDialog(props: { server: Server; choosing: Choosing; onClose: () => void }): JSX.Element {
+function KeyDialog(props: { server: Server; choosing: Choosing; onStarted: () => void; onClose: () => void }): JSX.Element {
   const { step, found, place } = props.choosing;
   const options = found.map((one): [string, string] => [one.name, stamp(Date.parse(one.made_at), Date.now()) + (one.faults.length || one.archive_damaged ? ` (${backups.failed})` : "")]).reverse();
   const [backup, setBackup] = createSignal(options[0]?.[0] ?? "");
   const [key, setKey] = createSignal("");
   let input!: HTMLInputElement;
+  let field!: HTMLInputElement;
+  const [running, setRunning] = createSignal(false);
+  let closed = false;
+  const start = async () => {
+    setRunning(true);
+    try {
+      await run(step, { backup: backup(), key: key(), place }, KEY_MS, () => closed);
+      await props.server.reload();
+      props.onStarted();
+    } catch (error) {
+      field.focus();
+      throw error;
+    } finally {
+      setRunning(false);
+    }
+  };
+  const close = () => {
+    if (closed) return;
+    closed = true;
+    props.onClose();
+  };
   const read = async () => {
     const content = (await input.files?.[0]?.slice(0, KEY_BYTES).text()) ?? "";
     setKey(content.replace(/\s+/g, " "));
@@ -165,21 +223,26 @@ function KeyDialog(props: { server: Server; choosing: Choosing; onClose: () => v
       intro={text.key.intro}
       action={step === "prepare" ? text.key.fetch : text.key.test}
       waiting={!key().trim()}
-      run={() => run(step, { backup: backup(), key: key(), place }, KEY_MS).then(props.server.reload)}
-      onClose={props.onClose}
+      run={start}
+      onClose={close}
     >
       <SelectField label={text.key.backup} value={backup()} options={options} onChange={(event) => setBackup(event.currentTarget.value)} />
       {/* No password field: browsers would offer to store the key as the account's password. */}
-      <TextField label={text.key.label} hint={text.key.hint} autofocus autocomplete="off" autocapitalize="off" spellcheck={false} maxLength={KEY_BYTES} value={key()} onInput={(event) => setKey(event.currentTarget.value)} />
+      <div class={styles.masked}>
+        <TextField ref={field} label={text.key.label} hint={text.key.hint} autofocus autocomplete="off" autocapitalize="off" spellcheck={false} maxLength={KEY_BYTES} value={key()} onInput={(event) => setKey(event.currentTarget.value)} />
+      </div>
       <Buttons>
         <input ref={input} class="unseen" type="file" tabindex="-1" aria-label={text.key.file} onChange={() => void attempt(read)} />
         <Button onClick={() => input.click()}>{text.key.file}</Button>
       </Buttons>
+      <p role="status" classList={{ unseen: !running() }}>
+        {running() ? text.steps[step].running : ""}
+      </p>
     </FormDialog>
   );
 }
 
-function Ready(props: { server: Server; prepared: Prepared }): JSX.Element {
+function Ready(props: { server: Server; prepared: Prepared; restoring: boolean }): JSX.Element {
   // The ID of the preparation that the dialog asks about. Another operator can replace it meanwhile.
   const [asked, setAsked] = createSignal<string>();
   const time = () => full(Date.parse(props.prepared.made_at));
@@ -196,15 +259,16 @@ function Ready(props: { server: Server; prepared: Prepared }): JSX.Element {
     ];
     return all.filter((one) => typeof one === "string");
   };
+  const afterwards = () => (props.prepared.new_place ? [text.confirm.logIn, text.confirm.takeOver] : [props.prepared.other_server ? text.confirm.logIn : text.confirm.mayLogIn]);
   const counts = () => props.prepared.counts;
   return (
     <Notice
       actions={
         <>
-          <Button kind="bad" onClick={() => setAsked(props.prepared.id)}>
+          <Button kind="bad" disabled={props.restoring} onClick={() => setAsked(props.prepared.id)}>
             {text.ready.action}
           </Button>
-          <Button kind="quiet" onClick={() => void attempt(() => props.server.recover("discard", { preparation: props.prepared.id }))}>
+          <Button kind="quiet" disabled={props.restoring} onClick={() => void attempt(() => props.server.recover("discard", { preparation: props.prepared.id }))}>
             {text.ready.discard}
           </Button>
         </>
@@ -214,7 +278,7 @@ function Ready(props: { server: Server; prepared: Prepared }): JSX.Element {
       <p class="soft">{text.ready.contents({ messages: counts().messages, users: counts().users, files: counts().blobs })}</p>
       <For each={warnings()}>{(one) => <p>{one}</p>}</For>
       <Show when={asked() === props.prepared.id}>
-        <ConfirmLoss title={text.confirm.title} action={text.confirm.action} since={time()} more={warnings()} run={() => props.server.recover("restore", { backup: props.prepared.backup, preparation: asked() })} onClose={() => setAsked(undefined)} />
+        <ConfirmLoss title={text.confirm.title} action={text.confirm.action} since={time()} more={warnings()} afterwards={afterwards()} run={() => props.server.recover("restore", { backup: props.prepared.backup, preparation: asked() })} onClose={() => setAsked(undefined)} />
       </Show>
     </Notice>
   );

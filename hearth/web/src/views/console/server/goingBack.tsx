@@ -9,21 +9,21 @@ import type { Server, ServerState } from "./state.ts";
 import { Findings, moment, Notice, Said } from "./tasks.tsx";
 
 /** Asks before everything since a moment is undone. */
-export function ConfirmLoss(props: { title: string; action: string; since: string; more?: string[]; run: () => Promise<unknown>; onClose: () => void }): JSX.Element {
+export function ConfirmLoss(props: { title: string; action: string; since: string; more?: string[]; afterwards?: string[]; run: () => Promise<unknown>; onClose: () => void }): JSX.Element {
   const [sure, setSure] = createSignal(false);
   return (
     <FormDialog bad title={props.title} action={props.action} waiting={!sure()} run={props.run} onClose={props.onClose}>
       <b>{text.confirm.lost({ time: props.since })}</b>
       <ul class={styles.losses}>
-        <For each={[text.confirm.back, ...(props.more ?? []), text.confirm.kept]}>{(one) => <li>{one}</li>}</For>
+        <For each={[text.confirm.back, ...(props.more ?? []), text.confirm.kept, ...(props.afterwards ?? [])]}>{(one) => <li>{one}</li>}</For>
       </ul>
       <Switch label={text.confirm.sure} checked={sure()} onChange={setSure} />
     </FormDialog>
   );
 }
 
-/** The result of the last restore of a `backup` or rollback to a `version`, and the data that were set aside. */
-export function WentBack(props: { server: Server; state: ServerState; of: "backup" | "version" }): JSX.Element {
+/** The result of the last restore of a `backup` or rollback to a `version`, and the data that were set aside. `outdated` hides the success. */
+export function WentBack(props: { server: Server; state: ServerState; of: "backup" | "version"; outdated?: boolean }): JSX.Element {
   const recovery = () => props.state.machine.recovery;
   const run = () => props.server.recover("delete_kept");
   const warnings = () => {
@@ -44,7 +44,9 @@ export function WentBack(props: { server: Server; state: ServerState; of: "backu
                 </Notice>
               }
             >
-              <b>{last().backup ? text.last.restored({ name: last().backup, time: moment(last().at) }) : text.last.rolledBack({ version: last().version, time: moment(last().at) })}</b>
+              <Show when={!props.outdated}>
+                <b>{last().backup ? text.last.restored({ name: last().backup, time: moment(last().at) }) : text.last.rolledBack({ version: last().version, time: moment(last().at) })}</b>
+              </Show>
             </Show>
             <Show when={warnings().length}>
               <Notice>
@@ -62,7 +64,9 @@ export function WentBack(props: { server: Server; state: ServerState; of: "backu
         <Buttons>
           <Button onClick={() => ask({ title: text.kept.title, text: text.kept.question, action: text.kept.action, run })}>{text.kept.action}</Button>
         </Buttons>
-        <Findings server={props.server} findings={props.state.tasks.delete_kept?.findings ?? []} />
+        <Show when={props.of === "version"}>
+          <Findings server={props.server} findings={props.state.tasks.delete_kept?.findings ?? []} />
+        </Show>
       </Show>
     </>
   );

@@ -4,6 +4,8 @@ import { consoleCall } from "../../../actions/console.ts";
 import { ago, clockTime, full, stampWithin } from "../../../core/time.ts";
 import { common } from "../../../i18n/common.ts";
 import { consoleServer as text } from "../../../i18n/consoleServer.ts";
+import { serverAlerts } from "../../../i18n/serverAlerts.ts";
+import { awaitsTakeOver } from "../../../parts/takeOver.ts";
 import type { ServerAlert } from "../../../store/serverAlerts.ts";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { copy } from "../../../ui/clipboard.ts";
@@ -143,7 +145,7 @@ export function RemedyButton(props: { server: Server; remedy: Remedy; primary?: 
 export function Alert(props: { server: Server; alert: ServerAlert; actions?: JSX.Element }): JSX.Element {
   const remedies = () => {
     const state = props.server.value();
-    return remediesOf(props.alert.key).filter((one) => !one.when || (state && one.when(state)));
+    return remediesOf(props.alert.key).filter((one) => (awaitsTakeOver(props.alert) ? "page" in one : !one.when || (state && one.when(state))));
   };
   const clear = () => {
     const { key } = props.alert;
@@ -151,6 +153,10 @@ export function Alert(props: { server: Server; alert: ServerAlert; actions?: JSX
     ask({ title: text.alerts.clearTitle, text: text.alerts.clearText, action: text.alerts.clear, harmless: true, run });
   };
   const own = "actions" in props;
+  const isRestored = () => {
+    const last = props.server.value()?.machine.recovery.last;
+    return last?.backup && !last.failure;
+  };
   return (
     <Notice
       actions={
@@ -162,10 +168,20 @@ export function Alert(props: { server: Server; alert: ServerAlert; actions?: JSX
         </>
       }
     >
-      <b>
-        <Said text={props.alert.text} />
-      </b>
-      <Said text={props.alert.remedy} soft />
+      <Show
+        when={awaitsTakeOver(props.alert)}
+        fallback={
+          <>
+            <b>
+              <Said text={props.alert.text} />
+            </b>
+            <Said text={props.alert.remedy} soft />
+          </>
+        }
+      >
+        <b>{isRestored() ? serverAlerts.takeOver.restored : serverAlerts.takeOver.title}</b>
+        <p class="soft">{serverAlerts.takeOver.text}</p>
+      </Show>
       <p class="soft small">{text.alerts.since({ time: moment(props.alert.since) })}</p>
       <TaskResult server={props.server} names={own ? [] : remedies().flatMap((one) => ("task" in one ? [one.task] : []))} />
     </Notice>
