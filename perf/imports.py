@@ -6,9 +6,12 @@ import json
 import os
 import random
 import shutil
+import signal
 import threading
 import time
 from collections import defaultdict
+from collections.abc import Generator
+from contextlib import contextmanager, suppress
 from itertools import cycle
 from pathlib import Path
 from typing import Any
@@ -16,8 +19,8 @@ from typing import Any
 import harness
 import peers
 import seed
-from harness import Failed, Server, median, say, spread
-from rows import Figure, Scale, Values, loaded, row
+from harness import Failed, Load, Server, median, say, spread
+from rows import Figure, Scale, Values, loaded, ratios, row
 
 from hearth.core.ids import created_ms, first_id
 from hearth.core.wire import timestamp
@@ -27,6 +30,9 @@ MOST_S, MOST_MB, MOST_RATIO = 600, 300, 1.3
 CHANNELS, AUTHORS, SESSIONS, POSTS_PER_S = 20, 2_000, 100, 50
 SEEDS = {"even": 0, "random": 19}
 """The load generator's seed for each kind of turn. Without one, posts have even gaps."""
+
+WARM_S = 1.2
+"""Posting before each turn. A server needs a second to notice that people use it again."""
 
 BEGIN_MS, YEARS_MS = 1_500_000_000_000, 8 * 365 * 86_400_000
 
@@ -99,55 +105,89 @@ def _watch_memory(server: Server, sizes_mb: Values, over: threading.Event) -> No
         sizes_mb.append(harness.rss_bytes(server.pid, "RssAnon") / 1e6)
 
 
+@contextmanager
+def _stopped(server: Server) -> Generator[None]:
+    """Stop the server and its children (SIGSTOP) until the block ends."""
+    pids = harness.descendants(server.pid)
+
+    def send(number: int) -> None:
+        for pid in pids:
+            with suppress(ProcessLookupError):
+                os.kill(pid, number)
+
+    send(signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        send(signal.SIGCONT)
+
+
+@contextmanager
+def _community(name: str) -> Generator[tuple[seed.World, Server, Load]]:
+    """Start a server on all cores, with its people connected."""
+    made = seed.make(harness.BUILD / name / "data", SESSIONS)
+    with loaded(peers.crowd, made.data, ["127.0.0.1"], 1) as (server, load):
+        load.open(SESSIONS, made.tokens)
+        yield made, server, load
+
+
+def _post(made: seed.World, load: Load, kind: str, seconds: float) -> float:
+    """Post for a while, and return the p99 of the confirmations in ms."""
+    run = {"requests": made.posts, "conns": 4, "expect": SESSIONS, "seed": SEEDS[kind]}
+    return load.run(rate=POSTS_PER_S, seconds=seconds, sleeps=1, **run)["ack"]["p99"]
+
+
 @row("import", "import.memory", "import.posting", "import.posting.random")
 def imports(scale: Scale) -> list[Figure]:
-    """Post in turns: before, during and after an import. It ends once search finds all of it."""
-    messages = int(os.environ.get("IMPORT_MESSAGES") or scale.of(1_000_000, 4_000))
-    folder, turn_s = _export(messages), scale.of(10, 3)
-    made = seed.make(harness.BUILD / "world" / "data", SESSIONS)
-    data, over = made.data, threading.Event()
-    p99: dict[str, Values] = defaultdict(list)
-    kinds = cycle(SEEDS)
-    sizes_mb: Values = []
-    with loaded(lambda data: peers.crowd(data, ["127.0.0.1"], 1), data) as (server, load):
+    """Post in turns to a server that imports, and to a twin that does not.
 
-        def post(phase: str) -> None:
-            kind = next(kinds)
-            run = {"requests": made.posts, "conns": 4, "expect": SESSIONS, "seed": SEEDS[kind]}
-            ack = load.run(rate=POSTS_PER_S, seconds=turn_s, sleeps=1, **run)["ack"]
-            p99[f"{phase} {kind}"].append(ack["p99"])
-            say(f"  {phase}, {kind}: {ack['p99']:.1f} ms")
+    The importing server is stopped during the twin's turns, and these turns do not count towards
+    the duration. The import ends once search finds all of it.
+    """
+    messages = int(os.environ.get("IMPORT_MESSAGES") or scale.of(1_000_000, 4_000))
+    folder, turn_s = _export(messages), scale.of(10, 2)
+    over, kinds = threading.Event(), cycle(SEEDS)
+    p99: dict[str, Values] = defaultdict(list)
+    sizes_mb: Values = []
+    stops_s: Values = []
+    with _community("world") as (made, server, load), _community("twin") as (twin, _, twin_load):
 
         def post_until(state: str) -> dict[str, Any]:
             while True:
-                post("import")
-                run = _call(data, "show_import", id=import_id)
-                say(f"  {run['state']}, {run['done']['messages']} messages")
+                kind = next(kinds)
+                _post(made, load, kind, WARM_S)
+                busy = _post(made, load, kind, turn_s)
+                run = _call(made.data, "show_import", id=import_id)
+                with _stopped(server):
+                    stopped = time.monotonic()
+                    _post(twin, twin_load, kind, WARM_S)
+                    quiet = _post(twin, twin_load, kind, turn_s)
+                    stops_s.append(time.monotonic() - stopped)
+                p99[f"import {kind}"].append(busy)
+                p99[f"quiet {kind}"].append(quiet)
+                done = f"{run['state']}, {run['done']['messages']} messages"
+                say(f"  {kind}: {busy:.1f} ms, without import {quiet:.1f} ms; {done}")
                 if run["state"] == state:
                     return run
 
-        load.open(SESSIONS, made.tokens)
-        post("warm-up")
-        for _ in range(len(SEEDS) * scale.rounds):
-            post("quiet")
+        _post(made, load, "even", turn_s)
+        _post(twin, twin_load, "even", turn_s)
         threading.Thread(target=_watch_memory, args=(server, sizes_mb, over), daemon=True).start()
         try:
             began = time.monotonic()
-            import_id = _call(data, "check_import", kind="dce", path=str(folder))["id"]
+            import_id = _call(made.data, "check_import", kind="dce", path=str(folder))["id"]
             post_until("checked")
-            _call(data, "steer_import", id=import_id, step="start", owner=str(made.users[0]))
+            _call(made.data, "steer_import", id=import_id, step="start", owner=str(made.users[0]))
             run = post_until("done")
-            taken_s = time.monotonic() - began
+            taken_s = time.monotonic() - began - sum(stops_s)
         finally:
             over.set()
-        for _ in range(len(SEEDS) * scale.rounds):
-            post("quiet")
     if run["done"]["messages"] != messages:
         raise Failed(f"{run['done']['messages']} messages came over, not {messages}")
 
     def posting(key: str, kind: str) -> Figure:
         quiet, busy = p99[f"quiet {kind}"], p99[f"import {kind}"]
-        against = [each / median(quiet) for each in busy]
+        against = ratios(busy, quiet)
         result = f"{spread(against)}; {median(quiet):.1f} to {median(busy):.1f} ms"
         detail = {"quiet": quiet, "import": busy}
         return Figure(key, result, f"≤ {MOST_RATIO}", median(against) <= MOST_RATIO, detail)
