@@ -2,7 +2,7 @@
 .DEFAULT_GOAL := help
 .PHONY: help setup setup-dev serve quick test format check bench tables docs dist wheel soak lock lock-debian
 
-PYTHON ?= python3
+PYTHON ?=
 ARGS ?=
 # Some systems have these names in their environment. Only the command line sets them.
 ARCH :=

@@ -4,7 +4,14 @@
 # builds the web client. `setup.sh release …` runs packaging/release with this machine's registry.
 set -eu
 cd "$(dirname "$0")/.."
+
+# The system's Python comes first. Builds of pyenv and similar tools lack profile-guided
+# optimization, and run Hearth much slower. A virtual environment that exists keeps its Python.
 python=${PYTHON:-python3}
+usable='import ensurepip, sys; sys.exit(not (3, 11) <= sys.version_info < (3, 14))'
+if [ -z "${PYTHON:-}" ] && /usr/bin/python3 -c "$usable" >/dev/null 2>&1; then
+    python=/usr/bin/python3
+fi
 
 if ! command -v "$python" >/dev/null 2>&1; then
     echo "setup: Hearth needs Python 3.11 or newer; on Debian or Ubuntu: apt-get install python3 python3-venv" >&2
