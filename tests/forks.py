@@ -15,6 +15,7 @@ import signal
 import socket
 import subprocess
 import sys
+from functools import cache
 from pathlib import Path
 from typing import IO
 
@@ -185,18 +186,39 @@ def _forked(line: socket.socket) -> bool:
     return True
 
 
+def _leave(codes: list[int]) -> None:
+    """End with the command's exit code, if it has one. Unloading all modules would take 0.08 s."""
+    if codes:
+        with contextlib.suppress(OSError, ValueError):
+            sys.stdout.flush()
+            sys.stderr.flush()
+            os._exit(codes[0])
+
+
 def _main() -> None:
+    codes: list[int] = []
+    atexit.register(_leave, codes)  # It runs after all threads and all other exit handlers.
+
     import hearth.server.run  # noqa: F401
     from hearth.cli import main
+    from hearth.net.rest import serve
     from tests import cheap_hashes, killing, loopback
 
     loopback.keep()
     cheap_hashes.use()
+    # Read the thousand files of the web client once for all servers.
+    serve.Static = cache(serve.Static)
+    serve.Static(bucket=None)
     gc.freeze()
     signal.signal(signal.SIGCHLD, signal.SIG_IGN)
     if _forked(socket.socket(fileno=int(sys.argv[1]))):
         killing.arm()
-        main()
+        try:
+            main()
+        except SystemExit as end:
+            if isinstance(end.code, int):
+                codes.append(end.code)
+            raise
 
 
 if __name__ == "__main__":

@@ -75,8 +75,8 @@ async def launch() -> AsyncIterator[Launch]:
 
 @pytest_asyncio.fixture(scope="session", loop_scope="session")
 async def chromium(launch: Launch) -> Browser:
-    """The whole Chromium, for fixtures that keep pages over several tests."""
-    return await launch(CHROMIUM)
+    """A shared browser, for fixtures that keep pages over several tests."""
+    return await launch(SHELL if SHELL.exists() else CHROMIUM)
 
 
 @pytest_asyncio.fixture(loop_scope="session")

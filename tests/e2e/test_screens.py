@@ -28,10 +28,11 @@ async def violations(page: Page, axe: str) -> list[str]:
     """Return the violations that axe finds, one per line."""
     if await page.evaluate("typeof axe") == "undefined":
         await page.evaluate(axe)
-    found: Any = await page.evaluate("axe.run(document, {resultTypes: ['violations']})")
+    run = "axe.run(document, {resultTypes: ['violations'], selectors: false})"
+    found: Any = await page.evaluate(f"{run}.then(all => all.violations)")
     return [
         f"{each['id']}: {node['html'][:200]} {node.get('failureSummary', '')[:300]}"
-        for each in found["violations"]
+        for each in found
         for node in each["nodes"]
     ]
 
