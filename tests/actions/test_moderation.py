@@ -19,7 +19,7 @@ from hearth.core.errors import (
     Refused,
 )
 from hearth.core.models.users import Application, Token, User
-from hearth.core.operations import OPERATIONS, OPERATOR, Operation, Principal
+from hearth.core.operations import OPERATIONS, OPERATOR, Principal
 from hearth.core.ports.message_log import Entry, Kind
 from hearth.core.wire import decode
 from hearth.world.gate import call
@@ -68,16 +68,17 @@ def roles_of(house: House, user_id: int) -> tuple[int, ...]:
     return snapshot.members[user_id].roles
 
 
-@pytest.mark.parametrize("operation", FOR_OPERATORS + SERVERS_OWN, ids=lambda each: each.name)
 @pytest.mark.parametrize("kind", ["user", "bot", "anonymous"])
-async def test_only_the_operator_can_run_these_operations(
-    house: House, operation: Operation, kind: str
-) -> None:
+async def test_only_the_operator_can_run_these_operations(house: House, kind: str) -> None:
     who = Principal(kind=kind, user_id=0 if kind == "anonymous" else ANN)
-    with pytest.raises(Refused) as caught:
-        await call(house.entry, operation, who, {"guild_id": GUILD, "user_id": BOB, **MESSAGE})
-    assert caught.value.error is UNAUTHORIZED
-    assert await noted(house) == []
+    for operation in FOR_OPERATORS + SERVERS_OWN:
+        error = None
+        try:
+            await call(house.entry, operation, who, {"guild_id": GUILD, "user_id": BOB, **MESSAGE})
+        except Refused as refused:
+            error = refused.error
+        assert error is UNAUTHORIZED, operation.name
+        assert await noted(house) == [], operation.name
 
 
 async def test_the_operator_grants_and_revokes_roles(house: House) -> None:

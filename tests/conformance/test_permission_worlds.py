@@ -23,7 +23,7 @@ from hearth.core.models.threads import Thread, ThreadCount, ThreadMember
 from hearth.core.permissions import ALL, P, outranks, rank, resolve, top_role
 
 SOAK = os.environ.get("HEARTH_SOAK") == "1"
-WORLDS = 10_000 if SOAK else 1_000
+WORLDS = 10_000 if SOAK else 400
 
 # The reference's table from top to bottom. It does not have bit 47.
 WRITTEN = """

@@ -17,6 +17,7 @@ from hearth.store.memory import MemoryLog
 from hearth.store.messages import writer
 from hearth.store.messages.log import LmdbLog
 from tests.contract.test_message_log import Rig, message, pair, place, tamper
+from tests.sizes import size
 
 UP, DOWN, LONGER = b"rup", b"rdown", b"rupper"
 
@@ -269,7 +270,7 @@ async def test_purging_a_channel_deletes_pins_and_reactions(
 CHANGES = ["create", "delete", *["mark"] * 3, *["unmark"] * 2, "clear", "all", "pin", "unpin"]
 
 
-@pytest.mark.parametrize("seed", range(8))
+@pytest.mark.parametrize("seed", range(size(3, 8)))
 async def test_random_changes_give_the_same_result_as_a_dict(board: Board, seed: int):
     chance = random.Random(seed)
     model: dict[int, dict[bytes, set[int]]] = {}

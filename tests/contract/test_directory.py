@@ -153,10 +153,11 @@ async def test_saving_a_record_again_replaces_it(world: SqlDirectory) -> None:
     ]
     await world.commit(changed, [])
     kinds = {type(noun) for noun in changed}
-    assert [n for n in await everything(world) if n in changed] != []
+    stored = await everything(world)
+    assert [n for n in stored if n in changed] != []
     for noun in changed:
-        assert noun in await everything(world)
-    assert len(await everything(world)) == len(WORLD)
+        assert noun in stored
+    assert len(stored) == len(WORLD)
     assert kinds | {Mention, RecoveryCode, DismissedMention} == {table.struct for table in TABLES}
 
 

@@ -70,7 +70,9 @@ def texts() -> list[tuple[str, str]]:
     return [(table.name, column) for table in TABLES for column in table.text_columns]
 
 
-@SQLITE
+@pytest.mark.parametrize(
+    "place", ["memory", pytest.param("file", marks=pytest.mark.soak)], indirect=True
+)
 @pytest.mark.parametrize(("table", "column"), texts())
 async def test_check_reports_invalid_text(world: SqlDirectory, table: str, column: str) -> None:
     """The check reports the table and column of the text instead of failing."""

@@ -24,6 +24,7 @@ from hearth.store.sql.migrate import (
 )
 from hearth.store.sql.sqlite import Sqlite, SqliteConnection
 from tests.contract.worlds import ANN, BOB, CHANNEL, everything
+from tests.memory import new_database
 
 GOLDEN = Path(__file__).with_name("golden")
 NAMES = [migration.name for migration in migrations()]
@@ -68,6 +69,7 @@ def golden(request: pytest.FixtureRequest, tmp_path: Path) -> tuple[Path, list[A
     """Create a database from a dump, and return it with its expected records."""
     dump = GOLDEN / f"{request.param}.sql"
     old = sqlite3.connect(tmp_path / "old.db")
+    old.execute("PRAGMA synchronous = OFF")
     old.executescript(dump.read_text("utf-8"))
     old.close()
     return tmp_path / "old.db", msgspec.json.decode(dump.with_suffix(".json").read_bytes())
@@ -96,7 +98,7 @@ async def test_a_golden_dump_can_be_opened(golden: tuple[Path, list[Any]], tmp_p
     await directory.close()
     # A migrated database has the same schema as a new one, so that no released migration was
     # changed.
-    await (await SqlDirectory.open(tmp_path / "new.db")).close()
+    (tmp_path / "new.db").write_bytes(new_database())
     assert schema(file) == schema(tmp_path / "new.db")
 
 

@@ -14,6 +14,7 @@ from hearth.core.search import Document, Progress, document, wanted
 from hearth.core.words import words
 from hearth.store import search_tables
 from hearth.store.search_fts import FtsSearch
+from tests.sizes import size
 
 SCRIPTS = [
     "pizza", "Grüße", "naïve", "Ελλάδα", "Ёжик", "שלום", "العربية", "سلام", "हिन्दी", "தமிழ்", "ไทย",
@@ -47,7 +48,9 @@ def finds() -> Iterator[Callable[[str, str], bool]]:
 
 
 @settings(
-    max_examples=300, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture]
+    max_examples=size(100, 300),
+    deadline=None,
+    suppress_health_check=[HealthCheck.function_scoped_fixture],
 )
 @given(seen, st.data())
 def test_each_visible_word_finds_the_message(

@@ -135,6 +135,7 @@ async def test_a_move_survives_kills_in_both_directions(s3: S3Server, tmp_path: 
     await den.close()
 
 
+@pytest.mark.soak
 async def test_a_move_waits_for_a_bucket_and_can_be_taken_back(
     s3: S3Server, tmp_path: Path
 ) -> None:

@@ -16,6 +16,7 @@ from tests import cassandra
 from tests.command import hearth
 from tests.conformance.cable import Cable
 from tests.harness import Client, Server, until, until_yes
+from tests.sizes import size
 
 AWAY = 503
 WITHIN_S = 60.0
@@ -117,7 +118,7 @@ async def test_messages_are_refused_while_cassandra_is_away(tmp_path: Path) -> N
     assert await asyncio.to_thread(server.stop) == 0
 
 
-@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize("seed", range(size(1, 2)))
 async def test_kills_lose_and_double_no_message(server: Server, ann: Client, seed: int) -> None:
     """People repeat a message with its nonce until it is acknowledged, as clients do."""
     chance = random.Random(seed)

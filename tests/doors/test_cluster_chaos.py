@@ -76,7 +76,8 @@ async def run(crowd: Crowd, plan: Plan) -> tuple[float, str]:
 
 
 @pytest.mark.timeout(300)
-@pytest.mark.parametrize("outage", [pytest.param("cut", marks=pytest.mark.soak), "kill"])
+@pytest.mark.parametrize("outage", ["cut", "kill"])
+@pytest.mark.soak
 async def test_a_failure_loses_and_doubles_no_message(crowd: Crowd, outage: Outage) -> None:
     await run(crowd, Plan(outage, 0, 0, 0))
 

@@ -25,8 +25,9 @@ from hearth.net.gateway.session import Session
 from hearth.world.home import Home
 from tests.doors.inside import Client, Inside, token_of
 from tests.doors.oracle import PRIVATE, Oracle, first_threads, plain, shown, visible
+from tests.sizes import size
 
-WORLDS = 100
+WORLDS = size(35, 100)
 STEPS = 40
 SOAK = 20 if os.environ.get("HEARTH_SOAK") == "1" else 1
 

@@ -14,8 +14,9 @@ from hearth.core.models.members import Member
 from hearth.core.models.roles import Role
 from hearth.core.permissions import EVERYONE, P, resolve
 from tests.doors.inside import Client, Inside
+from tests.sizes import size
 
-WORLDS = 40 * (10 if os.environ.get("HEARTH_SOAK") == "1" else 1)
+WORLDS = size(16, 400)
 STEPS = 40
 
 pytestmark = pytest.mark.timeout(600)

@@ -89,7 +89,10 @@ def names(data: Path) -> set[str]:
 
 @pytest.mark.parametrize(
     "schema",
-    [pytest.param(each, marks=pytest.mark.soak if i % 4 else ()) for i, each in enumerate(SCHEMAS)],
+    [
+        pytest.param(each, marks=pytest.mark.soak if i % 12 else ())
+        for i, each in enumerate(SCHEMAS)
+    ],
 )
 async def test_data_of_each_version_go_there_and_back(tmp_path: Path, schema: str) -> None:
     data = earlier.from_dump(tmp_path / "data", schema)

@@ -10,6 +10,7 @@ import os
 from collections.abc import Iterator
 from functools import cached_property
 from typing import Any
+from zlib import crc32
 
 import pytest
 import requests
@@ -149,9 +150,17 @@ def test_every_operation_is_called(field: Field) -> None:
     assert field.operations.keys() == {*NAMES}
 
 
+def waits_for_soak(name: str) -> bool:
+    """Return whether only `make soak` calls an operation.
+
+    Generating a body takes long, so other runs call a fixed quarter of the operations with one.
+    """
+    return name in TWINS or (OPERATIONS[name].body is not None and crc32(name.encode()) % 4 != 0)
+
+
 @pytest.mark.parametrize(
     "name",
-    [pytest.param(name, marks=SLOW) if name in TWINS else name for name in NAMES],
+    [pytest.param(name, marks=SLOW) if waits_for_soak(name) else name for name in NAMES],
 )
 def test_an_operation_answers_as_described(field: Field, name: str) -> None:
     ids, tokens = field.standing if OPERATIONS[name].method == "GET" else field.fresh()

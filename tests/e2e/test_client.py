@@ -11,6 +11,7 @@ from playwright.async_api import Browser, expect
 from hearth.net.rest.static import POLICY, policy_of
 from tests.e2e.people import CHROMIUM, WITHIN_MS, Reader
 from tests.harness import PASSWORD, Client, Server, until_yes
+from tests.sizes import size
 
 PNG = base64.b64decode(
     "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mP8z8BQDwAEhQGAhKmMIQAAAABJRU5ErkJggg=="
@@ -70,11 +71,12 @@ async def test_no_message_is_lost_if_the_server_crashes(server: Server, browser:
     ann, bob = await _both(browser, server)
     said: dict[Reader, list[str]] = {ann: [], bob: []}
     down: asyncio.Future[int] | None = None
-    for number in range(30):
+    rounds = size(14, 30)
+    for number in range(rounds):
         for reader, name in ((ann, "ann"), (bob, "bob")):
             said[reader].append(f"{name} {number}")
             await reader.say(said[reader][-1])
-        if number == 10:
+        if number == rounds // 3:
             down = asyncio.ensure_future(asyncio.to_thread(server.kill))
     assert down is not None
     await down
@@ -86,7 +88,7 @@ async def test_no_message_is_lost_if_the_server_crashes(server: Server, browser:
     for reader in (ann, bob):
         await reader.connected()
         await expect(reader.page.locator("[data-pending]")).to_have_count(0, timeout=WITHIN_MS)
-        await expect(reader.page.locator("article")).to_have_count(60, timeout=WITHIN_MS)
+        await expect(reader.page.locator("article")).to_have_count(2 * rounds, timeout=WITHIN_MS)
     shown = await ann.shown()
     assert sorted(shown) == sorted(said[ann] + said[bob])
     assert acknowledged <= set(shown)
@@ -103,6 +105,7 @@ async def test_no_message_is_lost_if_the_server_crashes(server: Server, browser:
     assert ann.faults == bob.faults == late.faults == []
 
 
+@pytest.mark.soak
 async def test_sessions_resume_after_a_normal_restart(server: Server, browser: Browser) -> None:
     """Sessions resume after a restart, with the missed messages and none of them twice."""
     ann, bob = await _both(browser, server)

@@ -104,6 +104,7 @@ async def test_a_double_click_deletes_nothing(
     assert reader.faults == []
 
 
+@pytest.mark.soak
 async def test_a_category_dialog_lists_the_affected_channels(
     server: Server, browser: Browser, clients: Clients
 ) -> None:

@@ -102,6 +102,7 @@ JOINED = """async () => {
 }"""
 
 
+@pytest.mark.soak
 async def test_one_of_two_windows_notifies(server: Server, browser: Browser) -> None:
     """Check that messages of a channel share one notification, which reading closes."""
     ann = await _open(server, browser)

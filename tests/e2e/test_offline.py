@@ -39,6 +39,7 @@ async def _status(page: Page, path: str) -> int:
     return answer.status
 
 
+@pytest.mark.soak
 async def test_the_client_opens_without_a_server(server: Server, browser: Browser) -> None:
     """Pages of the client come from the worker, and all others from the server alone."""
     reader = await _open(browser, server, "ann")
@@ -274,6 +275,7 @@ async def test_one_notice_at_a_time_says_that_messages_are_missing(
     await reader.reads(["one"])
 
 
+@pytest.mark.soak
 async def test_people_learn_what_they_lost_while_away(
     server: Server, browser: Browser, clients: Clients
 ) -> None:

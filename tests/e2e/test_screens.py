@@ -229,6 +229,7 @@ async def test_a_channel_and_its_panels_are_accessible(visit: Visit) -> None:
     visit.agree()
 
 
+@pytest.mark.soak
 async def test_the_inbox_and_the_search_are_accessible(visit: Visit) -> None:
     """Check all tabs of the inbox, the times for a reminder, and what a search finds."""
     page = await visit.open(visit.path)
@@ -292,6 +293,7 @@ async def test_conversations_and_own_settings_are_accessible(visit: Visit) -> No
     visit.agree()
 
 
+@pytest.mark.soak
 async def test_settings_of_a_community_are_accessible(visit: Visit) -> None:
     """Check all pages of a community's settings but the one of stickers."""
     page, eye = visit.ann.page, visit.eye
@@ -313,6 +315,7 @@ async def test_settings_of_a_community_are_accessible(visit: Visit) -> None:
     visit.agree()
 
 
+@pytest.mark.soak
 async def test_stickers_are_accessible(visit: Visit) -> None:
     """Check stickers in the settings, in the picker and in a message."""
     page, eye = visit.ann.page, visit.eye
@@ -444,7 +447,7 @@ async def _settings(visit: Visit, path: str) -> None:
     await visit.eye.look(page, path)
 
 
-@pytest.mark.parametrize("size", WIDTHS)
+@pytest.mark.parametrize("size", ["wide", pytest.param("middle", marks=pytest.mark.soak), "narrow"])
 async def test_every_layout_shows_all_panes(server: Server, browser: Browser, size: str) -> None:
     """Panes are on screen, or open with a button and close with Escape."""
     width, scheme = WIDTHS[size]

@@ -104,6 +104,7 @@ async def test_nothing_typed_or_chosen_is_lost(
     assert ann.faults == []
 
 
+@pytest.mark.soak
 async def test_an_old_failure_is_no_news(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:

@@ -2,7 +2,7 @@
 
 Clocks and the network between nodes are virtual. Owners commit to a real PostgreSQL and a real
 Cassandra, and the virtual clock stands still meanwhile. Unlike in the product, a former owner does
-not end: it keeps trying to commit.
+not end: it keeps trying to commit. Outside `make soak`, there are thirty nodes.
 """
 
 import asyncio
@@ -34,9 +34,10 @@ from tests.harness import until
 from tests.sim.machines import Loop, use_virtual_time
 from tests.sim.network import Network, seeds
 from tests.sim.test_gossip import SETTLE_S
+from tests.sizes import size
 
 SLOT = 0
-ADDRESSES = [Address("127.0.0.1", number) for number in range(100)]
+ADDRESSES = [Address("127.0.0.1", number) for number in range(size(30, 100))]
 VOTERS = Voters(2, tuple(ADDRESSES[:5]))
 
 STEP_S = 0.5
@@ -238,7 +239,8 @@ def test_two_owners_never_both_commit(cluster: Cluster) -> None:
     first.awake.clear()
     cluster.real.run(first.commit())
     late, _ = first.sent
-    apart = [first.process.address, ADDRESSES[0], *network.dice.sample(ADDRESSES[5:], 30)]
+    others = network.dice.sample(ADDRESSES[5:], len(ADDRESSES) * 3 // 10)
+    apart = [first.process.address, ADDRESSES[0], *others]
     network.sides = dict.fromkeys(apart, 1)
     cluster.owner(after=first.epoch)
     first.awake.set()

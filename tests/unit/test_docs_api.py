@@ -103,8 +103,9 @@ def page() -> str:
 
 
 def test_the_docs_have_every_operation() -> None:
-    assert DOCS.read_text() == page(), "run: make tables"
-    assert all(f"`{name}`" in page() for name in OPERATIONS)
+    text = page()
+    assert DOCS.read_text() == text, "run: make tables"
+    assert all(f"`{name}`" in text for name in OPERATIONS)
 
 
 def test_every_operation_has_a_summary() -> None:

@@ -32,6 +32,7 @@ from hearth.net.gateway.lists import (
     merge,
     without,
 )
+from tests.sizes import size
 
 GUILD, OWNER = 100, 1
 USERS = range(1, 17)
@@ -366,7 +367,7 @@ numbers = st.integers(0, (1 << 17) - 1)
 steps = st.lists(st.tuples(st.integers(0, 20), numbers, numbers, numbers), min_size=30, max_size=60)
 
 
-@settings(max_examples=100, deadline=None)
+@settings(max_examples=size(50, 100), deadline=None)
 @given(steps, st.sampled_from([0, 0, 0, 0, 0, 0, 0, len(CROWD) - 2]), st.sampled_from([2, 5, 2000]))
 def test_clients_have_the_correct_list_after_random_changes(
     steps: list[tuple[int, int, int, int]], crowd: int, piece: int

@@ -77,6 +77,7 @@ def test_generated_data_can_be_opened(tmp_path: Path) -> None:
 
 
 @pytest.mark.usefixtures("perf")
+@pytest.mark.soak
 def test_load_test_data_can_extend_a_year_of_use(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
