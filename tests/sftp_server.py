@@ -23,6 +23,8 @@ class SftpServer:
         self.home, self.key = home, home.with_name("sftp_key")
         home.mkdir()
         self.logins = 0
+        self.password: str | None = None
+        """The password that the user may give in place of the key."""
         self.cut_after_bytes = 1 << 60
         """Bytes from a client after which its connection breaks."""
         self.file_blocks = "unlimited"
@@ -53,6 +55,12 @@ class SftpServer:
             def begin_auth(self, username: str) -> bool:
                 outer.logins += 1
                 return True
+
+            def password_auth_supported(self) -> bool:
+                return outer.password is not None
+
+            def validate_password(self, username: str, password: str) -> bool:
+                return (username, password) == (USER, outer.password)
 
             def session_requested(self) -> Session:
                 return Session()

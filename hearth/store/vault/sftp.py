@@ -88,8 +88,7 @@ async def connected(login: Login) -> AsyncGenerator["SftpPlace"]:
 async def _connect(login: Login) -> asyncssh.SSHClientConnection:
     client = _Client(login)
     keys = [] if login.key is None else [_private_key(login.key)]
-    # The library needs a name for the local user, and a container may have none.
-    os.environ.setdefault("LOGNAME", "hearth")
+    _name_local_user()
     with _explained(login):
         try:
             return await asyncssh.connect(
@@ -119,6 +118,13 @@ async def _connect(login: Login) -> asyncssh.SSHClientConnection:
                 f"{login.host} does not let the user {login.user} log in.",
                 "Check the user in place, and sftp_key or sftp_password in section [backups].",
             ) from error
+
+
+def _name_local_user() -> None:
+    """Give the library a user name and a home folder. A container may have neither."""
+    os.environ.setdefault("LOGNAME", "hearth")
+    if os.path.expanduser("~") == "~":
+        os.environ["HOME"] = "/nonexistent"
 
 
 def _private_key(path: Path) -> asyncssh.SSHKey:

@@ -1,0 +1,103 @@
+"""Restores in the console from an SFTP server."""
+
+from collections.abc import AsyncIterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from tests import earlier
+from tests.doors.maintenance import state_with, task
+from tests.doors.test_recovery import (
+    Start,
+    back_up,
+    confirmation,
+    files_in,
+    go_back,
+    logged,
+    people,
+    start,
+    step,
+)
+from tests.earlier import FILES, TEXTS, history
+from tests.sftp_server import SftpServer
+
+__all__ = ["start"]
+
+pytestmark = pytest.mark.soak
+
+PASSWORD = "the password of the place"
+
+
+@pytest.fixture
+async def sftp(tmp_path: Path) -> AsyncIterator[SftpServer]:
+    async with SftpServer(tmp_path / "home") as server:
+        server.password = PASSWORD
+        yield server
+
+
+def typed(sftp: SftpServer) -> dict[str, Any]:
+    """Return the place as an operator types it. The console takes no SSH key."""
+    settings = sftp.settings()
+    return {
+        "backups.place": settings["place"],
+        "backups.sftp_host_keys": list(settings["sftp_host_keys"]),
+        "backups.sftp_password": PASSWORD,
+    }
+
+
+async def test_a_new_machine_restores_with_a_typed_password(sftp: SftpServer, start: Start) -> None:
+    lost, place = start("lost"), typed(sftp)
+    lived = await earlier.live(lost)
+    first = await back_up(lost, place)
+    assert lost.stop() == 0
+    before = files_in(sftp.home)
+
+    server = start("new", HEARTH_SERVER_WORKERS="2")
+    server.person("newcomer")
+    wrong = place | {"backups.sftp_password": "wrong"}
+    assert "does not let the user" in await step(server, "find", place=wrong)
+    unknown = {name: value for name, value in place.items() if name != "backups.sftp_host_keys"}
+    assert place["backups.sftp_host_keys"][0] in await step(server, "find", place=unknown)
+    assert await step(server, "find", place=place) == ""
+    found = server.operate("show_server")["tasks"]["find"]["value"]
+    assert [each["name"] for each in found] == [first["backup"]]
+
+    sftp.cut_after_bytes = 300
+    assert "127.0.0.1" in await step(server, "prepare", **first, place=place)
+    assert not any(server.data.glob("restore*"))
+    sftp.cut_after_bytes = 1 << 60
+    assert await step(server, "prepare", **first, place=place) == ""
+    await go_back(server, "restore", **confirmation(server))
+    assert await history(server, lived) == [*TEXTS, *FILES]
+    await state_with(server, lambda state: state["alerts"])
+    assert files_in(sftp.home) == before
+    assert await task(server, "take_over") == []
+    assert len(server.operate("show_server")["machine"]["backups"]["kept"]) == 2
+    assert not any(PASSWORD in each for each in (*logged(server), server.log.read_text()))
+
+
+async def test_a_server_restores_with_the_ssh_key_of_its_settings(
+    sftp: SftpServer, start: Start
+) -> None:
+    settings = sftp.settings()
+    sftp.password = None
+    server = start("data")
+    await earlier.live(server)
+    server.operate("add_operator", {"user": "ann"})
+    keys = server.operate("create_backup_key")
+    assert server.stop() == 0
+    server = start(
+        "data",
+        HEARTH_BACKUPS_PLACE=settings["place"],
+        HEARTH_BACKUPS_SFTP_KEY=str(settings["sftp_key"]),
+        HEARTH_BACKUPS_SFTP_HOST_KEYS=settings["sftp_host_keys"][0],
+        HEARTH_BACKUPS_PUBLIC_KEYS=keys["public_key"],
+    )
+    state = await state_with(server, lambda state: state["machine"]["backups"]["kept"])
+    first = {"backup": state["machine"]["backups"]["kept"][0]["name"], "key": keys["private_key"]}
+    server.person("bob")
+    assert await step(server, "prepare", **first) == ""
+    await go_back(server, "restore", **confirmation(server))
+    assert "bob" not in people(server.data)
+    assert await task(server, "backup") == []
