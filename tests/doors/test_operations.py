@@ -632,6 +632,7 @@ REST: dict[str, Row] = {
     "logout": Row(PEOPLE),
     "get_registration": Row(dict.fromkeys(ROLES, 200)),
     "register": Row(dict.fromkeys(ROLES, 200), prepare=a_claim),
+    "check_claim_link": Row(dict.fromkeys(ROLES, 200), body={"claim": "x"}),
     "login_with_totp": Row(dict.fromkeys(ROLES, 60011), body={"ticket": "x", "code": "123456"}),
     "login_with_backup_code": Row(
         dict.fromkeys(ROLES, 60011), body={"ticket": "x", "code": "123456"}

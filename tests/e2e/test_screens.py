@@ -177,7 +177,7 @@ async def test_screens_without_an_account_are_accessible(visit: Visit) -> None:
         ("/login", "Welcome back"),
         ("/register", "You need an invite"),
         (f"/invite/{visit.invite}", "Join Den"),
-        ("/#claim=abc", "Set up your server"),
+        ("/#claim=abc", "This link no longer works"),
         ("/#reset=abc", "Choose a new password"),
     ):
         await page.goto(visit.server.url + entry)

@@ -30,10 +30,13 @@ from hearth.core.errors import (
     rate_limited,
 )
 from hearth.core.languages.choose import locale_in
+from hearth.core.limits import Rate
 from hearth.core.models.accounts import (
     ACTIVE,
     DISABLED,
     Account,
+    ClaimLinkChecked,
+    ClaimLinkQuestion,
     CodeGiven,
     Forgot,
     NewPassword,
@@ -154,6 +157,18 @@ async def register(here: Open, body: Register) -> Registered:
         nouns.append(Account(user_id=user.id, operator=True, claim=link.hash))
         nouns.append(_claim_entry(world, user.id, link.user_id))
     return await welcome(here, user, nouns, code, [] if link is None else [link])
+
+
+@operation("POST", "/auth/claim/check", rate=Rate(20, per=60))
+async def check_claim_link(here: Open, body: ClaimLinkQuestion) -> ClaimLinkChecked:
+    """Return whether the link for a new operator still works. The link is not used up."""
+    try:
+        await _claim_link(here.world, body.claim)
+    except Refused as refusal:
+        if refusal.error is not INVALID_LINK:
+            raise
+        return ClaimLinkChecked(valid=False)
+    return ClaimLinkChecked(valid=True)
 
 
 def _claim_entry(world: World, user_id: int, maker_id: int | None) -> OperatorEntry:

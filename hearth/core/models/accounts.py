@@ -119,6 +119,18 @@ class ProviderObject(Struct, gc=False, kw_only=True):
     mode: str
 
 
+class ClaimLinkQuestion(Struct, gc=False):
+    """The code of a claim link."""
+
+    claim: Annotated[str, Meta(max_length=200)]
+
+
+class ClaimLinkChecked(Struct, gc=False):
+    """Whether a claim link can still create an account."""
+
+    valid: bool
+
+
 class Registration(Struct, gc=False, kw_only=True):
     """The mode of registration: `open` to everybody, with an `invite`, or `closed`.
 

@@ -20,6 +20,11 @@ function post<T>(path: string, body: object = {}): Promise<T> {
   return request<T>("POST", path, { body });
 }
 
+/** Return whether the link for a new operator can still create an account. */
+export async function claimLinkWorks(claim: string): Promise<boolean> {
+  return (await request<{ valid: boolean }>("POST", "/auth/claim/check", { body: { claim } })).valid;
+}
+
 /** Load the ways in which the person can log in, and those that the server offers. */
 export async function loadWaysIn(): Promise<void> {
   const me = myId();

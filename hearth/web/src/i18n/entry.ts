@@ -38,6 +38,9 @@ export const entry = texts("entry", {
     operator: "Become an operator",
     operatorIntro: "Create an account that can manage this server. This link works only once.",
     action: "Create account",
+    spent: "This link no longer works",
+    spentIntro: "It was used, has expired or was replaced. If you created your account with it, log in. Otherwise, create a new link on the server with “hearth admin claim”.",
+    spentOperator: "It was used, has expired or was revoked. If you created your account with it, log in. Otherwise, ask an operator for a new link.",
   },
   reset: {
     title: "Choose a new password",

@@ -1,7 +1,7 @@
 // The way in: log in or create an account, freely or by a claim, invite or reset link.
 import { createEffect, createSignal, type JSX, Match, Show, Switch } from "solid-js";
 import { logIn, logInWithCode, register, type Registration, registration, resetPassword, type Ticket } from "../actions/session.ts";
-import { logInWithPasskey } from "../actions/signIn.ts";
+import { claimLinkWorks, logInWithPasskey } from "../actions/signIn.ts";
 import { problems } from "../core/account.ts";
 import { passkeysWork } from "../core/passkeys.ts";
 import { Refusal } from "../core/refusal.ts";
@@ -47,7 +47,16 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
   const settingUp = () => props.kind === "claim" && path() === "/welcome";
   /** Whether the link comes from an operator in the console. */
   const appointed = () => props.kind === "claim" && path() === "/console";
-  const expired = () => (invite()?.found === null ? invite() : undefined);
+  /** The code of a claim link that no longer works. If the check fails, the form stays. */
+  const [spent, setSpent] = createSignal<string>();
+  createEffect(() => {
+    const claim = props.kind === "claim" && props.code;
+    if (claim) claimLinkWorks(claim).then((works) => works || setSpent(claim), () => {});
+  });
+  const expired = () => {
+    if (spent() === props.code) return { title: text.claim.spent, reason: appointed() ? text.claim.spentOperator : text.claim.spentIntro };
+    return invite()?.found === null ? invite() : undefined;
+  };
 
   const step = (): Step => {
     if (ticket()) return "second";
