@@ -6,7 +6,7 @@ from collections.abc import Awaitable
 from contextlib import suppress
 from typing import Annotated, Literal
 
-from msgspec import Meta, Struct
+from msgspec import UNSET, Meta, Struct
 from msgspec.structs import replace
 
 from hearth import __version__
@@ -27,6 +27,7 @@ from hearth.core.models.maintenance import (
 from hearth.core.models.operators import AlertObject, OperatorEntry, alert_object
 from hearth.core.operations import operation
 from hearth.core.ports.maintenance import Machine, MachineTask
+from hearth.core.take_over import doubt_of
 from hearth.core.wire import timestamp
 from hearth.world import future_ids
 from hearth.world.scopes import AsOperator
@@ -253,7 +254,10 @@ async def _back_up(world: World, name: str) -> list[Finding]:
     run = world.backup_schedule.run
     report = await run(test=name == "backup_test", take_over=name == "take_over")
     troubles = filter(None, (report.backup_trouble, report.test_trouble, report.place_trouble))
-    return [Finding("backups", "trouble", each.text, each.remedy) for each in troubles]
+    return [
+        Finding("backups", "trouble", each.text, each.remedy, doubt_of(each.remedy) or UNSET)
+        for each in troubles
+    ]
 
 
 def _rooms(world: World) -> list[RoomShown]:

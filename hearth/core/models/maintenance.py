@@ -3,11 +3,12 @@
 from datetime import datetime
 from typing import Annotated, Any, Literal
 
-from msgspec import Meta, Struct
+from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.backup_records import Record
 from hearth.core.ports.backups import Counts
 from hearth.core.ports.voice import Health
+from hearth.core.take_over import Doubt
 
 
 class StoredSettings(Struct, frozen=True, gc=False, kw_only=True):
@@ -69,6 +70,8 @@ class Finding(Struct, frozen=True):
     state: Literal["ok", "warning", "trouble"]
     text: str
     todo: str = ""
+    take_over: Doubt | UnsetType = UNSET
+    """The reason why backups wait for a take-over of their place, if they do."""
 
 
 class Task(Struct, kw_only=True):

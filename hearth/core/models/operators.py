@@ -2,6 +2,7 @@
 
 from msgspec import Struct
 
+from hearth.core.take_over import Doubt, doubt_of
 from hearth.core.wire import timestamp
 
 NOBODY = (1 << 32) - 1
@@ -49,8 +50,11 @@ class AlertObject(Struct, frozen=True, gc=False):
     text: str
     remedy: str
     since: str
+    take_over: Doubt | None = None
+    """The reason why backups wait for a take-over of their place, if they do."""
 
 
 def alert_object(alert: Alert) -> AlertObject:
     """Return an alert that is not cleared, as operators get it."""
-    return AlertObject(alert.key, alert.text, alert.remedy, timestamp(alert.raised_at_ms or 0))
+    since = timestamp(alert.raised_at_ms or 0)
+    return AlertObject(alert.key, alert.text, alert.remedy, since, doubt_of(alert.remedy))

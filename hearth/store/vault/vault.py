@@ -22,6 +22,7 @@ import msgspec
 from msgspec import Struct
 
 from hearth.core.backup_records import RECORD_FORMAT, Record, number_of
+from hearth.core.take_over import REMEDIES
 from hearth.store.vault.failures import VaultFailed
 from hearth.store.vault.places import Place
 
@@ -177,7 +178,7 @@ class Vault:
         `used` says that the server has made backups here before. `take` overrides all doubts but
         one: a place never changes to another server. Raises `VaultFailed`.
         """
-        name, command = self.place.name, "hearth backups run --take-over"
+        name = self.place.name
         content = await self.read(_OWNER)
         owner = _decoded(content, Owner)
         if owner is not None and owner.server != server:
@@ -189,17 +190,17 @@ class Vault:
             if owner is not None and not set(owner.marks) & set(marks):
                 raise VaultFailed(
                     f"Another copy of this server writes its backups to {name}.",
-                    f"If this copy replaces the other one, run: {command}",
+                    REMEDIES["other_copy"],
                 )
             if owner is None and (content is not None or (await self.contents()).names):
                 raise VaultFailed(
                     f"{_OWNER} in {name} is damaged or missing.",
-                    f"If the backups there are those of this server, run: {command}",
+                    REMEDIES["owner_missing"],
                 )
             if owner is None and used:
                 raise VaultFailed(
                     f"The earlier backups are not in {name} any more.",
-                    f"Check that the disk is mounted. To start anew there, run: {command}",
+                    REMEDIES["backups_missing"],
                 )
         self._owner = Owner(server, marks, secrets.token_hex(16))
         await self.write(_OWNER, msgspec.json.encode(self._owner))

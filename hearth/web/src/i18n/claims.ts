@@ -107,7 +107,7 @@ export const claims = texts("claims", {
     title: "Imported people",
     intro: "Old messages show the old name and picture until their author claims them. A claim gives no roles.",
     list: "Authors",
-    listHint: "Besides the members, the list has others who appear in the old messages.",
+    listHint: "The list has the old members, including bots. It also has others who appear in the old messages, such as people who had left.",
     count: "{claimed} of {count} claimed",
     search: "Search by old name",
     show: "Show",

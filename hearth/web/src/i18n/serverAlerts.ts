@@ -9,7 +9,15 @@ export const serverAlerts = texts("serverAlerts", {
   takeOver: {
     title: "Backups are waiting for your decision.",
     restored: "The restore is done. One step is left: continue the backups here.",
-    text: "The place of the backups still belongs to another copy of this server. That is expected after a restore. If that copy no longer runs, choose “Use this place anyway” under Backups.",
+    text: "The place of the backups still belongs to another copy of this server. That is expected after a restore. If that copy no longer runs, choose “Use this place anyway”.",
+  },
+  ownerMissing: {
+    title: "Backups have stopped: the owner of their place is unknown.",
+    text: "The file that names the owner is damaged or missing. If the backups there are those of this server, choose “Use this place anyway”.",
+  },
+  backupsMissing: {
+    title: "Backups have stopped: the earlier ones are gone from their place.",
+    text: "Check that the disk is mounted, then back up again. To start anew at the empty place, choose “Use this place anyway”.",
   },
   next: "Next alert",
   hide: "Hide until this changes",

@@ -8,7 +8,7 @@ import { IconButton } from "../ui/Button.tsx";
 import { Icon } from "../ui/Icon.tsx";
 import { follow } from "../ui/router.ts";
 import styles from "./ServerAlerts.module.css";
-import { awaitsTakeOver } from "./takeOver.ts";
+import { takeOverWords } from "./takeOver.ts";
 
 /** The alerts that were put away, by key, each with its content at that time. */
 const [hidden, setHidden] = remembered<Record<string, string>>("hiddenAlerts", {});
@@ -19,18 +19,18 @@ const content = (alert: ServerAlert) => `${alert.since} ${alert.text} ${alert.re
 export default function ServerAlerts(): JSX.Element {
   const open = () => serverAlerts().filter((one) => hidden()[one.key] !== content(one));
   const at = () => turns() % open().length;
-  const isExpected = (alert: ServerAlert) => session.me?.operator && awaitsTakeOver(alert);
+  const own = (alert: ServerAlert) => (session.me?.operator ? takeOverWords(alert) : undefined);
   return (
     <Show when={open()[at()]}>
       {(alert) => (
         <section class={styles.banner} aria-label={words.title}>
           <Icon name="warning" size={18} class={styles.icon} />
           <div class={styles.words} role="status" tabindex="0">
-            <p class={styles.text} lang={isExpected(alert()) ? undefined : "en"}>
-              <Sentences text={isExpected(alert()) ? words.takeOver.title : alert().text} />
+            <p class={styles.text} lang={own(alert()) ? undefined : "en"}>
+              <Sentences text={own(alert())?.title ?? alert().text} />
             </p>
-            <p lang={isExpected(alert()) ? undefined : "en"}>
-              <Sentences text={isExpected(alert()) ? words.takeOver.text : alert().remedy} />
+            <p lang={own(alert()) ? undefined : "en"}>
+              <Sentences text={own(alert())?.text ?? alert().remedy} />
             </p>
             <p class={styles.who}>
               <Show when={session.me?.operator}>

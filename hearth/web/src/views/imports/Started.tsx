@@ -160,7 +160,7 @@ function Undo(props: Props): JSX.Element {
     });
   });
   return (
-    <Part title={words.title} intro={words.intro} actions={<Button aria-busy={busy()} onClick={() => busy() || void send()}>{words.open}</Button>}>
+    <Part title={words.title} intro={words.intro} actions={<Button busy={busy()} onClick={() => void send()}>{words.open}</Button>}>
       <Failure of={error()} />
     </Part>
   );

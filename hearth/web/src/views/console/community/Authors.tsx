@@ -63,7 +63,7 @@ export function Authors(props: { of: CommunityDetails }): JSX.Element {
           <Search label={text.search} onSearch={setQuery} />
           <SelectField label={text.show} value={filter()} options={[["", text.all], ["claimed", text.onlyClaimed], ["unclaimed", text.onlyUnclaimed]]} onChange={(event) => setFilter(event.currentTarget.value)} />
         </Filters>
-        <Loaded call={head}>{(got) => <p class="soft small">{text.count({ claimed: got().claimed, count: got().total })}</p>}</Loaded>
+        <Loaded call={head}>{(got) => <p class="soft small">{text.count({ claimed: got().claimed, count: got().total })}. {text.listHint}</p>}</Loaded>
         <Loaded call={list}>
           {() => (
             <>

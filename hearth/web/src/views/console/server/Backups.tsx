@@ -5,7 +5,6 @@ import { bytes } from "../../../core/duration.ts";
 import { stamp } from "../../../core/time.ts";
 import { consoleFrame } from "../../../i18n/console.ts";
 import { consoleServer } from "../../../i18n/consoleServer.ts";
-import { awaitsTakeOver } from "../../../parts/takeOver.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { Choice, Switch } from "../../../ui/Field.tsx";
 import { saveFile } from "../../../ui/saveFile.ts";
@@ -16,7 +15,7 @@ import { ACCESS, type Kind, KINDS } from "./places.ts";
 import { Restore } from "./Restore.tsx";
 import { createSettings, SettingsForm, type StoredSettings } from "./SettingsForm.tsx";
 import { type Backup, createServer, type Server, type ServerState } from "./state.ts";
-import { Alert, Command, moment, TaskButton, TaskResult } from "./tasks.tsx";
+import { Alert, Command, moment, needsTakeOver, TakeOverButton, TaskButton, TaskResult } from "./tasks.tsx";
 
 const text = consoleServer.backups;
 
@@ -74,10 +73,8 @@ function List(props: { server: Server; state: ServerState }): JSX.Element {
             server={props.server}
             alert={alert}
             actions={
-              <Show when={alert.remedy.includes("--take-over")}>
-                <TaskButton server={props.server} name="take_over" primary={awaitsTakeOver(alert)} question={text.takeOver}>
-                  {text.takeOver.action}
-                </TaskButton>
+              <Show when={alert.take_over}>
+                <TakeOverButton server={props.server} alert={alert} />
               </Show>
             }
           />
@@ -88,7 +85,7 @@ function List(props: { server: Server; state: ServerState }): JSX.Element {
         intro={intro()}
         actions={
           <>
-            <TaskButton server={props.server} name="backup" primary={!props.state.alerts.some(awaitsTakeOver)}>
+            <TaskButton server={props.server} name="backup" primary={!props.state.alerts.some(needsTakeOver)}>
               {consoleServer.remedies.backup}
             </TaskButton>
             <TaskButton server={props.server} name="backup_test">

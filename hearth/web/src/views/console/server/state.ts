@@ -3,7 +3,7 @@ import { createEffect, createMemo, on, onCleanup } from "solid-js";
 import { createStore, reconcile } from "solid-js/store";
 import { consoleCall } from "../../../actions/console.ts";
 import { consoleServer as text } from "../../../i18n/consoleServer.ts";
-import type { ServerAlert } from "../../../store/serverAlerts.ts";
+import type { ServerAlert, TakeOver } from "../../../store/serverAlerts.ts";
 import { say } from "../../../ui/toast.tsx";
 import { type Call, createCall } from "../calls.ts";
 
@@ -17,6 +17,7 @@ export interface Finding {
   state: "ok" | "warning" | "trouble";
   text: string;
   todo: string;
+  take_over?: TakeOver;
 }
 
 export interface Task {

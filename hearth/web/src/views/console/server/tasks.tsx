@@ -5,7 +5,7 @@ import { ago, clockTime, full, stampWithin } from "../../../core/time.ts";
 import { common } from "../../../i18n/common.ts";
 import { consoleServer as text } from "../../../i18n/consoleServer.ts";
 import { serverAlerts } from "../../../i18n/serverAlerts.ts";
-import { awaitsTakeOver } from "../../../parts/takeOver.ts";
+import { takeOverWords } from "../../../parts/takeOver.ts";
 import type { ServerAlert } from "../../../store/serverAlerts.ts";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { copy } from "../../../ui/clipboard.ts";
@@ -111,7 +111,7 @@ export function Findings(props: { server: Server; findings: Finding[]; remedies?
               </div>
               <div class="grow">
                 <Said text={one.text} />
-                <Show when={one.todo}>
+                <Show when={one.todo && !one.take_over}>
                   <Said text={one.todo} soft />
                 </Show>
               </div>
@@ -141,12 +141,22 @@ export function RemedyButton(props: { server: Server; remedy: Remedy; primary?: 
   return <>{shown()}</>;
 }
 
+/** Whether only a take-over helps. If the backups are missing, a disk may just not be mounted. */
+export const needsTakeOver = (alert: ServerAlert): boolean => !!alert.take_over && alert.take_over !== "backups_missing";
+
+export const TakeOverButton = (props: { server: Server; alert: ServerAlert }): JSX.Element => (
+  <TaskButton server={props.server} name="take_over" primary={needsTakeOver(props.alert)} question={text.backups.takeOver}>
+    {text.backups.takeOver.action}
+  </TaskButton>
+);
+
 /** An alert with its remedies. `actions` replace them on the page that has them all. */
 export function Alert(props: { server: Server; alert: ServerAlert; actions?: JSX.Element }): JSX.Element {
   const remedies = () => {
     const state = props.server.value();
-    return remediesOf(props.alert.key).filter((one) => (awaitsTakeOver(props.alert) ? "page" in one : !one.when || (state && one.when(state))));
+    return remediesOf(props.alert.key).filter((one) => (needsTakeOver(props.alert) ? "page" in one : !one.when || (state && one.when(state))));
   };
+  const tasks = (): TaskName[] => [...remedies().flatMap((one) => ("task" in one ? [one.task] : [])), ...(props.alert.take_over ? (["take_over"] as const) : [])];
   const clear = () => {
     const { key } = props.alert;
     const run = () => consoleCall("delete_alert", { key }).then(props.server.reload);
@@ -155,13 +165,21 @@ export function Alert(props: { server: Server; alert: ServerAlert; actions?: JSX
   const own = "actions" in props;
   const isRestored = () => {
     const last = props.server.value()?.machine.recovery.last;
-    return last?.backup && !last.failure;
+    return props.alert.take_over === "other_copy" && last?.backup && !last.failure;
   };
   return (
     <Notice
       actions={
         <>
-          {own ? props.actions : <For each={remedies()}>{(remedy, at) => <RemedyButton server={props.server} remedy={remedy} primary={at() === 0} />}</For>}
+          <Show when={!own} fallback={props.actions}>
+            <Show when={needsTakeOver(props.alert)}>
+              <TakeOverButton server={props.server} alert={props.alert} />
+            </Show>
+            <For each={remedies()}>{(remedy, at) => <RemedyButton server={props.server} remedy={remedy} primary={at() === 0 && !needsTakeOver(props.alert)} />}</For>
+            <Show when={props.alert.take_over === "backups_missing"}>
+              <TakeOverButton server={props.server} alert={props.alert} />
+            </Show>
+          </Show>
           <Button kind="quiet" onClick={clear}>
             {text.alerts.clear}
           </Button>
@@ -169,7 +187,7 @@ export function Alert(props: { server: Server; alert: ServerAlert; actions?: JSX
       }
     >
       <Show
-        when={awaitsTakeOver(props.alert)}
+        when={takeOverWords(props.alert)}
         fallback={
           <>
             <b>
@@ -179,11 +197,15 @@ export function Alert(props: { server: Server; alert: ServerAlert; actions?: JSX
           </>
         }
       >
-        <b>{isRestored() ? serverAlerts.takeOver.restored : serverAlerts.takeOver.title}</b>
-        <p class="soft">{serverAlerts.takeOver.text}</p>
+        {(words) => (
+          <>
+            <b>{isRestored() ? serverAlerts.takeOver.restored : words().title}</b>
+            <p class="soft">{words().text}</p>
+          </>
+        )}
       </Show>
       <p class="soft small">{text.alerts.since({ time: moment(props.alert.since) })}</p>
-      <TaskResult server={props.server} names={own ? [] : remedies().flatMap((one) => ("task" in one ? [one.task] : []))} />
+      <TaskResult server={props.server} names={own ? [] : tasks()} />
     </Notice>
   );
 }
