@@ -9,6 +9,7 @@ from hearth.actions.messages.sweeping import PAGE, sweep_channel
 from hearth.actions.operator.admin import UserNamed, find_user, operators_locked
 from hearth.actions.operator.exports import forget_export
 from hearth.actions.operator.operator_log import person_of, write_down
+from hearth.actions.people.accounts import claim_links_of
 from hearth.actions.people.auth import prove
 from hearth.actions.people.ended_sessions import ended
 from hearth.core.commits import Noun
@@ -172,7 +173,8 @@ async def _disable(world: World, home: Home, user_id: int, state: int) -> None:
         raise Refused(ACCOUNT_DISABLED)
     tokens = [] if state == ACTIVE else await world.directory.tokens_of(user_id)
     beside = [replace(account, disabled=state), *ended(world, tokens)]
-    await world.commit(home, [], tokens, [], beside)
+    links = [] if state == ACTIVE else await claim_links_of(world, user_id)
+    await world.commit(home, [], [*tokens, *links], [], beside)
 
 
 async def _delete(world: World, home: Home, user_id: int, *, keep_one: bool = False) -> None:

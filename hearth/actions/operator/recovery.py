@@ -4,7 +4,7 @@ from msgspec import Struct
 
 from hearth.actions.operator.admin import LinkMade, UserNamed, find_user, tell_of_reset
 from hearth.actions.operator.operator_log import person_of, write_down
-from hearth.actions.people.accounts import mailed_resets, make_link
+from hearth.actions.people.accounts import claim_links_of, mailed_resets, make_link
 from hearth.actions.people.ended_sessions import ended
 from hearth.core.commits import Noun
 from hearth.core.errors import INVALID_ACCOUNT_TYPE, Refused, invalid_form
@@ -55,6 +55,7 @@ async def remove_ways_in(here: OfUser, body: Removal) -> None:
     directory = world.directory
     tokens = await directory.tokens_of(user_id)
     gone: list[Noun] = [*tokens, *await directory.authorizations(user_id)]
+    gone += await claim_links_of(world, user_id)
     if body.passkeys:
         gone += await directory.passkeys(user_id)
     if body.identities:

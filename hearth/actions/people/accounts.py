@@ -118,6 +118,11 @@ async def mailed_resets(world: World, user_id: int) -> list[OneTimeLink]:
     return [each for each in await world.directory.links(FORGOT) if each.user_id == user_id]
 
 
+async def claim_links_of(world: World, user_id: int) -> list[OneTimeLink]:
+    """Return a person's links for a new operator. Each step that locks a thief out voids them."""
+    return [each for each in await world.directory.links("claim") if each.user_id == user_id]
+
+
 def _hash(code: str) -> bytes:
     return hashlib.sha256(code.encode()).digest()
 
@@ -396,4 +401,5 @@ async def set_password(here: OfUser, body: NewPassword) -> None:
     credential = Credential(user_id=user_id, password_hash=body.password_hash)
     beside = [credential, *ended(world, tokens)]
     granted = await world.directory.authorizations(user_id)
-    await world.commit(here.home, [], [link, *mailed, *tokens, *granted], [], beside)
+    made = await claim_links_of(world, user_id)
+    await world.commit(here.home, [], [link, *mailed, *made, *tokens, *granted], [], beside)
