@@ -27,6 +27,7 @@ from hearth.store.sql.database import Database
 from hearth.store.sql.migrate import migrate, migrations
 from hearth.store.sql.sqlite import Sqlite
 from tests.harness import until
+from tests.memory import new_database
 
 CHANNEL = 5
 
@@ -70,6 +71,7 @@ async def stores(tmp_path: Path) -> AsyncIterator[Stores]:
     data = tmp_path / "data"
     data.mkdir()
     (data / "key").write_bytes(bytes(32))
+    (data / "metadata.db").write_bytes(new_database())
     made = await opened(data)
     yield made
     await made.close()

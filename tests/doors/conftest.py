@@ -101,7 +101,7 @@ async def inside() -> AsyncIterator[Inside]:
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Allow these tests more time, because they start processes."""
-    here = Path(__file__).parent
+    here = f"{Path(__file__).parent}/"
     for item in items:
-        if here in item.path.parents and item.get_closest_marker("timeout") is None:
+        if str(item.path).startswith(here) and item.get_closest_marker("timeout") is None:
             item.add_marker(pytest.mark.timeout(120))

@@ -4,6 +4,8 @@ import os
 import signal
 from pathlib import Path
 
+import pytest
+
 from tests.harness import Server, runs, until, until_yes
 from tests.push_service import Browser, PushService, listening
 
@@ -58,6 +60,7 @@ def push_process(server: Server) -> list[int]:
     ]
 
 
+@pytest.mark.soak
 async def test_notifications_survive_the_end_of_their_process(tmp_path: Path) -> None:
     service, browser = PushService(), Browser()
     async with listening(service.app, 0) as service.url:

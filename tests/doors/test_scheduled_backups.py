@@ -189,6 +189,7 @@ async def test_a_start_without_the_place_raises_an_alert_until_it_is_cleared(hom
     assert home.alerts() == {}
 
 
+@pytest.mark.soak
 def test_the_command_that_a_restore_prints_takes_the_place_over(home: Home) -> None:
     file = home.root / "my settings.toml"
     key = home.env["HEARTH_BACKUPS_PUBLIC_KEYS"]

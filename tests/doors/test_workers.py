@@ -232,6 +232,7 @@ async def test_an_upgrade_replaces_every_worker_and_loses_no_session(den: Den) -
     assert [each.result() for each in knocking] == [0] * len(knocking)
 
 
+@pytest.mark.soak
 async def test_a_server_stops_while_it_tries_a_new_version(tmp_path: Path) -> None:
     settings = tmp_path / "config.toml"
     settings.touch()

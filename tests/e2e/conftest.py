@@ -91,7 +91,7 @@ async def browser(launch: Launch, request: pytest.FixtureRequest) -> AsyncIterat
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Run all tests of this folder on the event loop of the session, as the browser needs."""
-    here = Path(__file__).parent
+    here = f"{Path(__file__).parent}/"
     for item in items:
-        if here in item.path.parents:
+        if str(item.path).startswith(here):
             item.add_marker(pytest.mark.asyncio(loop_scope="session"), append=False)

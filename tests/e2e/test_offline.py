@@ -253,6 +253,7 @@ async def test_an_answer_ends_the_pause_between_two_attempts_to_connect(
     await reader.reads(["back again"])
 
 
+@pytest.mark.soak
 async def test_one_notice_at_a_time_says_that_messages_are_missing(
     server: Server, browser: Browser
 ) -> None:

@@ -239,6 +239,7 @@ async def test_the_inbox_and_the_search_are_accessible(visit: Visit) -> None:
     visit.agree()
 
 
+@pytest.mark.soak
 async def test_dialogs_of_a_community_are_accessible(visit: Visit) -> None:
     """Check the dialogs about members, the community and a channel."""
     page, eye = await visit.open(visit.path), visit.eye

@@ -18,6 +18,7 @@ async def _lose(route: Route) -> None:
     await route.abort()
 
 
+@pytest.mark.soak
 async def test_one_failed_request_costs_one_part_of_the_page(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:

@@ -3,6 +3,7 @@
 import ast
 import subprocess
 import sys
+import tokenize
 from pathlib import Path
 
 import pytest
@@ -160,7 +161,10 @@ def test_no_file_is_over_600_lines(path: str):
 
 @pytest.mark.parametrize("path", [path for path in FILES if FILES[path].stat().st_size])
 def test_a_file_opens_with_one_sentence(path: str):
-    said = ast.get_docstring(ast.parse(FILES[path].read_text(encoding="utf-8")))
+    with FILES[path].open(encoding="utf-8") as file:
+        tokens = tokenize.generate_tokens(file.readline)
+        first = next(each for each in tokens if each.type not in (tokenize.COMMENT, tokenize.NL))
+    said = first.type == tokenize.STRING and ast.get_docstring(ast.parse(first.string))
     assert said, "say in one sentence what lives there"
 
 
