@@ -3,6 +3,7 @@
 import logging
 import os
 import subprocess
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
@@ -102,27 +103,42 @@ def _roll_back(config: Config, order: Order) -> bool:
 
 def _conclude(data: Path, order: Order) -> None:
     """Do what follows `hearth rollback`. The order goes last, so a start can repeat this."""
-    _note(data, replace(order, log_lost=order.with_data and not _carry_over(data)))
+    _note(data, _carry_over(data, order) if order.with_data else order)
     replacing.drop(data)
 
 
-def _carry_over(data: Path) -> bool:
+def _carry_over(data: Path, order: Order) -> Order:
     """Copy the newer operator log and settings of backups into the data that are back.
 
-    Return whether the log is kept.
+    Return the order with what is lost.
     """
-    is_kept = False
+
+    def carry_settings(newer: str, older: Path) -> bool:
+        carry_backup_settings(newer, older, (data / KEY).read_bytes())
+        return True
+
+    has_log, has_settings = _has_carried(data, carry_log), _has_carried(data, carry_settings)
+    if not has_settings:
+        # Older periods could delete backups. Without its mark, the server waits for a take-over.
+        try:
+            (data / STATE).unlink(missing_ok=True)
+        except OSError as error:
+            logger.error("backups not paused reason=%s", error)
+    return replace(order, log_lost=not has_log, settings_lost=not has_settings)
+
+
+def _has_carried(data: Path, carry: Callable[[str, Path], bool]) -> bool:
+    """Run `carry` from the metadata that were set aside last, and return whether it succeeds."""
     try:
         held = lock(data)
         try:
-            for newer in map(at_rest, replacing.rolled_back(data)[-1:]):
-                is_kept = carry_log(newer, data / METADATA)
-                carry_backup_settings(newer, data / METADATA, (data / KEY).read_bytes())
+            kept = replacing.rolled_back(data)
+            return bool(kept) and carry(at_rest(kept[-1]), data / METADATA)
         finally:
             os.close(held)
     except (AlreadyRunning, OSError) as error:
         logger.warning("newer data not carried over reason=%s", error)
-    return is_kept
+        return False
 
 
 def _note(data: Path, order: Order) -> None:

@@ -22,7 +22,6 @@ from hearth.config.backups import Backups
 from hearth.config.sections import Storage
 from hearth.core.backup_records import Record
 from hearth.core.errors import Refused
-from hearth.core.models.accounts import DELETED
 from hearth.core.models.maintenance import (
     Finding,
     Prepared,
@@ -32,7 +31,7 @@ from hearth.core.models.maintenance import (
     WentBack,
 )
 from hearth.core.models.operators import OperatorEntry
-from hearth.core.ports.backups import MESSAGES, METADATA
+from hearth.core.ports.backups import KEY, MESSAGES, METADATA
 from hearth.core.ports.failures import StorageFull, Unusable
 from hearth.core.wire import timestamp
 from hearth.server import restart
@@ -40,7 +39,7 @@ from hearth.server.installation import executable
 from hearth.server.stored_settings import LiveSettings
 from hearth.server.succession import TRIAL_S, trial_error
 from hearth.store import replacing
-from hearth.store.carrying import at_rest, entries_in, in_use, returning
+from hearth.store.carrying import at_rest, entries_in, in_use, returning, shared_key
 from hearth.store.free_space import disk_full, free_bytes
 from hearth.store.replacing import LAST, STAGE, Order, Returned
 from hearth.store.upgrades import snapshot
@@ -53,6 +52,9 @@ from hearth.world.world import World
 WORK = "restore.work"
 """Folder of the data directory for downloads and tests. Each step and each start deletes it."""
 
+FETCHED = "fetched"
+"""Folder in `WORK` with a restored backup. It becomes the stage once it is verified."""
+
 READY_S = 86_400.0
 """Time for which a fetched backup waits for its confirmation."""
 
@@ -63,7 +65,7 @@ SHOWN_S = 14 * 86_400.0
 """Time for which the console tells of the last restore or rollback."""
 
 MOST_NAMES = 100
-"""Maximum deleted accounts that are named for one restore or rollback."""
+"""Maximum deleted accounts that the console names at a time."""
 
 _UNCHANGED = "Nothing was changed."
 
@@ -113,6 +115,8 @@ class Recovery:
     async def _begin(self) -> None:
         """Delete what an earlier process has left, and log the order that it has carried out."""
         async with self._turn:
+            with suppress(OSError):
+                await asyncio.to_thread(replacing.note_abandoned, self._data)
             await self._discard()
             await asyncio.to_thread(shutil.rmtree, self._data / WORK, ignore_errors=True)
         if (last := await asyncio.to_thread(replacing.order_in, self._data / LAST)) is not None:
@@ -131,7 +135,7 @@ class Recovery:
         state = RecoveryState(obstacle=obstacle, prepared=self._prepared, kept=[*map(str, kept)])
         last, back = await self._last()
         if last is not None:
-            users = await self._world.directory.users(back.accounts)
+            users = await self._world.directory.users(back.accounts[:MOST_NAMES])
             state.last = WentBack(
                 at=timestamp(last.entry.at_ms),
                 backup=last.backup,
@@ -140,6 +144,8 @@ class Recovery:
                 returned=sorted(each.username for each in users),
                 authors_returned=back.authors,
                 log_lost=last.log_lost,
+                returned_count=len(back.accounts),
+                settings_lost=last.settings_lost,
             )
         return state
 
@@ -149,10 +155,8 @@ class Recovery:
         if last is None or world.wall_ms() >= last.entry.at_ms + SHOWN_S * 1000:
             return None, Returned()
         lists = [last.earlier] if last.failure else [last.earlier, last.returned]
-        back: list[int] = []
-        for id in sorted({id for each in lists for id in each.accounts}):
-            account = await world.directory.account(id)
-            back += [id] if account is None or account.disabled != DELETED else []
+        ids = {id for each in lists for id in each.accounts}
+        back = sorted(ids - await world.directory.deleted_among(ids))
         return last, Returned(back, any(each.authors for each in lists))
 
     async def run(self, asked: RecoveryAsked, entry: OperatorEntry, task: Task) -> list[Finding]:
@@ -191,7 +195,6 @@ class Recovery:
         settings = _place(config, asked.place)
         if asked.step == "prepare":
             await asyncio.to_thread(_require_restorable, config)
-            await self._discard()
         wish = Wish(
             step=asked.step,
             backup=asked.backup,
@@ -204,16 +207,18 @@ class Recovery:
             work=self._data / WORK,
         )
         answer = await self._answer(wish)
-        await asyncio.to_thread(shutil.rmtree, wish.work, ignore_errors=True)
+        try:
+            if answer.prepared is not None:  # Only now does an earlier fetch give way.
+                await self._discard()
+                await asyncio.to_thread(os.rename, wish.work / FETCHED, self._data / STAGE)
+        finally:
+            await asyncio.to_thread(shutil.rmtree, wish.work, ignore_errors=True)
         task.value = answer.found
         if (prepared := answer.prepared) is not None:
-            stores = in_use(self._data / METADATA), in_use(self._data / STAGE / METADATA)
-            accounts, prepared.authors_return = await asyncio.to_thread(returning, *stores)
-            prepared.returning = len(accounts)
+            back = await asyncio.to_thread(_returning_from_stage, self._data)
+            prepared.returning, prepared.authors_return = len(back.accounts), back.authors
             self._prepared, self._staying = prepared, wish.staying
             self._expiry = self._world.tasks.start(self._expire(), name="restore-expiry")
-        elif asked.step == "prepare":
-            await self._discard()
         return answer.findings
 
     async def _answer(self, wish: Wish) -> Answer:
@@ -253,7 +258,7 @@ class Recovery:
             raise Unusable("The settings of backups or certificates have changed. Fetch it again.")
         await asyncio.to_thread(_require_restorable, config)
         kept = await asyncio.to_thread(replacing.free_name, data, entry.at_ms / 1000)
-        returned = await self._returning(in_use(data / STAGE / METADATA))
+        returned = await asyncio.to_thread(_returning_from_stage, data)
         order = Order(entry=entry, backup=ready.backup, kept=kept, new_place=ready.new_place)
         await self._stop_for(replace(order, returned=returned))
 
@@ -267,13 +272,9 @@ class Recovery:
         order = Order(entry=entry, version=previous.version)
         if with_data:
             await asyncio.to_thread(_require_room, config)
-            returned = await self._returning(at_rest(self._data / snapshot.SNAPSHOT / METADATA))
+            returned = await asyncio.to_thread(_returning_from_snapshot, self._data)
             order = replace(order, with_data=True, returned=returned)
         await self._stop_for(order, program.kept)
-
-    async def _returning(self, older: str) -> Returned:
-        accounts, authors = await asyncio.to_thread(returning, in_use(self._data / METADATA), older)
-        return Returned(accounts[:MOST_NAMES], authors)
 
     async def _delete_kept(self) -> None:
         """Delete the replaced data. `hearth rollback` leaves newer operator entries only there."""
@@ -313,6 +314,16 @@ async def _ask(wish: Wish) -> Answer:
         text = f"The process ended with status {process.returncode}. {_UNCHANGED}"
         return Answer([trouble(text, "Memory may be short, or the log says why.")])
     return msgspec.json.decode(said, type=Answer)
+
+
+def _returning_from_stage(data: Path) -> Returned:
+    older, key = in_use(data / STAGE / METADATA), shared_key(data, data / STAGE)
+    return Returned(*returning(in_use(data / METADATA), older, key))
+
+
+def _returning_from_snapshot(data: Path) -> Returned:
+    older, key = at_rest(data / snapshot.SNAPSHOT / METADATA), (data / KEY).read_bytes()
+    return Returned(*returning(in_use(data / METADATA), older, key))
 
 
 def _staying(config: Config) -> dict[str, Any]:

@@ -27,10 +27,9 @@ from hearth.edge.parent import end_with
 from hearth.server.backup_places import open_vault
 from hearth.server.backup_process import FAULTS, NICENESS
 from hearth.server.backup_trial import try_restore
-from hearth.server.recovery import Answer, Wish, trouble
+from hearth.server.recovery import FETCHED, Answer, Wish, trouble
 from hearth.store.copying import folders
 from hearth.store.free_space import disk_full, free_bytes
-from hearth.store.replacing import STAGE
 from hearth.store.vault import age
 from hearth.store.vault.failures import FAILURES, VaultFailed, trouble_of
 from hearth.store.vault.vault import Vault
@@ -63,7 +62,7 @@ async def answer(wish: Wish) -> Answer:
 
 
 async def _fetch(wish: Wish, vault: Vault, record: Record) -> Answer:
-    """Restore a backup and check it. The step `prepare` keeps it as the stage."""
+    """Restore a backup and check it. The step `prepare` adapts it for this server."""
     try:
         keys = age.private_keys_in(io.BytesIO(wish.key.encode()), "")
     except VaultFailed:
@@ -77,7 +76,7 @@ async def _fetch(wish: Wish, vault: Vault, record: Record) -> Answer:
     room = 2 * record.archive.size + keep * record.file_bytes + wish.storage.reserve_bytes
     if free_bytes(wish.data) < room:
         raise disk_full(wish.data, room)
-    folder = wish.data / STAGE if keep else wish.work / "scratch"
+    folder = wish.work / FETCHED
     adapt = partial(_adapt, wish, fitting, operators) if keep else None
     trial = await try_restore(vault, record.name, folder, wish.storage, keys, lambda _: keys, adapt)
     # Lost files and messages do not prevent a restore. The operator hears of them first.

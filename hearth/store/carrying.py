@@ -12,8 +12,10 @@ from typing import Any
 
 from msgspec.structs import replace
 
+from hearth.core.imports.people import EVERYWHERE, mark_of
 from hearth.core.models.accounts import DELETED
 from hearth.core.models.operators import OperatorEntry
+from hearth.core.ports.backups import KEY
 from hearth.core.seal import NONCE_BYTES
 from hearth.core.sealed_settings import sealed, values_in
 
@@ -34,10 +36,11 @@ def at_rest(path: Path) -> str:
     return f"{in_use(path)}&immutable=1"
 
 
-def returning(newer: str, older: str) -> tuple[list[int], bool]:
+def returning(newer: str, older: str, key: bytes | None = None) -> tuple[list[int], bool]:
     """Return the accounts that only `newer` has deleted, as far as damaged data can tell.
 
-    The second value says whether only `newer` has erased an imported author, or has an objection.
+    The second value says whether `older` shows an imported author who has asked for deletion, or
+    loses an objection. `key` is the server's key if both have the same one: objections then stay.
     """
     accounts: list[int] = []
     try:
@@ -50,12 +53,59 @@ def returning(newer: str, older: str) -> tuple[list[int], bool]:
             authors = dict(_rows(old, "imported_authors", "id, state FROM imported_authors"))
             hidden = _rows(new, "imported_authors", "id, state FROM imported_authors WHERE state")
             known = dict(_rows(old, "objections", "mark, state FROM objections"))
-            objections = _rows(new, "objections", "mark, state FROM objections")
+            objections = dict(_rows(new, "objections", "mark, state FROM objections"))
+            if key is not None and _columns(old, "objections"):
+                known = objections | _marked(old, key)
     except sqlite3.DatabaseError as error:
         logger.warning("deletions not compared reason=%s", error)
         return accounts, False
     is_shown = any(authors.get(id, state) < state for id, state in hidden)
-    return accounts, is_shown or any(known.get(mark, 0) < state for mark, state in objections)
+    return accounts, is_shown or any(
+        known.get(mark, 0) < state for mark, state in objections.items()
+    )
+
+
+def _marked(sql: sqlite3.Connection, key: bytes) -> dict[str, int]:
+    """Return the lowest state of the imported authors that each mark of an objection would hit."""
+    selected = "mark, foreign_id, state FROM imported_authors ORDER BY state DESC"
+    states: dict[str, int] = {}
+    for mark, foreign_id, state in _rows(sql, "imported_authors", selected):
+        states[mark] = state
+        if foreign_id is not None:
+            states[mark_of(key, EVERYWHERE, foreign_id)] = state
+    return states
+
+
+def shared_key(newer: Path, older: Path) -> bytes | None:
+    """Return the server's key if two data directories have the same one."""
+    try:
+        key = (newer / KEY).read_bytes()
+        return key if key == (older / KEY).read_bytes() else None
+    except FileNotFoundError:
+        return None
+
+
+def carry_objections(newer: str, older: Path) -> bool:
+    """Copy the objections to imports into `older`, if it has their table. The stricter one wins.
+
+    Return False if damage prevents it. Raises OSError.
+    """
+    address = f"{older.absolute().as_uri()}?mode=rw"
+    try:
+        with closing(_open(newer)) as new:
+            rows = _rows(new, "objections", "mark, state FROM objections")
+        if rows:
+            with closing(_open(address)) as old, old:
+                if _columns(old, "objections"):
+                    old.executemany(
+                        "INSERT INTO objections (mark, state) VALUES (?, ?)"
+                        " ON CONFLICT (mark) DO UPDATE SET state = max(state, excluded.state)",
+                        rows,
+                    )
+    except sqlite3.DatabaseError as error:
+        _tolerate_damage(error, "list of objections")
+        return False
+    return True
 
 
 def entries_in(source: str) -> list[OperatorEntry] | None:
@@ -107,7 +157,9 @@ def carry_backup_settings(newer: str, older: Path, key: bytes) -> None:
     address = f"{older.absolute().as_uri()}?mode=rw"
     try:
         with closing(_open(newer)) as new, closing(_open(address)) as old, old:
-            (_, present), (revision, earlier) = _settings(new, key), _settings(old, key)
+            (changes, present), (revision, earlier) = _settings(new, key), _settings(old, key)
+            if changes and present is None:
+                raise OSError("The settings of backups are damaged.")
             if present is None or not _columns(old, "stored_settings"):
                 return
             values = {k: v for k, v in (earlier or {}).items() if not k.startswith("backups.")}
@@ -132,10 +184,10 @@ def _in_one_text(entry: OperatorEntry) -> str:
     return ", ".join(filter(None, (entry.action, entry.summary, person, "failed" * entry.refused)))
 
 
-def _tolerate_damage(error: sqlite3.DatabaseError) -> None:
+def _tolerate_damage(error: sqlite3.DatabaseError, subject: str = "operator log") -> None:
     if getattr(error, "sqlite_errorcode", sqlite3.SQLITE_CORRUPT) & 0xFF not in _DAMAGE:
-        raise OSError(f"The operator log cannot be carried over: {error}.") from error
-    logger.warning("operator log not carried over reason=%s", error)
+        raise OSError(f"The {subject} cannot be carried over: {error}.") from error
+    logger.warning("%s not carried over reason=%s", subject, error)
 
 
 def _entries(sql: sqlite3.Connection) -> list[OperatorEntry]:

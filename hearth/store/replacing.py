@@ -21,7 +21,7 @@ from msgspec.structs import replace
 
 from hearth.core.models.operators import OperatorEntry
 from hearth.core.ports.backups import BLOBS, KEY, MESSAGES, METADATA
-from hearth.store.carrying import carry_log, in_use
+from hearth.store.carrying import carry_log, carry_objections, in_use, shared_key
 from hearth.store.copying import flush, flush_disk, folders
 from hearth.store.moving_state import write
 from hearth.store.upgrades.snapshot import FOLDER, KEPT, SNAPSHOT, forget_derived
@@ -64,6 +64,8 @@ class Order(Struct, frozen=True, kw_only=True):
     returned: Returned = Returned()
     earlier: Returned = Returned()
     log_lost: bool = False
+    settings_lost: bool = False
+    """Whether a rollback has brought older settings of backups back."""
     failure: str = ""
 
 
@@ -87,6 +89,16 @@ def drop(data: Path) -> None:
         (data / STAGE / ORDER).unlink()
         flush(data / STAGE)
     shutil.rmtree(data / STAGE, ignore_errors=True)
+
+
+def note_abandoned(data: Path) -> None:
+    """Note as failed the order that an earlier process has neither carried out nor refused."""
+    order, last = order_in(data / STAGE / ORDER), order_in(data / LAST)
+    if order is None or (last is not None and last.entry.id == order.entry.id):
+        return
+    if not (order.kept and (data / order.kept).exists()):  # A swap ends with its order here too.
+        failure = "The server was stopped or killed before it could begin. Nothing was changed."
+        save(data / LAST, replace(order, failure=failure))
 
 
 def unmovable(data: Path) -> Path | None:
@@ -135,9 +147,14 @@ def decide(data: Path, order: Order) -> None:
     """Decide the swap by one rename. The caller holds the lock. A failure changes no store."""
     for name in (METADATA, MESSAGES, BLOBS, KEY):
         (data / STAGE / name).stat()  # Somebody may have deleted the stage while it waited.
+    stores = in_use(data / METADATA), data / STAGE / METADATA
     # A restore must not erase what operators have done.
-    if not carry_log(in_use(data / METADATA), data / STAGE / METADATA):
-        save(data / STAGE / ORDER, replace(order, log_lost=True))
+    noted = replace(order, log_lost=not carry_log(*stores))
+    # The marks of objections mean nothing under another key.
+    if shared_key(data, data / STAGE) is not None and not carry_objections(*stores):
+        noted = replace(noted, returned=replace(order.returned, authors=True))
+    if noted != order:
+        save(data / STAGE / ORDER, noted)
     folders(data / STAGE / _OLD / FOLDER)
     flush_disk(data)
     (data / STAGE).rename(data / RESTORING)

@@ -9,7 +9,7 @@ from msgspec import NODEFAULT, Struct
 from msgspec.structs import fields, replace
 
 from hearth.core.ids import EPOCH_MS, MAX_ID, first_id
-from hearth.core.models.accounts import RecoveryCode
+from hearth.core.models.accounts import DELETED, Account, RecoveryCode
 from hearth.core.models.attachments import StoredFile
 from hearth.core.models.channels import Overwrite
 from hearth.core.models.entering import Caller, Entering
@@ -228,6 +228,12 @@ async def test_deleting_a_guild_deletes_its_records(world: SqlDirectory) -> None
         "authorizations", "authorization_codes", "access_tokens", "signing_keys",
         "devices", "device_uses", "visits", "imports", "objections",
     }  # fmt: skip
+
+
+async def test_deleted_accounts_are_found_among_others(world: SqlDirectory) -> None:
+    await world.commit([Account(user_id=BOB, disabled=DELETED)], [])
+    assert await world.deleted_among([ANN, BOB, 1]) == {BOB}
+    assert await world.deleted_among([ANN]) == await world.deleted_among([]) == set()
 
 
 async def test_deleting_a_user_deletes_their_records(world: SqlDirectory) -> None:

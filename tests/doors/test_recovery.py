@@ -519,6 +519,8 @@ async def test_a_start_completes_a_killed_rollback_of_the_console(
             assert (last["version"], last["failure"], last["log_lost"]) == (__version__, "", False)
             shown = server.operate("show_server_settings")["settings"]
             assert shown["backups.keep_weeks"]["value"] == 99
+        elif killed == "before":
+            assert "before it could begin" in last["failure"]
         else:
             assert last is None
         if killed == "by hand":

@@ -5,6 +5,7 @@ import re
 from importlib import import_module
 from pathlib import Path
 
+from hearth.commands.checkup_all import CHECKS
 from hearth.config.adjustable import ADJUSTABLE
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -37,6 +38,16 @@ def test_each_alert_has_a_remedy() -> None:
     assert keys == set(re.findall(r'^  "([a-z-]+)": ', table, re.MULTILINE))
     pages = set(re.findall(r'name: "(\w+)"', (PAGES / "pages.ts").read_text()))
     assert set(re.findall(r'page: "(\w+)', table)) <= pages
+
+
+def test_each_check_has_a_remedy() -> None:
+    table = (PAGES / "server/remedies.ts").read_text().partition("const OF_CHECK")[2]
+    assert set(re.findall(r"^  (\w+): \[[^]]", table, re.MULTILINE)) == dict(CHECKS).keys()
+    sections = re.findall(r'"([a-z-]+\.md)#([a-z-]+)"', table)
+    assert len(sections) == table.count("steps(")
+    for file, section in sections:
+        headings = re.findall(r"^#+ (.+)", (ROOT / "docs" / file).read_text(), re.MULTILINE)
+        assert section in {"-".join(re.findall(r"[\w-]+", each.lower())) for each in headings}
 
 
 def test_each_setting_has_a_field() -> None:

@@ -174,6 +174,10 @@ class WentBack(Struct, kw_only=True):
     authors_returned: bool
     log_lost: bool
     """Whether the newer entries of the operator log could not be carried over."""
+    returned_count: int = 0
+    """The number of deleted accounts that are back. `returned` names only the first ones."""
+    settings_lost: bool = False
+    """Whether the newer settings of backups could not be carried over, so that backups wait."""
 
 
 class RecoveryState(Struct, kw_only=True):

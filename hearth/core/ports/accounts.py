@@ -36,6 +36,10 @@ class Accounts(Protocol):
         """Return a user's private account data. None means the defaults."""
         ...
 
+    async def deleted_among(self, user_ids: Iterable[int]) -> set[int]:
+        """Return those of these users whose accounts are deleted."""
+        ...
+
     async def second_factor(self, user_id: int) -> SecondFactor | None:
         """Return a person's authenticator."""
         ...

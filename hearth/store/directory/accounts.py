@@ -2,7 +2,14 @@
 
 from collections.abc import Iterable
 
-from hearth.core.models.accounts import Account, OneTimeLink, RecoveryCode, SecondFactor, TokenUse
+from hearth.core.models.accounts import (
+    DELETED,
+    Account,
+    OneTimeLink,
+    RecoveryCode,
+    SecondFactor,
+    TokenUse,
+)
 from hearth.core.models.users import Credential, Token, User
 from hearth.store.directory.queries import Queries
 from hearth.store.directory.tables import Table
@@ -45,6 +52,16 @@ class AccountQueries(Queries):
 
     async def account(self, user_id: int) -> Account | None:
         return await self._one(ACCOUNTS, "user_id = ?", user_id)
+
+    async def deleted_among(self, user_ids: Iterable[int]) -> set[int]:
+        wanted = list(user_ids)
+
+        def read(connection: Connection) -> set[int]:
+            condition, parameter = connection.among("user_id", wanted)
+            source = f"FROM accounts WHERE {condition} AND disabled = {DELETED}"
+            return {id for (id,) in connection.bulk(["user_id"], source, (parameter,))}
+
+        return await self._database.read(read)
 
     async def second_factor(self, user_id: int) -> SecondFactor | None:
         return await self._one(SECOND_FACTORS, "user_id = ?", user_id)

@@ -21,6 +21,7 @@ from msgspec import Struct
 
 from hearth.core.ports.backups import BLOBS, MANIFEST, MESSAGES, METADATA, Manifest
 from hearth.core.ports.failures import StorageFull, Unusable
+from hearth.store.carrying import at_rest, carry_objections
 from hearth.store.copying import Copier, flush, part_of
 from hearth.store.file_move import is_moving
 from hearth.store.message_place import known_id
@@ -155,6 +156,8 @@ def _keep(stores: Stores, upgrade: Upgrade, reserve_bytes: int) -> Rollback:
         copier = Copier(data, reserve_bytes=reserve_bytes)
         _stage(metadata, copier)
         back_up(metadata, part / "kept", wall, reserve_bytes)
+        if metadata.address is None:
+            carry_objections(at_rest(part / "kept" / METADATA), staged(data)[METADATA])
         try:
             scratch = data / UNFINISHED / METADATA
             changes = find_changes(snapshot, part / "kept", upgrade.after, copier, scratch)

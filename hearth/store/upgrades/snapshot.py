@@ -141,7 +141,13 @@ def tidy(data: Path) -> None:
     """Delete what was discarded, and what an interrupted snapshot or rollback has left."""
     if (data / FOLDER).exists():
         for name in staged(data).values():
-            name.unlink(missing_ok=True)
+            for suffix in (
+                "-journal",
+                "-wal",
+                "-shm",
+                "",
+            ):  # A journal would spoil the next copy.
+                Path(f"{name}{suffix}").unlink(missing_ok=True)
         shutil.rmtree(data / UNFINISHED, ignore_errors=True)
         with suppress(OSError):
             (data / FOLDER).rmdir()  # If it is empty.

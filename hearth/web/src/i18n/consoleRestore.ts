@@ -69,6 +69,8 @@ export const consoleRestore = texts("consoleRestore", {
     failed: "Going back failed {time}. The server runs with the data that it had.",
     returned: "These deleted accounts are back: {names}. Delete them again if their owners had asked for it.",
     authors: "Erased imported authors are back, or objections to imports were lost. Repeat these deletions and objections.",
+    more: { one: "{count} more deleted account is back. Its name appears once you delete another one.", other: "{count} more deleted accounts are back. Their names appear as you delete these." },
+    settingsLost: "Hearth couldn't carry the newer settings of backups over, so it has paused backups. Check their place, keys and periods under Backups. Then choose “Use this place anyway”.",
     logLost: "Hearth couldn't carry the newer entries of the operator log over. Keep the replaced data if you need them.",
   },
   kept: {

@@ -27,8 +27,15 @@ export function WentBack(props: { server: Server; state: ServerState; of: "backu
   const recovery = () => props.state.machine.recovery;
   const run = () => props.server.recover("delete_kept");
   const warnings = () => {
-    const { returned = [], authors_returned, log_lost } = recovery().last ?? {};
-    return [returned.length && text.last.returned({ names: returned.join(", ") }), authors_returned && text.last.authors, log_lost && text.last.logLost].filter((one) => typeof one === "string");
+    const { returned = [], returned_count = 0, authors_returned, log_lost, settings_lost } = recovery().last ?? {};
+    const more = returned_count - returned.length;
+    return [
+      settings_lost && text.last.settingsLost,
+      returned.length && text.last.returned({ names: returned.join(", ") }),
+      more > 0 && text.last.more({ count: more }),
+      authors_returned && text.last.authors,
+      log_lost && text.last.logLost,
+    ].filter((one) => typeof one === "string");
   };
   return (
     <>

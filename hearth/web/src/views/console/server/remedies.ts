@@ -2,7 +2,10 @@
 import type { consoleServer } from "../../../i18n/consoleServer.ts";
 import type { ServerState, TaskName } from "./state.ts";
 
-export type Remedy = { words: keyof typeof consoleServer.remedies; when?: (state: ServerState) => boolean } & ({ task: TaskName } | { page: string });
+/** The steps for a problem that needs access to the machine. `manual` is a file of docs/ with its section. */
+export type Guide = { guide: keyof typeof consoleServer.guides; manual: string };
+
+export type Remedy = { words: keyof typeof consoleServer.remedies; when?: (state: ServerState) => boolean } & ({ task: TaskName } | { page: string } | Guide);
 
 const disk: Remedy[] = [
   { words: "storage", page: "storage" },
@@ -28,21 +31,33 @@ const OF_ALERT: Record<string, Remedy[]> = {
   "file-move": [checks],
 };
 
-/** By the check of `hearth doctor`. */
-const OF_CHECK: Record<string, Remedy> = {
-  alerts: { words: "overview", page: "overview" },
-  operators: { words: "people", page: "people" },
-  certificate: { words: "certificate", page: "certificate" },
-  disk: { words: "storage", page: "storage" },
-  mail: { words: "mail", page: "mail" },
-  push: { words: "mail", page: "mail" },
-  voice: { words: "voice", page: "voice" },
-  backups,
-  versions: { words: "updates", page: "updates" },
+const steps = (guide: Guide["guide"], manual: string): Remedy => ({ words: "guide", guide, manual });
+
+/** By the check of `hearth doctor`. `tests/unit/test_remedies.py` demands a row for each check. */
+const OF_CHECK: Record<string, Remedy[]> = {
+  alerts: [{ words: "overview", page: "overview" }],
+  operators: [{ words: "people", page: "people" }],
+  certificate: [{ words: "certificate", page: "certificate" }],
+  disk: [{ words: "storage", page: "storage" }],
+  mail: [{ words: "mail", page: "mail" }],
+  push: [{ words: "mail", page: "mail" }],
+  voice: [{ words: "voice", page: "voice" }],
+  backups: [backups],
+  versions: [{ words: "updates", page: "updates" }],
+  server: [{ words: "restart", task: "restart", when: (state) => !state.machine.cluster }, steps("server", "operate.md#when-something-is-wrong")],
+  ports: [steps("ports", "configure.md#http")],
+  clock: [steps("clock", "operate.md#a-clock-that-was-ahead")],
+  memory: [steps("memory", "grow.md#estimate-what-you-need")],
+  database: [steps("database", "operate.md#use-postgresql")],
+  messages: [steps("messages", "operate.md#use-cassandra")],
+  counters: [steps("counters", "operate.md#use-valkey")],
+  cluster: [steps("cluster", "grow.md#run-it")],
+  files: [steps("files", "operate.md#files-in-a-bucket")],
+  sso: [steps("sso", "sign-in.md#single-sign-on")],
 };
 
 /** Return the buttons of an alert. That of a newer server leads to the checks. */
 export const remediesOf = (key: string): Remedy[] => OF_ALERT[key] ?? [checks];
 
-/** Return the button that leads to the page for a failed check, if there is one. */
-export const remedyOfCheck = (check: string): Remedy | undefined => OF_CHECK[check];
+/** Return the buttons of a failed check. */
+export const remediesOfCheck = (check: string): Remedy[] => OF_CHECK[check] ?? [];

@@ -13,7 +13,7 @@ import { Icon, type IconName } from "../../../ui/Icon.tsx";
 import { navigate } from "../../../ui/router.ts";
 import { attempt } from "../../../ui/toast.tsx";
 import { ask, Buttons, Tag } from "../pieces.tsx";
-import { remediesOf, type Remedy, remedyOfCheck } from "./remedies.ts";
+import { type Guide, remediesOf, remediesOfCheck, type Remedy } from "./remedies.ts";
 import styles from "./server.module.css";
 import type { Finding, Server, Step, TaskName } from "./state.ts";
 
@@ -115,7 +115,9 @@ export function Findings(props: { server: Server; findings: Finding[]; remedies?
                   <Said text={one.todo} soft />
                 </Show>
               </div>
-              <Show when={props.remedies && remedyOfCheck(one.check)}>{(remedy) => <RemedyButton server={props.server} remedy={remedy()} />}</Show>
+              <Show when={props.remedies && one.state !== "ok"}>
+                <For each={remediesOfCheck(one.check).filter((remedy) => fits(remedy, props.server))}>{(remedy) => <RemedyButton server={props.server} remedy={remedy} />}</For>
+              </Show>
             </li>
           )}
         </For>
@@ -124,16 +126,32 @@ export function Findings(props: { server: Server; findings: Finding[]; remedies?
   );
 }
 
+function fits(remedy: Remedy, server: Server): boolean {
+  const state = server.value();
+  return !remedy.when || Boolean(state && remedy.when(state));
+}
+
+/** Show the steps of a guide, and offer to run the checks again. */
+function showGuide(server: Server, { guide, manual }: Guide): void {
+  const details = () => (
+    <>
+      <p>{text.guides[guide].text}</p>
+      <p class={`soft ${styles.said}`}>{text.guide.manual({ place: `docs/${manual}` })}</p>
+    </>
+  );
+  ask({ title: text.guides[guide].title, text: text.guide.machine, details, action: text.guide.again, harmless: true, run: () => server.start("doctor") });
+}
+
 export function RemedyButton(props: { server: Server; remedy: Remedy; primary?: boolean }): JSX.Element {
   const shown = () => {
     const { remedy } = props;
     const words = text.remedies[remedy.words];
     return "task" in remedy ? (
-      <TaskButton server={props.server} name={remedy.task} primary={props.primary}>
+      <TaskButton server={props.server} name={remedy.task} primary={props.primary} question={remedy.task === "restart" ? text.restart : undefined}>
         {words}
       </TaskButton>
     ) : (
-      <Button kind={props.primary ? "primary" : "plain"} onClick={() => navigate(`/console/${remedy.page}`)}>
+      <Button kind={props.primary ? "primary" : "plain"} onClick={() => ("guide" in remedy ? showGuide(props.server, remedy) : navigate(`/console/${remedy.page}`))}>
         {words}
       </Button>
     );
@@ -153,8 +171,7 @@ export const TakeOverButton = (props: { server: Server; alert: ServerAlert }): J
 /** An alert with its remedies. `actions` replace them on the page that has them all. */
 export function Alert(props: { server: Server; alert: ServerAlert; actions?: JSX.Element }): JSX.Element {
   const remedies = () => {
-    const state = props.server.value();
-    return remediesOf(props.alert.key).filter((one) => (needsTakeOver(props.alert) ? "page" in one : !one.when || (state && one.when(state))));
+    return remediesOf(props.alert.key).filter((one) => (needsTakeOver(props.alert) ? "page" in one : fits(one, props.server)));
   };
   const tasks = (): TaskName[] => [...remedies().flatMap((one) => ("task" in one ? [one.task] : [])), ...(props.alert.take_over ? (["take_over"] as const) : [])];
   const clear = () => {

@@ -1,0 +1,150 @@
+"""Restores and rollbacks keep objections and backups safe, and tell of all that has failed."""
+
+import shutil
+import sqlite3
+import time
+from contextlib import closing
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from hearth.config import load
+from hearth.core.imports.people import EVERYWHERE, mark_of
+from hearth.core.models.operators import OperatorEntry
+from hearth.server.backup_schedule import STATE
+from hearth.server.going_back import complete
+from hearth.store import replacing
+from hearth.store.carrying import in_use, returning
+from hearth.store.replacing import LAST, STAGE, Order
+from hearth.store.vault.age import new_private_key
+from hearth.store.whole import ORDER
+from tests import earlier
+from tests.doors.test_new_version import MIGRATION, Machine
+from tests.doors.test_recovery import Start, back_up, confirmation, go_back, start, step
+from tests.doors.test_rollback import good
+from tests.harness import Server, until
+
+__all__ = ["start"]
+
+NEWEST = max(each.stem for each in (earlier.ROOT / "tests/contract/golden").glob("0*.sql"))
+
+
+def run(data: Path, statement: str, *values: Any) -> list[Any]:
+    with closing(sqlite3.connect(data / "metadata.db")) as sql, sql:
+        return sql.execute(statement, values).fetchall()
+
+
+def objections(data: Path) -> dict[str, int]:
+    return dict(run(data, "SELECT mark, state FROM objections"))
+
+
+def entry_of_now() -> OperatorEntry:
+    at_ms = int(time.time() * 1000)
+    return OperatorEntry(id=1, at_ms=at_ms, uid=0, action="start_recovery", target_id=0)
+
+
+@pytest.mark.parametrize("is_same_server", [True, False])
+def test_a_swap_keeps_the_stricter_objections(tmp_path: Path, is_same_server: bool) -> None:
+    data = earlier.from_dump(tmp_path / "data", NEWEST)
+    run(data, "DELETE FROM objections")
+    stage = shutil.copytree(data, tmp_path / "stage").rename(data / STAGE)
+    run(stage, "INSERT INTO objections VALUES ('raised', 1), ('strict', 2)")
+    run(data, "INSERT INTO objections VALUES ('raised', 2), ('strict', 1), ('new', 1)")
+    if not is_same_server:
+        (stage / "key").write_bytes(b"k" * 32)
+    replacing.save(stage / ORDER, order := Order(entry=entry_of_now(), kept="upgrades/replaced-1"))
+    replacing.decide(data, order)
+    replacing.swap(data)
+    newer = {"raised": 2, "new": 1} if is_same_server else {}
+    assert objections(data) == {"raised": 1, "strict": 2} | newer
+
+
+def test_a_kept_objection_warns_only_if_its_author_is_back(tmp_path: Path) -> None:
+    old, new = (earlier.from_dump(tmp_path / name, NEWEST) for name in "ab")
+    stores, key = (in_use(new / "metadata.db"), in_use(old / "metadata.db")), bytes(32)
+    run(new, "INSERT INTO objections VALUES (?, 2)", mark_of(key, EVERYWHERE, 77))
+    assert (returning(*stores, key)[1], returning(*stores)[1]) == (False, True)
+    run(old, "UPDATE imported_authors SET foreign_id = 77, state = 0")
+    run(new, "DELETE FROM imported_authors")  # The community is deleted.
+    assert returning(*stores, key)[1]
+
+
+@pytest.mark.soak
+def test_a_rollback_keeps_objections(tmp_path: Path) -> None:
+    machine = Machine(tmp_path)
+    good(machine.run("admin", "user", "create", "ann", "--link"))
+    good(machine.run("upgrade", machine.release("9.0.0", MIGRATION)))
+    server = machine.serve(Server(machine.data))
+    server.person("bob")
+    assert server.stop() == 0
+    run(machine.data, "INSERT INTO objections VALUES ('new', 2)")
+    good(machine.run("rollback", "--yes"))
+    assert not any(machine.data.glob("*.rollback*"))
+    assert run(machine.data, "SELECT username FROM users") == [("ann",)]
+    assert objections(machine.data) == {"new": 2}
+
+
+@pytest.mark.parametrize("damaged", ["nothing", "settings", "file"])
+def test_a_rollback_that_loses_the_settings_pauses_backups(tmp_path: Path, damaged: str) -> None:
+    data = earlier.from_dump(tmp_path / "data", NEWEST)
+    run(data, "DELETE FROM stored_settings")
+    (kept := data / "upgrades/rolled-back-2999-01-01-000000").mkdir(parents=True)
+    shutil.copy(data / "metadata.db", kept)
+    if damaged == "settings":
+        run(kept, "INSERT INTO stored_settings VALUES (1, 1, ?)", bytes(64))
+    elif damaged == "file":
+        (kept / "metadata.db").write_bytes(b"damaged" * 1000)
+    (data / STATE).parent.mkdir()
+    (data / STATE).write_text("{}")
+    replacing.save(data / STAGE / ORDER, Order(entry=entry_of_now(), version="1", with_data=True))
+    complete(load(None, {}, {"server.data": str(data)}))
+    last = replacing.order_in(data / LAST)
+    assert last is not None
+    assert (last.settings_lost, last.log_lost) == (damaged != "nothing", damaged == "file")
+    assert (data / STATE).exists() == (damaged == "nothing")
+
+
+@pytest.mark.parametrize("is_done", [False, True])
+async def test_a_start_marks_an_abandoned_order_as_failed(tmp_path: Path, is_done: bool) -> None:
+    data = earlier.from_dump(tmp_path / "data", NEWEST)
+    order = Order(entry=entry_of_now(), backup="2027-01-01.1", kept="upgrades/replaced-1")
+    replacing.save(data / STAGE / ORDER, order)
+    if is_done:
+        (data / order.kept).mkdir(parents=True)
+        replacing.note_abandoned(data)
+        assert not (data / LAST).exists()
+        return
+    server = Server(data).start()
+    try:
+        await until(lambda: run(data, "SELECT 1 FROM operator_log WHERE id = 1 AND refused"))
+        last = server.operate("show_server")["machine"]["recovery"]["last"]
+        assert "before it could begin" in last["failure"]
+    finally:
+        assert server.stop() == 0
+
+
+@pytest.mark.soak
+async def test_a_restore_survives_a_wrong_key_and_names_all_who_are_back(
+    start: Start, tmp_path: Path
+) -> None:
+    server, names = start("data"), [f"gone{number:03}" for number in range(102)]
+    for name in ("ann", *names):
+        server.operate("create_user", {"username": name})
+    first = await back_up(server, tmp_path / "place")
+    for name in names:
+        server.operate("delete_user", {"user": name})
+    before = objections(server.data)
+    assert len(before) == len(names)
+    assert await step(server, "prepare", **first) == ""
+    ready = confirmation(server)
+    assert "does not open" in await step(server, "prepare", **first | {"key": new_private_key()})
+    assert confirmation(server) == ready
+    last = (await go_back(server, "restore", **ready))["machine"]["recovery"]["last"]
+    assert objections(server.data) == before
+    assert (last["returned"], last["returned_count"]) == (names[:100], 102)
+    assert not last["authors_returned"]
+    for name in names[:100]:
+        server.operate("delete_user", {"user": name})
+    last = server.operate("show_server")["machine"]["recovery"]["last"]
+    assert (last["returned"], last["returned_count"]) == (names[100:], 2)

@@ -1,0 +1,101 @@
+"""A failed check shows its steps, and the screens behind the password work by keyboard."""
+
+import asyncio
+from pathlib import Path
+from shutil import copytree
+
+import pytest
+from playwright.async_api import Browser, Locator, expect
+
+from tests.doors.test_recovery import back_up
+from tests.e2e.people import CHROMIUM, PASSWORD
+from tests.e2e.test_console_keyboard import _WATCHER, MOST_STOPS, Walker
+from tests.e2e.test_console_restore import Owner
+from tests.e2e.test_console_server import TASK_MS, console
+from tests.e2e.test_screens import AXE
+from tests.harness import Server
+from tests.provider import provider
+
+pytestmark = [
+    pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
+    pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup"),
+    pytest.mark.soak,
+]
+
+
+class Typist(Walker):
+    """Does a task by keyboard alone, and goes through all controls on the way."""
+
+    async def reach(self, control: Locator) -> None:
+        await expect(control).to_be_enabled(timeout=TASK_MS)
+        await self.rest()
+        await self.tab_through(str(control))
+        for _ in range(MOST_STOPS):
+            if await control.and_(self.page.locator(":focus")).count():
+                return
+            await self.page.keyboard.press("Tab")
+        pytest.fail(f"Tab does not reach {control}")
+
+    async def choose(self, name: str) -> None:
+        await self.reach(self.page.get_by_role("button", name=name, exact=True).last)
+        await self.page.evaluate("keys.opener = document.activeElement")
+        await self.page.keyboard.press("Enter")
+
+    async def enter(self, label: str, text: str) -> None:
+        await self.reach(self.page.get_by_role("dialog").get_by_label(label).first)
+        await self.page.keyboard.type(text)
+        await self.page.keyboard.press("Enter")
+
+
+async def typist_at(browser: Browser, server: Server, path: str) -> Typist:
+    page = await console(browser, server, path)
+    await page.evaluate(_WATCHER)
+    return Typist(page)
+
+
+async def test_a_failed_check_shows_its_steps(browser: Browser, den: Path, tmp_path: Path) -> None:
+    with provider() as club:
+        settings = club.settings(name="Club")
+    server = Server(copytree(den, tmp_path / "data"), **settings)
+    await asyncio.to_thread(server.start)
+    try:
+        server.operate("start_task", {"name": "doctor"})
+        ann = await typist_at(browser, server, "checks")
+        owner, failed = Owner(ann.page), ann.page.get_by_role("listitem").filter(has_text="[sso.")
+        await ann.reach(failed.get_by_role("button", name="Show the steps"))
+        first = server.operate("show_server")["tasks"]["doctor"]["started_at"]
+        await owner.look("failed-check")
+        await ann.press("Enter")
+        await owner.sees("docs/sign-in.md#single-sign-on")
+        await owner.look("steps")
+        await ann.choose("Check again")
+        await ann.enter("Password", PASSWORD)
+        await expect(ann.page.get_by_role("dialog")).to_have_count(0)
+        assert server.operate("show_server")["tasks"]["doctor"]["started_at"] != first
+        assert ann.faults == owner.inspector.faults == []
+    finally:
+        assert await asyncio.to_thread(server.stop) == 0
+
+
+async def test_the_keyboard_restores_a_backup(browser: Browser, den: Path, tmp_path: Path) -> None:
+    server = Server(copytree(den, tmp_path / "data"))
+    server.prefix = ("env",)  # A program of its own, which can start itself anew.
+    await asyncio.to_thread(server.start)
+    try:
+        first = await back_up(server, tmp_path / "place")
+        ann = await typist_at(browser, server, "backups")
+        page = ann.page
+        await ann.choose("Restore a backup")
+        await ann.enter("Password", PASSWORD)
+        await ann.enter("Private key", first["key"])
+        await expect(page.get_by_role("dialog")).to_have_count(0, timeout=TASK_MS)
+        await ann.choose("Restore now")
+        await ann.close_dialog("the confirmation")
+        await ann.choose("Restore now")
+        await ann.reach(page.get_by_role("dialog").get_by_role("switch"))
+        await ann.press("Space")
+        await ann.choose("Replace all data")
+        await expect(page.get_by_text("The restore is done.")).to_be_visible(timeout=TASK_MS)
+        assert ann.faults == []
+    finally:
+        assert await asyncio.to_thread(server.stop) == 0
