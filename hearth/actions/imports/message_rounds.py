@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from itertools import chain, islice
+from math import ceil
 
 from hearth.actions.imports import convert_messages, ledger
 from hearth.actions.imports.pace import Pace
@@ -175,7 +176,7 @@ class ChannelCopy:
         posted: list[asyncio.Future[None]] = []
         try:
             while some := list(islice(entries, ENTRIES)):
-                await world.calls.share()
+                await self._pace.spread(ceil((count - len(posted)) / ENTRIES))
                 for each in some:
                     each.patient = len(posted) + 1 < count or world.calls.in_use
                     posted.append(world.post(home, each))

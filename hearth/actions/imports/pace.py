@@ -9,6 +9,7 @@ from typing import TypeVar
 
 from hearth.core.disk_space import low_bytes
 from hearth.core.ports.failures import StorageFull
+from hearth.world.calls import STEP_S
 from hearth.world.world import World
 
 QUIET_STEP, BUSY_STEP = 200, 25
@@ -16,6 +17,9 @@ QUIET_STEP, BUSY_STEP = 200, 25
 
 BUSY_MESSAGES_PER_S = 2_000
 """Maximum speed while people use the server."""
+
+STORING_S = 0.02
+"""Time at the end of a step in which its last entries wait for a flush."""
 
 LOOK_S = 1.0
 """Time between two looks at the disk."""
@@ -70,6 +74,16 @@ class Pace:
             self._due = begin + messages / BUSY_MESSAGES_PER_S
             await asyncio.sleep(begin - now)
         await calls.share()
+
+    async def spread(self, pieces: int) -> None:
+        """Wait before one of the step's last `pieces`, so that they fill its time evenly.
+
+        A post takes the waiting entries along in its flush, and many of them would slow it down.
+        """
+        spare_s = self._due - STORING_S - time.monotonic()
+        if (gap_s := spare_s / pieces) > STEP_S:
+            await asyncio.sleep(gap_s - STEP_S)
+        await self._world.calls.share()
 
     async def steps(self, items: Sequence[T], cost: int) -> AsyncIterator[Sequence[T]]:
         """Yield a few items at a time, each time after a rest. One item costs `cost` messages."""
