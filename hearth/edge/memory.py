@@ -4,19 +4,19 @@ import ctypes
 import gc
 from collections.abc import Callable
 
-YOUNG, MIDDLE, NEVER = 3_000, 1, 1_000_000
-"""Thresholds of the collector. A page of messages in work stays below the first one."""
+YOUNG, NEVER = 12_000, 1_000_000
+"""Thresholds of the collector. The messages that an import has in work stay below the first one."""
 
-MANY = 4
+MANY = 2
 """Collect after this many automatic passes, to keep the pause at a few milliseconds."""
 
 
 def calm() -> None:
-    """Leave full garbage collections to `settle`.
+    """Leave all garbage collections but those of new objects to `settle`.
 
-    Python would start one in the middle of a burst: with 3,000 sessions it paused for 80 ms.
+    Python would start a full one in the middle of a burst: with 3,000 sessions it paused for 80 ms.
     """
-    gc.set_threshold(YOUNG, MIDDLE, NEVER)
+    gc.set_threshold(YOUNG, NEVER, NEVER)
 
 
 def settle(*, thoroughly: bool = False) -> None:
@@ -33,7 +33,7 @@ def settle(*, thoroughly: bool = False) -> None:
 
 def settle_early() -> None:
     """Call `settle` if there are many new objects: 3,000 logins would make it pause for 30 ms."""
-    if gc.get_count()[2] >= MANY:
+    if gc.get_count()[1] >= MANY:
         settle()
 
 

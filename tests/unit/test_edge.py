@@ -148,7 +148,7 @@ def test_many_new_objects_are_frozen_early():
     memory.settle_early()
     assert gc.get_freeze_count() == settled
     # Python makes a middle pass after MIDDLE + 1 young ones.
-    kept = [[] for _ in range(memory.YOUNG * (memory.MIDDLE + 2) * memory.MANY * 2)]
+    kept = [[] for _ in range(memory.YOUNG * memory.MANY * 2)]
     memory.settle_early()
     assert gc.get_freeze_count() > settled + len(kept) // 2
     gc.unfreeze()

@@ -90,12 +90,17 @@ async def _take(world: World, name: str, derive: Derive) -> tuple[int, bool]:
 
 
 async def next_rows(
-    world: World, after: int, imported: Callable[[int], bool] = lambda _: False
+    world: World,
+    after: int,
+    imported: Callable[[int], bool] = lambda _: False,
+    *,
+    patient: bool = True,
 ) -> tuple[list[JournalRow], bool]:
     """Return the rows after row `after` for one step, and whether there are more.
 
     The rows list imported messages only of the channels that `imported` accepts. An import thus
-    causes no further steps, each with a flush that posts would wait for.
+    causes no further steps, each with a flush that posts would wait for. `patient` is that of
+    `Calls.share`.
     """
     rows: list[JournalRow] = []
     read = kept = 0
@@ -111,7 +116,7 @@ async def next_rows(
             rows.append(row if is_whole else JournalRow(row.n, tuple(entries)))
         if len(some) < wanted and read - before <= GROUP:
             return rows, False
-        await world.calls.share(patient=False)
+        await world.calls.share(patient=patient)
     return rows, True
 
 

@@ -159,7 +159,8 @@ async def _next_changes(world: World, after: int) -> _Changes:
     """Return the changes for one step. Rows are dropped early, to spare the garbage collector."""
     changes, imported = _Changes(after), 0
     while True:
-        rows, changes.more = await next_rows(world, changes.cursor, lambda _: True)
+        ready = world.indexing.ready
+        rows, changes.more = await next_rows(world, changes.cursor, lambda _: True, patient=ready)
         async for some in in_groups(world, rows):
             await _add(world, changes, some)
         imported += (new := _imported(rows) if world.calls.in_use else 0)

@@ -62,7 +62,8 @@ async def _in_turn(world: World) -> tuple[int, bool]:
 async def _count(world: World) -> tuple[int, bool]:
     """Process rows; return their number and whether there are more. The caller has the turn."""
     after = await world.directory.cursor(NAME)
-    rows, more = await next_rows(world, after, cache(partial(thread_counts.may_be_thread, world)))
+    may_be_thread = cache(partial(thread_counts.may_be_thread, world))
+    rows, more = await next_rows(world, after, may_be_thread, patient=False)
     if rows:
         save, delete = await derive(world, rows)
         counts = await thread_counts.counted(world, rows)
