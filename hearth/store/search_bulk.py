@@ -59,6 +59,7 @@ _CLEAN_S = 0.00005
 _WRITE_AND_WAIT = 7
 """The three flags of sync_file_range(2)."""
 
+_LOOKS = 5
 _SIZE_BYTES = 4
 _DONE = b"."
 _decode_frame = msgspec.msgpack.Decoder(list[Document] | Change).decode
@@ -130,12 +131,9 @@ class BulkWriter:
 
     async def _heard(self) -> bool:
         """Return whether the process has finished its next step. If not, it has been ended."""
-        assert self._process is not None
-        assert self._process.stdout is not None
         self._is_flushing = True
         try:
-            async with asyncio.timeout(PATIENCE_S):
-                await self._process.stdout.readexactly(len(_DONE))
+            await self._answer()
         except (TimeoutError, asyncio.IncompleteReadError) as error:
             self._shun(error)
             await self.close()
@@ -144,6 +142,17 @@ class BulkWriter:
             await self.close()
             raise
         return True
+
+    async def _answer(self) -> None:
+        """Wait for the process in several looks. A pause of the machine uses up only one."""
+        assert self._process is not None
+        assert self._process.stdout is not None
+        for _ in range(_LOOKS):
+            with suppress(TimeoutError):
+                async with asyncio.timeout(PATIENCE_S / _LOOKS):
+                    await self._process.stdout.readexactly(len(_DONE))
+                return
+        raise TimeoutError
 
     def _shun(self, error: Exception) -> None:
         logger.info("search index is written by the server reason=%s", type(error).__name__)

@@ -4,6 +4,7 @@ import asyncio
 import os
 import signal
 import sqlite3
+import time
 from collections.abc import AsyncIterator
 from contextlib import closing
 from pathlib import Path
@@ -72,6 +73,25 @@ async def test_the_server_writes_what_the_process_does_not(
     os.kill(*writers(tmp_path), number)
     await index.put(said("old", 2), [], Progress(2, True), bulk=True)
     assert (await found(index, "old"), writers(tmp_path)) == ([2, 1], [])
+
+
+async def test_a_pause_of_the_machine_does_not_end_the_process(
+    index: FtsSearch, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
+    await index.put(said("old", 1), [], Progress(1, True), bulk=True)
+    await index.put([], [], Progress(1, True))
+    (writer,) = writers(tmp_path)
+
+    def pause() -> None:
+        time.sleep(0.6)
+        monkeypatch.setattr(search_bulk, "PATIENCE_S", 100)
+        asyncio.get_running_loop().call_later(0.01, os.kill, writer, signal.SIGCONT)
+
+    monkeypatch.setattr(search_bulk, "PATIENCE_S", 0.5)
+    os.kill(writer, signal.SIGSTOP)
+    asyncio.get_running_loop().call_later(0.05, pause)
+    await index.put(said("old", 2), [], Progress(2, True), bulk=True)
+    assert (await found(index, "old"), writers(tmp_path)) == ([2, 1], [writer])
 
 
 @pytest.mark.soak
