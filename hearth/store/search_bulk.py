@@ -53,6 +53,9 @@ WRITE_S = 0.0002
 MOST_S = 1.5
 """Time after which the rest of a file is flushed at once. A slow disk must not stop the index."""
 
+_LONGEST_REST_S = 0.1
+"""Maximum pause after a piece. After a stall of the disk, the server would give the process up."""
+
 _CLEAN_S = 0.00005
 """A piece that takes less time had nothing to write."""
 
@@ -227,7 +230,7 @@ def _flush_slowly(file: int, clean_file: int) -> None:
             spent_s += taken_s
         if spent_s > WRITE_S:
             os.fdatasync(clean_file)
-            time.sleep(2 * (time.monotonic() - begun))
+            time.sleep(min(2 * (time.monotonic() - begun), _LONGEST_REST_S))
             spent_s = 0.0
     os.fdatasync(file)
 
