@@ -76,8 +76,7 @@ async def run(crowd: Crowd, plan: Plan) -> tuple[float, str]:
 
 
 @pytest.mark.timeout(300)
-@pytest.mark.parametrize("outage", ["cut", "kill"])
-@pytest.mark.soak
+@pytest.mark.parametrize("outage", [pytest.param("cut", marks=pytest.mark.soak), "kill"])
 async def test_a_failure_loses_and_doubles_no_message(crowd: Crowd, outage: Outage) -> None:
     await run(crowd, Plan(outage, 0, 0, 0))
 

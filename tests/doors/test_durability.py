@@ -26,7 +26,7 @@ from tests.command import hearth as command
 from tests.harness import Client, Server
 
 SOAK = os.environ.get("HEARTH_SOAK") == "1"
-ROUNDS = 1000 if SOAK else 5
+ROUNDS = 1000 if SOAK else 15
 SEED = int(os.environ.get("HEARTH_SEED", "20150101"))
 POSTERS = 3
 AT_ONCE = 6

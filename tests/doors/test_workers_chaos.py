@@ -221,7 +221,6 @@ async def test_killed_workers_lose_no_event_of_other_sessions(server: Server) ->
     assert server.stop() == 0
 
 
-@pytest.mark.soak
 async def test_a_worker_that_stops_loses_no_session(server: Server) -> None:
     assert await run(server, 2, ["stop worker"], 2) == 0
     assert server.stop() == 0

@@ -269,7 +269,6 @@ class Person:
         return found
 
 
-@pytest.mark.soak
 async def test_lost_video_packets_are_sent_again(firefox: Firefox, blank: str) -> None:
     """Send video both ways over networks that lose one packet in ten."""
     told = Told()

@@ -229,7 +229,6 @@ async def test_a_channel_and_its_panels_are_accessible(visit: Visit) -> None:
     visit.agree()
 
 
-@pytest.mark.soak
 async def test_the_inbox_and_the_search_are_accessible(visit: Visit) -> None:
     """Check all tabs of the inbox, the times for a reminder, and what a search finds."""
     page = await visit.open(visit.path)
@@ -239,7 +238,6 @@ async def test_the_inbox_and_the_search_are_accessible(visit: Visit) -> None:
     visit.agree()
 
 
-@pytest.mark.soak
 async def test_dialogs_of_a_community_are_accessible(visit: Visit) -> None:
     """Check the dialogs about members, the community and a channel."""
     page, eye = await visit.open(visit.path), visit.eye
@@ -294,7 +292,6 @@ async def test_conversations_and_own_settings_are_accessible(visit: Visit) -> No
     visit.agree()
 
 
-@pytest.mark.soak
 async def test_settings_of_a_community_are_accessible(visit: Visit) -> None:
     """Check all pages of a community's settings but the one of stickers."""
     page, eye = visit.ann.page, visit.eye

@@ -147,7 +147,6 @@ def test_many_new_objects_are_frozen_early():
     settled = gc.get_freeze_count()
     memory.settle_early()
     assert gc.get_freeze_count() == settled
-    # Python makes a middle pass after MIDDLE + 1 young ones.
     kept = [[] for _ in range(memory.YOUNG * memory.MANY * 2)]
     memory.settle_early()
     assert gc.get_freeze_count() > settled + len(kept) // 2
