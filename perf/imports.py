@@ -10,7 +10,7 @@ import signal
 import threading
 import time
 from collections import defaultdict
-from collections.abc import Generator
+from collections.abc import Callable, Generator
 from contextlib import contextmanager, suppress
 from itertools import cycle
 from pathlib import Path
@@ -137,53 +137,73 @@ def _post(made: seed.World, load: Load, kind: str, seconds: float) -> float:
     return load.run(rate=POSTS_PER_S, seconds=seconds, sleeps=1, **run)["ack"]["p99"]
 
 
-@row("import", "import.memory", "import.posting", "import.posting.random")
-def imports(scale: Scale) -> list[Figure]:
-    """Post in turns to a server that imports, and to a twin that does not.
+def _run_import(made: seed.World, scale: Scale, turn: Callable[[], object]) -> float:
+    """Check and import an export while `turn` is repeated. Return the seconds that it took.
 
-    The importing server is stopped during the twin's turns, and these turns do not count towards
-    the duration. The import ends once search finds all of it.
+    The import ends once search finds all of it.
     """
     messages = int(os.environ.get("IMPORT_MESSAGES") or scale.of(1_000_000, 4_000))
-    folder, turn_s = _export(messages), scale.of(10, 2)
+    folder = _export(messages)
+
+    def turn_until(state: str) -> int:
+        while True:
+            turn()
+            run = _call(made.data, "show_import", id=import_id)
+            say(f"  {run['state']}, {run['done']['messages']} messages")
+            if run["state"] == state:
+                return run["done"]["messages"]
+
+    began = time.monotonic()
+    import_id = _call(made.data, "check_import", kind="dce", path=str(folder))["id"]
+    turn_until("checked")
+    _call(made.data, "steer_import", id=import_id, step="start", owner=str(made.users[0]))
+    if (done := turn_until("done")) != messages:
+        raise Failed(f"{done} messages came over, not {messages}")
+    return time.monotonic() - began
+
+
+@row("import", "import.memory")
+def importtime(scale: Scale) -> list[Figure]:
+    """Import without a stop, while people post."""
     over, kinds = threading.Event(), cycle(SEEDS)
-    p99: dict[str, Values] = defaultdict(list)
     sizes_mb: Values = []
-    stops_s: Values = []
+    with _community("world") as (made, server, load):
+        _post(made, load, "even", WARM_S)
+        threading.Thread(target=_watch_memory, args=(server, sizes_mb, over), daemon=True).start()
+        try:
+            taken_s = _run_import(
+                made, scale, lambda: _post(made, load, next(kinds), scale.of(10, 2))
+            )
+        finally:
+            over.set()
+    most_mb = max(sizes_mb)
+    return [
+        Figure("import", f"{taken_s:.0f}", f"≤ {MOST_S}", taken_s <= MOST_S),
+        Figure("import.memory", f"{most_mb:.0f}", f"< {MOST_MB}", most_mb < MOST_MB),
+    ]
+
+
+@row("import.posting", "import.posting.random")
+def imports(scale: Scale) -> list[Figure]:
+    """Post in turns to a server that imports, and to a twin while the first server is stopped."""
+    turn_s, kinds = scale.of(10, 2), cycle(SEEDS)
+    p99: dict[str, Values] = defaultdict(list)
     with _community("world") as (made, server, load), _community("twin") as (twin, _, twin_load):
 
-        def post_until(state: str) -> dict[str, Any]:
-            while True:
-                kind = next(kinds)
-                _post(made, load, kind, WARM_S)
-                busy = _post(made, load, kind, turn_s)
-                run = _call(made.data, "show_import", id=import_id)
-                with _stopped(server):
-                    stopped = time.monotonic()
-                    _post(twin, twin_load, kind, WARM_S)
-                    quiet = _post(twin, twin_load, kind, turn_s)
-                    stops_s.append(time.monotonic() - stopped)
-                p99[f"import {kind}"].append(busy)
-                p99[f"quiet {kind}"].append(quiet)
-                done = f"{run['state']}, {run['done']['messages']} messages"
-                say(f"  {kind}: {busy:.1f} ms, without import {quiet:.1f} ms; {done}")
-                if run["state"] == state:
-                    return run
+        def turn() -> None:
+            kind = next(kinds)
+            _post(made, load, kind, WARM_S)
+            busy = _post(made, load, kind, turn_s)
+            with _stopped(server):
+                _post(twin, twin_load, kind, WARM_S)
+                quiet = _post(twin, twin_load, kind, turn_s)
+            p99[f"import {kind}"].append(busy)
+            p99[f"quiet {kind}"].append(quiet)
+            say(f"  {kind}: {busy:.1f} ms, without import {quiet:.1f} ms")
 
         _post(made, load, "even", turn_s)
         _post(twin, twin_load, "even", turn_s)
-        threading.Thread(target=_watch_memory, args=(server, sizes_mb, over), daemon=True).start()
-        try:
-            began = time.monotonic()
-            import_id = _call(made.data, "check_import", kind="dce", path=str(folder))["id"]
-            post_until("checked")
-            _call(made.data, "steer_import", id=import_id, step="start", owner=str(made.users[0]))
-            run = post_until("done")
-            taken_s = time.monotonic() - began - sum(stops_s)
-        finally:
-            over.set()
-    if run["done"]["messages"] != messages:
-        raise Failed(f"{run['done']['messages']} messages came over, not {messages}")
+        _run_import(made, scale, turn)
 
     def posting(key: str, kind: str) -> Figure:
         quiet, busy = p99[f"quiet {kind}"], p99[f"import {kind}"]
@@ -192,10 +212,4 @@ def imports(scale: Scale) -> list[Figure]:
         detail = {"quiet": quiet, "import": busy}
         return Figure(key, result, f"≤ {MOST_RATIO}", median(against) <= MOST_RATIO, detail)
 
-    most_mb = max(sizes_mb)
-    return [
-        Figure("import", f"{taken_s:.0f}", f"≤ {MOST_S}", taken_s <= MOST_S),
-        Figure("import.memory", f"{most_mb:.0f}", f"< {MOST_MB}", most_mb < MOST_MB),
-        posting("import.posting", "even"),
-        posting("import.posting.random", "random"),
-    ]
+    return [posting("import.posting", "even"), posting("import.posting.random", "random")]
