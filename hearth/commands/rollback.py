@@ -145,6 +145,8 @@ def _report(data: Path, done: "Rollback") -> list[str]:
         for each in done.changes or ()
     ):
         lines.append("Old passwords, log-ins and rights are valid again. Repeat bans and removals.")
+    if done.objections_lost:
+        lines.append("Newer objections to imports are lost, because of damage. Enter them again.")
     lines.append(f"The newer data are kept as a backup in {kept}, until you delete it.")
     if any(
         each.subject == "messages" and (each.new or each.changed) for each in done.changes or ()

@@ -16,7 +16,7 @@ from hearth.server.backup_schedule import STATE
 from hearth.server.installation import executable
 from hearth.server.own_commands import command_of
 from hearth.store import replacing
-from hearth.store.carrying import at_rest, carry_backup_settings, carry_log
+from hearth.store.carrying import at_rest, carry_backup_settings, carry_log, carry_objections
 from hearth.store.lock import AlreadyRunning, lock
 from hearth.store.replacing import LAST, STAGE, Order
 from hearth.store.upgrades.program import Program
@@ -124,6 +124,9 @@ def _carry_over(data: Path, order: Order) -> Order:
             (data / STATE).unlink(missing_ok=True)
         except OSError as error:
             logger.error("backups not paused reason=%s", error)
+    # The command has carried the objections. A repetition changes nothing, and tells the result.
+    if not _has_carried(data, carry_objections):
+        order = replace(order, returned=replace(order.returned, authors=True))
     return replace(order, log_lost=not has_log, settings_lost=not has_settings)
 
 

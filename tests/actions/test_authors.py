@@ -21,6 +21,8 @@ from hearth.core.imports.foreign import (
     ForeignOverwrite,
     ForeignUser,
 )
+from hearth.core.imports.people import EVERYWHERE, mark_of
+from hearth.core.models.authors import ERASED, NAMELESS, Objection
 from hearth.core.models.channels import Channel
 from hearth.core.models.guilds import Guild
 from hearth.core.models.members import Member
@@ -267,6 +269,25 @@ async def test_an_objection_holds_before_and_after_imports(house: House) -> None
     await command(house, "steer_author_as_operator", **wish)
     (listed,) = (await command(house, "list_authors_as_operator", guild="Other"))["authors"]
     assert (listed["claimed_by"]["username"], listed["moving"]) == ("bob", True)
+
+
+@one_world
+@pytest.mark.parametrize(
+    ("place", "state"), [(GUILD, ERASED), (EVERYWHERE, ERASED), (GUILD, NAMELESS)]
+)
+async def test_a_restored_author_stays_out_until_the_objection_is_lifted(
+    house: House, place: int, state: int
+) -> None:
+    await (await Imported.open(house)).write(EVE, "restored")
+    # A restore carries the objection over, beside the author of the backup.
+    mark = mark_of(house.owner.settings.key, place, EVE.id)
+    await house.owner.write([Objection(mark=mark, state=state)])
+    resumed = await Imported.open(house)
+    await resumed.write(EVE, "out")
+    await resumed.write(GUS, "other")
+    await command(house, "record_objection", id=EVE.id, lift=True)
+    await (await Imported.open(house)).write(EVE, "lifted")
+    assert [each["content"] for each in await resumed.read()] == ["restored", "other", "lifted"]
 
 
 @one_world

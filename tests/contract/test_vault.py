@@ -269,7 +269,9 @@ async def test_a_place_has_one_writer(site: Site) -> None:
     assert not site.folder.exists()
     await site.good_night(0)
     site.marks = ("a restored copy",)
-    assert "Another copy of this server" in await site.failed_night(1)
+    failure = await site.failed_night(1)
+    assert "Another copy of this server" in failure
+    assert "check how long this copy keeps backups" in failure
     await site.good_night(1, take_over=True)
     site.marks = ("another node", "a restored copy")
     due_at = (START + timedelta(days=1)).timestamp()

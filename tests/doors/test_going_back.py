@@ -102,6 +102,7 @@ def test_a_rollback_that_loses_the_settings_pauses_backups(tmp_path: Path, damag
     last = replacing.order_in(data / LAST)
     assert last is not None
     assert (last.settings_lost, last.log_lost) == (damaged != "nothing", damaged == "file")
+    assert last.returned.authors == (damaged == "file")
     assert (data / STATE).exists() == (damaged == "nothing")
 
 

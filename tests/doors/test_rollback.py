@@ -177,7 +177,21 @@ def test_a_rollback_names_the_version_and_warns_of_undone_removals(data: Path) -
     said = good(rollback(data))
     assert "Old passwords, log-ins and rights are valid again." in said
     assert "Now start version 0.0.9." in said
+    assert "objections" not in said
     assert (data / "version").read_text() == "0.0.9\n"
+
+
+def test_a_rollback_says_that_damage_has_cost_the_objections(data: Path) -> None:
+    good(upgrade(data))
+    with closing(sqlite3.connect(data / "metadata.db")) as sql:
+        (size,) = sql.execute("PRAGMA page_size").fetchone()
+        pages = sql.execute("SELECT rootpage FROM sqlite_schema WHERE tbl_name = 'objections'")
+        starts = [(page - 1) * size for (page,) in pages]
+    with (data / "metadata.db").open("r+b") as file:
+        for start in starts:
+            file.seek(start)
+            file.write(bytes(size))
+    assert "Newer objections to imports are lost" in good(rollback(data))
 
 
 def test_the_snapshot_is_a_backup(data: Path, tmp_path: Path) -> None:

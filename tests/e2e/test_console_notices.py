@@ -7,8 +7,10 @@ from pathlib import Path
 import pytest
 from playwright.async_api import Browser, expect
 
+from hearth.store.replacing import LAST, Order, save
 from tests.dce_export import CATEGORY_ID, channel, id_at, message, user, write_channel
 from tests.doors.maintenance import state_with, task
+from tests.doors.test_going_back import entry_of_now
 from tests.doors.test_recovery import back_up
 from tests.e2e.people import CHROMIUM, PASSWORD
 from tests.e2e.setting_up import visit
@@ -88,6 +90,7 @@ async def test_each_take_over_has_a_button_and_no_command(
     file = place / "backups/owner.json"
     if doubt == "other_copy":
         file.write_text(json.dumps(json.loads(file.read_text()) | {"marks": ["other"]}))
+        save(server.data / LAST, Order(entry=entry_of_now(), version="1", settings_lost=True))
     elif doubt == "owner_missing":
         file.unlink()
     else:
@@ -99,12 +102,14 @@ async def test_each_take_over_has_a_button_and_no_command(
     owner = Owner(page)
     for path in ("/", "/console/backups", "/console/overview"):
         await page.goto(server.url + path)
-        await owner.sees(words)
+        is_paused = doubt == "other_copy" and path != "/"
+        await owner.sees("Check their place, keys and periods" if is_paused else words)
         await expect(page.get_by_text("--take-over")).to_have_count(0)
         if path != "/":
             await expect(page.get_by_role("button", name="Use this place anyway")).to_be_visible()
             await owner.look(f"{doubt}-{path.rpartition('/')[2]}")
     await owner.press("Use this place anyway")
+    await owner.sees("First check how long this server keeps backups")
     await page.get_by_role("dialog").get_by_role("button", name="Use this place anyway").click()
     await page.get_by_role("dialog").get_by_label("Password").fill(PASSWORD)
     await page.keyboard.press("Enter")

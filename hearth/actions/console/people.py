@@ -15,7 +15,7 @@ from hearth.actions.operator.admin import (
     make_person,
     require_existing,
 )
-from hearth.actions.operator.operator_log import user_meant, write_down
+from hearth.actions.operator.operator_log import person_of, user_meant, write_down
 from hearth.actions.operator.statistics import STATES
 from hearth.actions.people.accounts import make_link
 from hearth.core.errors import INVALID_ACCOUNT_TYPE, Refused
@@ -140,7 +140,8 @@ async def create_person(here: AsOperator, body: PersonCreate) -> PersonMade:
     """Create a person's account. Return a link that sets its password."""
     user = await make_person(here.world, body.username, None)
     await write_down(here, "create_person", user.id)
-    return PersonMade(str(user.id), user.username, await make_link(here.world, "reset", user.id))
+    link = await make_link(here.world, "reset", user.id, maker_id=person_of(here))
+    return PersonMade(str(user.id), user.username, link)
 
 
 @operation()

@@ -5,16 +5,14 @@ from typing import Annotated, Literal
 
 from msgspec import Meta, Struct, convert
 
-from hearth.actions.imports.erasure import object_everywhere
+from hearth.actions.imports.erasure import lift_everywhere, object_everywhere
 from hearth.actions.imports.proofs import author_named
 from hearth.actions.operator.admin import find_guild_id, find_user
 from hearth.actions.operator.operator_log import write_down
 from hearth.core.errors import Refused, invalid_form
 from hearth.core.ids import MAX_ID
 from hearth.core.import_errors import UNKNOWN_AUTHOR
-from hearth.core.imports.people import EVERYWHERE, mark_of
 from hearth.core.imports.slack_ids import timeless_id
-from hearth.core.models.authors import ERASED, Objection
 from hearth.core.models.claims import AuthorsObject, AuthorsQuery, AuthorStep, AuthorStepped, Name
 from hearth.core.operations import OPERATIONS, OPERATOR, operation
 from hearth.core.wire import Snowflake
@@ -103,8 +101,7 @@ async def record_objection(here: AsOperator, body: ObjectionAsked) -> Objected:
     await write_down(here, "lift_objection" if body.lift else "record_objection")
     if not body.lift:
         return Objected(await object_everywhere(world, foreign_id))
-    mark = mark_of(world.settings.key, EVERYWHERE, foreign_id)
-    await world.write([], [Objection(mark=mark, state=ERASED)])
+    await lift_everywhere(world, foreign_id)
     return Objected(0)
 
 

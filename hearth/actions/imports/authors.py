@@ -198,7 +198,11 @@ class Authors:
     async def _store(
         self, users: Sequence[ForeignUser], members: Mapping[int, ForeignMember] | None = None
     ) -> dict[int, ImportedAuthor]:
-        """Return authors by foreign ID, after creating new ones and completing the others."""
+        """Return authors by foreign ID, after creating new ones and completing the others.
+
+        A restore can bring an author back whose objection is newer. Such an author is returned as
+        erased. The rows stay as they are, because the restore may be meant to undo the erasure.
+        """
         world, directory = self._world, self._world.directory
         by_id = {each.id: each for each in users}
         marks = {id: people.marks_of(world.settings.key, self._origin, id) for id in by_id}
@@ -206,11 +210,16 @@ class Authors:
             rows = await directory.authors_marked(self._guild_id, (m for m, _ in marks.values()))
             known = {each.mark: each for each in rows}
             found = {id: known[mark] for id, (mark, _) in marks.items() if mark in known}
-            new = await self._create({id: marks[id] for id in by_id if id not in found})
+            objections = await directory.objections(m for both in marks.values() for m in both)
+            states = {id: max(objections.get(m, PRESENT) for m in marks[id]) for id in marks}
+            new = await self._create({id: marks[id] for id in by_id if id not in found}, states)
             accounts = {u.id: u for u in await directory.users(a.id for a in found.values())}
             save: list[Noun] = []
             changed: list[User] = []
             for id, before in (found | new).items():
+                if states[id] > before.state:
+                    found[id] = replace(before, state=ERASED)
+                    continue
                 account = accounts.get(before.id)
                 author, user = _described(before, account, by_id[id], (members or {}).get(id))
                 found[id] = author
@@ -226,13 +235,13 @@ class Authors:
                 await world.save(changed)
         return found
 
-    async def _create(self, marks: Mapping[int, tuple[str, str]]) -> dict[int, ImportedAuthor]:
-        """Return new authors, each with a free ID."""
+    async def _create(
+        self, marks: Mapping[int, tuple[str, str]], states: Mapping[int, int]
+    ) -> dict[int, ImportedAuthor]:
+        """Return new authors, each with a free ID and in the state that their objections demand."""
         if not marks:
             return {}
         directory, now = self._world.directory, first_id(self._world.wall_ms())
-        objections = await directory.objections(mark for both in marks.values() for mark in both)
-        states = {id: max(objections.get(m, PRESENT) for m in both) for id, both in marks.items()}
         tried = {id: id if 0 < id < now and states[id] == PRESENT else 0 for id in marks}
         made: dict[int, ImportedAuthor] = {}
         taken = {0}

@@ -51,6 +51,14 @@ async def object_everywhere(world: World, foreign_id: int) -> int:
     return count
 
 
+async def lift_everywhere(world: World, foreign_id: int) -> None:
+    """Delete a person's objections: the one for all imports, and those of the imported guilds."""
+    async with world.claiming.rows:
+        places = {EVERYWHERE, *(each.foreign_id for each in await world.directory.origins())}
+        marks = (mark_of(world.settings.key, each, foreign_id) for each in places)
+        await world.write([], [Objection(mark=mark, state=ERASED) for mark in marks])
+
+
 @operation()
 async def withdraw_claimed(here: OfUser) -> None:
     """Treat the authors of a deleted account like the account: nameless, or with `purge` erased.

@@ -259,7 +259,7 @@ async def create_reset_link(here: AsOperator, body: UserNamed) -> LinkMade:
         raise Refused(INVALID_ACCOUNT_TYPE)
     await write_down(here, "create_reset_link", user.id)
     await tell_of_reset(here, user)
-    return LinkMade(await make_link(here.world, "reset", user.id))
+    return LinkMade(await make_link(here.world, "reset", user.id, maker_id=person_of(here)))
 
 
 @operation()

@@ -9,7 +9,7 @@ from hearth.actions.messages.sweeping import PAGE, sweep_channel
 from hearth.actions.operator.admin import UserNamed, find_user, operators_locked
 from hearth.actions.operator.exports import forget_export
 from hearth.actions.operator.operator_log import person_of, write_down
-from hearth.actions.people.accounts import claim_links_of
+from hearth.actions.people.accounts import links_made_by
 from hearth.actions.people.auth import prove
 from hearth.actions.people.ended_sessions import ended
 from hearth.core.commits import Noun
@@ -173,7 +173,7 @@ async def _disable(world: World, home: Home, user_id: int, state: int) -> None:
         raise Refused(ACCOUNT_DISABLED)
     tokens = [] if state == ACTIVE else await world.directory.tokens_of(user_id)
     beside = [replace(account, disabled=state), *ended(world, tokens)]
-    links = [] if state == ACTIVE else await claim_links_of(world, user_id)
+    links = [] if state == ACTIVE else await links_made_by(world, user_id)
     await world.commit(home, [], [*tokens, *links], [], beside)
 
 
@@ -192,6 +192,7 @@ async def _delete(world: World, home: Home, user_id: int, *, keep_one: bool = Fa
             raise Refused(OWNS_GUILDS)
     marked = [replace(await _account(world, each), disabled=DELETED) for each in gone]
     void: list[Noun] = [Credential(user_id=user_id, password_hash="")]
+    void += await links_made_by(world, user_id)
     tokens = [token for each in gone for token in await world.directory.tokens_of(each)]
     async with operators_locked(world, user_id, keep_one=keep_one):
         await world.commit(home, [], [*void, *tokens], [], [*marked, *ended(world, tokens)])

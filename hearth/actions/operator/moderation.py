@@ -12,7 +12,7 @@ from msgspec import Meta, Struct
 from hearth.actions.bots.owners import new_token
 from hearth.actions.operator.admin import GuildNamed, TokenMade, UserNamed, find_guild_id, find_user
 from hearth.actions.operator.operator_log import write_down
-from hearth.actions.people.accounts import claim_links_of
+from hearth.actions.people.accounts import links_made_by
 from hearth.actions.people.ended_sessions import ended
 from hearth.actions.people.sessions import id_hash
 from hearth.core.errors import (
@@ -233,7 +233,7 @@ async def end_sessions_of(here: OfUser, body: SessionsOf) -> Ended:
     gone = [each for each in tokens if body.session in (None, id_hash(each.hash))]
     if body.session is not None and not gone:
         raise invalid_form((("session",), "INVALID_SESSION", "There is no such session."))
-    links = await claim_links_of(world, user_id)
+    links = await links_made_by(world, user_id)
     await world.commit(here.home, [], [*gone, *links], [], ended(world, gone))
     return Ended(len(gone))
 

@@ -7,7 +7,7 @@ from hearth.actions.operator.admin import UserNamed, find_user, operators_locked
 from hearth.actions.operator.alerts import settle_alerts, tell_alerts
 from hearth.actions.operator.operator_log import person_of, write_down
 from hearth.actions.operator.statistics import STATES
-from hearth.actions.people.accounts import claim_links_of
+from hearth.actions.people.accounts import links_made_by
 from hearth.actions.people.users import my_user
 from hearth.core.errors import ACCOUNT_DISABLED, INVALID_ACCOUNT_TYPE, Refused
 from hearth.core.events.users import UserUpdate
@@ -80,7 +80,7 @@ async def set_operator(here: OfUser, body: Appointment) -> None:
     await settle_alerts(world)
     alerts = world.alerts
     async with operators_locked(world, user_id, keep_one=body.keep_one):
-        void = [] if body.operator else await claim_links_of(world, user_id)
+        void = [] if body.operator else await links_made_by(world, user_id)
         await world.write([replace(account, operator=body.operator)], void)
         me = await my_user(world, user_id)
         shown = replace(me, operator=body.operator and world.settings.console)

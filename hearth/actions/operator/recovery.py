@@ -4,7 +4,7 @@ from msgspec import Struct
 
 from hearth.actions.operator.admin import LinkMade, UserNamed, find_user, tell_of_reset
 from hearth.actions.operator.operator_log import person_of, write_down
-from hearth.actions.people.accounts import claim_links_of, mailed_resets, make_link
+from hearth.actions.people.accounts import links_made_by, mailed_resets, make_link
 from hearth.actions.people.ended_sessions import ended
 from hearth.core.commits import Noun
 from hearth.core.errors import INVALID_ACCOUNT_TYPE, Refused, invalid_form
@@ -45,7 +45,7 @@ async def recover_user(here: AsOperator, body: Recovery) -> LinkMade:
     await write_down(here, "recover_user", user.id)
     await tell_of_reset(here, user)  # Before the address is removed.
     await call(world, OPERATIONS["remove_ways_in"], SYSTEM, {"user_id": user.id}, body.remove)
-    return LinkMade(await make_link(world, "reset", user.id))
+    return LinkMade(await make_link(world, "reset", user.id, maker_id=person_of(here)))
 
 
 @operation(commits=True)
@@ -55,7 +55,7 @@ async def remove_ways_in(here: OfUser, body: Removal) -> None:
     directory = world.directory
     tokens = await directory.tokens_of(user_id)
     gone: list[Noun] = [*tokens, *await directory.authorizations(user_id)]
-    gone += await claim_links_of(world, user_id)
+    gone += await links_made_by(world, user_id)
     if body.passkeys:
         gone += await directory.passkeys(user_id)
     if body.identities:

@@ -5,6 +5,7 @@ import secrets
 from collections.abc import Sequence
 
 import msgspec
+from msgspec.structs import replace
 
 from hearth.actions.guilds.invites import check_new_account
 from hearth.actions.people.auth import (
@@ -66,6 +67,9 @@ LINK_S = 24 * 3600
 FORGOT = "forgot"
 """The kind of reset links that are sent by mail. They also need the second factor."""
 
+MAKER = "maker"
+"""The kind of the rows that name the operator who made a reset link. Nobody can open them."""
+
 FORGOT_S = 3600
 """Time for which a reset link in a mail is valid."""
 
@@ -83,11 +87,12 @@ FREE_ACCOUNTS = 5
 
 
 async def make_link(
-    world: World, kind: str, user_id: int | None = None, *, seconds: int = LINK_S
+    world: World, kind: str, user_id: int | None = None, *, seconds: int = LINK_S, maker_id: int = 0
 ) -> str:
     """Create a link and return its URL. Older links of the same kind and user become invalid.
 
     A claim link replaces all earlier ones. Its user is the operator who made it in the console.
+    For a reset link, that operator is `maker_id`.
     """
     code = secrets.token_urlsafe(24)
     now = world.wall_ms()
@@ -100,7 +105,11 @@ async def make_link(
         for each in known
         if kind == "claim" or each.user_id == user_id or each.expires_at_ms <= now
     ]
-    await world.write([link], void)
+    save = [link]
+    if maker_id:
+        save.append(replace(link, hash=_maker_hash(link), kind=MAKER, user_id=maker_id))
+        void += [each for each in await world.directory.links(MAKER) if each.expires_at_ms <= now]
+    await world.write(save, void)
     page = "reset" if kind == FORGOT else kind
     return f"{world.settings.origin}/#{page}={code}"
 
@@ -118,9 +127,25 @@ async def mailed_resets(world: World, user_id: int) -> list[OneTimeLink]:
     return [each for each in await world.directory.links(FORGOT) if each.user_id == user_id]
 
 
-async def claim_links_of(world: World, user_id: int) -> list[OneTimeLink]:
-    """Return a person's links for a new operator. Each step that locks a thief out voids them."""
-    return [each for each in await world.directory.links("claim") if each.user_id == user_id]
+async def all_resets(world: World, user_id: int) -> list[OneTimeLink]:
+    """Return all links that set a person's password. A new password voids them."""
+    given = [each for each in await world.directory.links("reset") if each.user_id == user_id]
+    return given + await mailed_resets(world, user_id)
+
+
+async def links_made_by(world: World, user_id: int) -> list[OneTimeLink]:
+    """Return the claim and reset links that a person made in the console, with their MAKER rows.
+
+    A thief can have made them, so each step that ends the person's other sessions voids them.
+    """
+    links = world.directory.links
+    made = [each for each in await links("claim") + await links(MAKER) if each.user_id == user_id]
+    hashes = {each.hash for each in made}
+    return made + [each for each in await links("reset") if _maker_hash(each) in hashes]
+
+
+def _maker_hash(link: OneTimeLink) -> bytes:
+    return hashlib.sha256(MAKER.encode() + link.hash).digest()
 
 
 def _hash(code: str) -> bytes:
@@ -397,9 +422,8 @@ async def set_password(here: OfUser, body: NewPassword) -> None:
     if body.code is not None:
         await spend_code(world, user_id, body.code)
     tokens = await world.directory.tokens_of(user_id)
-    mailed = [each for each in await mailed_resets(world, user_id) if each.hash != link.hash]
     credential = Credential(user_id=user_id, password_hash=body.password_hash)
     beside = [credential, *ended(world, tokens)]
     granted = await world.directory.authorizations(user_id)
-    made = await claim_links_of(world, user_id)
-    await world.commit(here.home, [], [link, *mailed, *made, *tokens, *granted], [], beside)
+    links = await all_resets(world, user_id) + await links_made_by(world, user_id)
+    await world.commit(here.home, [], [*links, *tokens, *granted], [], beside)

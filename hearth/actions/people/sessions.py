@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from hearth.actions.people.accounts import links_made_by
 from hearth.actions.people.auth import make_token, prove
 from hearth.actions.people.ended_sessions import ended
 from hearth.actions.people.visits import write_visits
@@ -74,7 +75,9 @@ async def logout_auth_sessions(here: AsPerson, body: AuthSessionsLogout) -> None
                 if each not in known
             )
         )
-    await world.commit(here.home, [], gone, [], ended(world, gone))
+    ends_others = any(each.hash != here.who.token for each in gone)
+    links = await links_made_by(world, me) if ends_others else []
+    await world.commit(here.home, [], [*gone, *links], [], ended(world, gone))
 
 
 async def renew_token(
@@ -85,7 +88,7 @@ async def renew_token(
     delete: Sequence[Noun] = (),
     tell: Sequence[Event] = (),
 ) -> str:
-    """Save a change, revoke all tokens of the caller, and return a new token.
+    """Save a change, revoke all tokens and console links of the caller, and return a new token.
 
     The caller's own gateway sessions continue with the new token. The caller must hold the lock of
     its home.
@@ -105,7 +108,8 @@ async def renew_token(
     changed = AuthSessionChange(me, here.who.token, new.hash, id_hash(new.hash))
     others = ended(world, [each for each in old if each is not mine])
     beside = [*beside, new, *devices, *others]
-    await world.commit(here.home, save, [*delete, *old], [changed, *tell], beside)
+    links = await links_made_by(world, me)
+    await world.commit(here.home, save, [*delete, *old, *links], [changed, *tell], beside)
     return text
 
 

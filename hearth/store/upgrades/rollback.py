@@ -59,7 +59,7 @@ class Rollback(Struct, frozen=True):
 
     `changes` is what was written between both, or None if damage prevented the comparison.
     `keyspace` is the next ID of the keyspace, if there is one, and `of_cluster` tells whether
-    other nodes must learn it.
+    other nodes must learn it. `objections_lost` is true if damage kept newer objections out.
     """
 
     upgrade: Upgrade
@@ -67,6 +67,7 @@ class Rollback(Struct, frozen=True):
     changes: list[Changed] | None
     keyspace: str = ""
     of_cluster: bool = False
+    objections_lost: bool = False
 
 
 class Stores(Struct, frozen=True):
@@ -156,8 +157,8 @@ def _keep(stores: Stores, upgrade: Upgrade, reserve_bytes: int) -> Rollback:
         copier = Copier(data, reserve_bytes=reserve_bytes)
         _stage(metadata, copier)
         back_up(metadata, part / "kept", wall, reserve_bytes)
-        if metadata.address is None:
-            carry_objections(at_rest(part / "kept" / METADATA), staged(data)[METADATA])
+        newer = at_rest(part / "kept" / METADATA)
+        is_lost = metadata.address is None and not carry_objections(newer, staged(data)[METADATA])
         try:
             scratch = data / UNFINISHED / METADATA
             changes = find_changes(snapshot, part / "kept", upgrade.after, copier, scratch)
@@ -168,7 +169,7 @@ def _keep(stores: Stores, upgrade: Upgrade, reserve_bytes: int) -> Rollback:
         link_blobs(copier, snapshot / BLOBS, data / BLOBS)
         keyspace = upgrade.keyspace and secrets.token_hex(16)
         kept = _free_name(data, wall)
-        rollback = Rollback(upgrade, kept, changes, keyspace, stores.nodes is not None)
+        rollback = Rollback(upgrade, kept, changes, keyspace, stores.nodes is not None, is_lost)
         for folder in (part, part / "kept"):
             write(folder / REPORT, msgspec.json.encode(rollback, order="sorted"))
         os.sync()

@@ -189,7 +189,8 @@ class Vault:
         if not take:
             if owner is not None and not set(owner.marks) & set(marks):
                 raise VaultFailed(
-                    f"Another copy of this server writes its backups to {name}.",
+                    f"Another copy of this server writes its backups to {name}."
+                    " Before a take-over, check how long this copy keeps backups.",
                     REMEDIES["other_copy"],
                 )
             if owner is None and (content is not None or (await self.contents()).names):

@@ -161,7 +161,7 @@ export const claims = texts("claims", {
     },
     lift: {
       title: "Lift an objection",
-      intro: "Imports of other communities include the person again. Deleted messages don't come back.",
+      intro: "Later imports include the person again, except in communities where they are still erased. Deleted messages don't come back.",
       action: "Lift objection",
       done: "The objection is lifted.",
     },

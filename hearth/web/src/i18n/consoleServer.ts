@@ -52,7 +52,7 @@ export const consoleServer = texts("consoleServer", {
     again: "Check again",
   },
   guides: {
-    server: { title: "Get the server to answer", text: "A restart mends most of this, such as after an update. If the warning stays, the owner of the machine must read Hearth's log." },
+    server: { title: "Get the server to answer", text: "Restart the server. That usually solves the problem, especially after an update. If the warning stays, the owner of the machine must read Hearth's log." },
     ports: { title: "Open the ports", text: "Compare “listen” in the section [http] of the settings file with the addresses of the machine. Allow these ports in its firewall. Then restart Hearth." },
     clock: { title: "Set the clock", text: "Turn on the time service of the machine, on most systems with “timedatectl set-ntp true”. If the clock was ahead, “Verify data” names the messages from the future. Delete them, and restart Hearth." },
     memory: { title: "Give Hearth more memory", text: "Stop other programs, add memory to the machine, or raise the limit of the service or container. Fewer workers need less: lower “workers” in the section [server] of the settings file." },
@@ -103,7 +103,7 @@ export const consoleServer = texts("consoleServer", {
     takeOver: {
       action: "Use this place anyway",
       title: "Use this place anyway?",
-      text: "Do this if this server replaces an earlier copy of itself, or if the place is empty on purpose. The other copy can then make no backups there.",
+      text: "Do this if this server replaces an earlier copy of itself, or if the place is empty on purpose. The other copy can then make no backups there. First check how long this server keeps backups: it deletes older ones there.",
     },
     key: {
       title: "Key",

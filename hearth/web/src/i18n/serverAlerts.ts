@@ -9,7 +9,7 @@ export const serverAlerts = texts("serverAlerts", {
   takeOver: {
     title: "Backups are waiting for your decision.",
     restored: "The restore is done. One step is left: continue the backups here.",
-    text: "The place of the backups still belongs to another copy of this server. That is expected after a restore. If that copy no longer runs, choose “Use this place anyway”.",
+    text: "The place of the backups still belongs to another copy of this server. That is expected after a restore. If that copy no longer runs, check how long this server keeps backups. Then choose “Use this place anyway”.",
   },
   ownerMissing: {
     title: "Backups have stopped: the owner of their place is unknown.",

@@ -3,6 +3,7 @@ import { For, type JSX, Show } from "solid-js";
 import { consoleCall } from "../../../actions/console.ts";
 import { ago, clockTime, full, stampWithin } from "../../../core/time.ts";
 import { common } from "../../../i18n/common.ts";
+import { consoleRestore } from "../../../i18n/consoleRestore.ts";
 import { consoleServer as text } from "../../../i18n/consoleServer.ts";
 import { serverAlerts } from "../../../i18n/serverAlerts.ts";
 import { takeOverWords } from "../../../parts/takeOver.ts";
@@ -180,6 +181,7 @@ export function Alert(props: { server: Server; alert: ServerAlert; actions?: JSX
     ask({ title: text.alerts.clearTitle, text: text.alerts.clearText, action: text.alerts.clear, harmless: true, run });
   };
   const own = "actions" in props;
+  const isPaused = () => props.alert.take_over === "other_copy" && props.server.value()?.machine.recovery.last?.settings_lost;
   const isRestored = () => {
     const last = props.server.value()?.machine.recovery.last;
     return props.alert.take_over === "other_copy" && last?.backup && !last.failure;
@@ -217,7 +219,7 @@ export function Alert(props: { server: Server; alert: ServerAlert; actions?: JSX
         {(words) => (
           <>
             <b>{isRestored() ? serverAlerts.takeOver.restored : words().title}</b>
-            <p class="soft">{words().text}</p>
+            <p class="soft">{isPaused() ? consoleRestore.last.settingsLost : words().text}</p>
           </>
         )}
       </Show>
