@@ -201,7 +201,7 @@ def check_clock(newest_ms: int | None, now_ms: int, kept: bool | None) -> list[F
                 "clock",
                 "warning",
                 "The system does not synchronise its clock.",
-                "6-digit codes and certificates depend on it. Run timedatectl set-ntp true.",
+                "6-digit codes and certificates depend on it. Run `timedatectl set-ntp true`.",
             )
         ]
     said = "The system synchronises its clock." if kept else "The clock matches the stored data."

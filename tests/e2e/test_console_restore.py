@@ -108,7 +108,8 @@ async def test_an_owner_restores_a_lost_server(
         await owner.press("Restore now")
         await owner.confirm("Replace all data")
         await owner.sees("The server is restarting")
-        await expect(page.get_by_role("button", name="Discard")).to_be_disabled()
+        await expect(page.get_by_role("button", name="Restore now")).to_be_hidden()
+        await expect(page.get_by_text("is ready to be restored")).to_be_hidden()
 
         await owner.sees("The restore is done. Log in with your old account")
         await expect(page.get_by_text("You were logged out")).to_be_hidden()

@@ -41,13 +41,20 @@ def test_each_alert_has_a_remedy() -> None:
 
 
 def test_each_check_has_a_remedy() -> None:
-    table = (PAGES / "server/remedies.ts").read_text().partition("const OF_CHECK")[2]
+    table = (PAGES / "server/remedies.ts").read_text().partition("const OF_ADVICE")[2]
     assert set(re.findall(r"^  (\w+): \[[^]]", table, re.MULTILINE)) == dict(CHECKS).keys()
     sections = re.findall(r'"([a-z-]+\.md)#([a-z-]+)"', table)
     assert len(sections) == table.count("steps(")
     for file, section in sections:
         headings = re.findall(r"^#+ (.+)", (ROOT / "docs" / file).read_text(), re.MULTILINE)
         assert section in {"-".join(re.findall(r"[\w-]+", each.lower())) for each in headings}
+
+
+def test_the_server_gives_each_advice_with_its_own_button() -> None:
+    advice = re.findall(r"\{ advice: /(.+?)/", (PAGES / "server/remedies.ts").read_text())
+    checks = "".join(each.read_text() for each in (ROOT / "hearth/commands").glob("checkup*.py"))
+    assert advice
+    assert [each for each in advice if not re.search(each, checks)] == []
 
 
 def test_each_setting_has_a_field() -> None:

@@ -63,7 +63,9 @@ export default function Authors(props: { guildId: Id }): JSX.Element {
     <div class={page.section}>
       <div>
         <h1>{text.title}</h1>
-        <p class="soft">{text.intro}</p>
+        <p class="soft">
+          {text.intro} {text.how}
+        </p>
       </div>
       <Show when={error()}>
         <p class="bad" role="alert">

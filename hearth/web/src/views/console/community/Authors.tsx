@@ -58,7 +58,7 @@ export function Authors(props: { of: CommunityDetails }): JSX.Element {
           </div>
         </Part>
       </Show>
-      <Part title={text.list} intro={text.intro}>
+      <Part title={text.list} intro={`${text.intro} ${text.how}`}>
         <Filters>
           <Search label={text.search} onSearch={setQuery} />
           <SelectField label={text.show} value={filter()} options={[["", text.all], ["claimed", text.onlyClaimed], ["unclaimed", text.onlyUnclaimed]]} onChange={(event) => setFilter(event.currentTarget.value)} />

@@ -121,7 +121,7 @@ export function Restore(props: { server: Server; state: ServerState; command: st
             <Button onClick={() => void attempt(() => server.recover("discard"))}>{common.cancel}</Button>
           </Buttons>
         </Show>
-        <Show when={recovery().prepared}>{(prepared) => <Ready server={server} prepared={prepared()} restoring={isRestoring()} />}</Show>
+        <Show when={!isRestoring() && recovery().prepared}>{(prepared) => <Ready server={server} prepared={prepared()} />}</Show>
       </div>
       <WentBack server={server} state={props.state} of="backup" outdated={Boolean(newest())} />
       <Show when={recovery().obstacle}>
@@ -242,7 +242,7 @@ function KeyDialog(props: { server: Server; choosing: Choosing; onStarted: () =>
   );
 }
 
-function Ready(props: { server: Server; prepared: Prepared; restoring: boolean }): JSX.Element {
+function Ready(props: { server: Server; prepared: Prepared }): JSX.Element {
   // The ID of the preparation that the dialog asks about. Another operator can replace it meanwhile.
   const [asked, setAsked] = createSignal<string>();
   const time = () => full(Date.parse(props.prepared.made_at));
@@ -265,10 +265,10 @@ function Ready(props: { server: Server; prepared: Prepared; restoring: boolean }
     <Notice
       actions={
         <>
-          <Button kind="bad" disabled={props.restoring} onClick={() => setAsked(props.prepared.id)}>
+          <Button kind="bad" onClick={() => setAsked(props.prepared.id)}>
             {text.ready.action}
           </Button>
-          <Button kind="quiet" disabled={props.restoring} onClick={() => void attempt(() => props.server.recover("discard", { preparation: props.prepared.id }))}>
+          <Button kind="quiet" onClick={() => void attempt(() => props.server.recover("discard", { preparation: props.prepared.id }))}>
             {text.ready.discard}
           </Button>
         </>

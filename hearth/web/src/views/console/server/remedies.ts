@@ -1,6 +1,6 @@
 // The buttons of each alert: they solve the problem, or lead to the form that does.
 import type { consoleServer } from "../../../i18n/consoleServer.ts";
-import type { ServerState, TaskName } from "./state.ts";
+import type { Finding, ServerState, TaskName } from "./state.ts";
 
 /** The steps for a problem that needs access to the machine. `manual` is a file of docs/ with its section. */
 export type Guide = { guide: keyof typeof consoleServer.guides; manual: string };
@@ -33,6 +33,18 @@ const OF_ALERT: Record<string, Remedy[]> = {
 
 const steps = (guide: Guide["guide"], manual: string): Remedy => ({ words: "guide", guide, manual });
 
+/**
+ * Findings with other buttons than their check, by a pattern for the server's advice. With `replaces`, the button leads to a form
+ * that does the same, so the advice is hidden. `tests/unit/test_remedies.py` demands that the server gives each advice.
+ */
+const OF_ADVICE: { advice: RegExp; remedy: Remedy; replaces?: true }[] = [
+  { advice: /Set names in \[tls\], or use a proxy/, remedy: { words: "certificate", page: "certificate" } },
+  { advice: /To let others connect, set listen in \[http\]/, remedy: steps("listen", "configure.md#listen") },
+  { advice: /Set server and sender in section \[mail\]/, remedy: { words: "mail", page: "mail" }, replaces: true },
+  { advice: /Set contact in \[push\] to your e-mail address/, remedy: { words: "mail", page: "mail" }, replaces: true },
+  { advice: /hearth backups key FILE., and do what it prints/, remedy: { words: "setUp", page: "backups" }, replaces: true },
+];
+
 /** By the check of `hearth doctor`. `tests/unit/test_remedies.py` demands a row for each check. */
 const OF_CHECK: Record<string, Remedy[]> = {
   alerts: [{ words: "overview", page: "overview" }],
@@ -59,5 +71,13 @@ const OF_CHECK: Record<string, Remedy[]> = {
 /** Return the buttons of an alert. That of a newer server leads to the checks. */
 export const remediesOf = (key: string): Remedy[] => OF_ALERT[key] ?? [checks];
 
+const rowOf = (finding: Finding) => OF_ADVICE.find((row) => row.advice.test(finding.todo));
+
 /** Return the buttons of a failed check. */
-export const remediesOfCheck = (check: string): Remedy[] => OF_CHECK[check] ?? [];
+export function remediesOfCheck(finding: Finding): Remedy[] {
+  const row = rowOf(finding);
+  return row ? [row.remedy] : (OF_CHECK[finding.check] ?? []);
+}
+
+/** Whether the button of a finding leads to a form that does what its advice says. */
+export const hasForm = (finding: Finding): boolean => Boolean(rowOf(finding)?.replaces);

@@ -14,7 +14,7 @@ import { Icon, type IconName } from "../../../ui/Icon.tsx";
 import { navigate } from "../../../ui/router.ts";
 import { attempt } from "../../../ui/toast.tsx";
 import { ask, Buttons, Tag } from "../pieces.tsx";
-import { type Guide, remediesOf, remediesOfCheck, type Remedy } from "./remedies.ts";
+import { type Guide, hasForm, remediesOf, remediesOfCheck, type Remedy } from "./remedies.ts";
 import styles from "./server.module.css";
 import type { Finding, Server, Step, TaskName } from "./state.ts";
 
@@ -30,10 +30,12 @@ export const Moment = (props: { at: string }): JSX.Element => (
   </time>
 );
 
+const withCode = (words: string) => words.split("`").map((part, at) => (at % 2 ? <code>{part}</code> : part));
+
 /** Sentences of the server, which are English and have commands between backticks. */
 export const Said = (props: { text: string; soft?: boolean }): JSX.Element => (
   <p lang="en" class={styles.said} classList={{ soft: props.soft }}>
-    {props.text.split("`").map((part, at) => (at % 2 ? <code>{part}</code> : part))}
+    {withCode(props.text)}
   </p>
 );
 
@@ -112,12 +114,12 @@ export function Findings(props: { server: Server; findings: Finding[]; remedies?
               </div>
               <div class="grow">
                 <Said text={one.text} />
-                <Show when={one.todo && !one.take_over}>
+                <Show when={one.todo && !one.take_over && !(props.remedies && hasForm(one))}>
                   <Said text={one.todo} soft />
                 </Show>
               </div>
               <Show when={props.remedies && one.state !== "ok"}>
-                <For each={remediesOfCheck(one.check).filter((remedy) => fits(remedy, props.server))}>{(remedy) => <RemedyButton server={props.server} remedy={remedy} />}</For>
+                <For each={remediesOfCheck(one).filter((remedy) => fits(remedy, props.server))}>{(remedy) => <RemedyButton server={props.server} remedy={remedy} />}</For>
               </Show>
             </li>
           )}
@@ -136,7 +138,7 @@ function fits(remedy: Remedy, server: Server): boolean {
 function showGuide(server: Server, { guide, manual }: Guide): void {
   const details = () => (
     <>
-      <p>{text.guides[guide].text}</p>
+      <p class={styles.guide}>{withCode(text.guides[guide].text)}</p>
       <p class={`soft ${styles.said}`}>{text.guide.manual({ place: `docs/${manual}` })}</p>
     </>
   );
