@@ -174,7 +174,7 @@ async def test_two_factor_authentication_works_on_a_real_server(den: Den) -> Non
     assert "token" not in asked
     # The code of the next step is valid already. The code that enabled the second factor does not
     # work again.
-    given = {"ticket": asked["ticket"], "code": code()}
+    given = {"ticket": asked["ticket"], "code": body["code"]}
     assert (await den.bob.post("/auth/mfa/totp", given)).code == 60008
     given["code"] = code(1)
     done = await den.bob.post("/auth/mfa/totp", given)

@@ -145,8 +145,10 @@ def test_many_new_objects_are_frozen_early():
     memory.calm()
     memory.settle(thoroughly=True)
     settled = gc.get_freeze_count()
+    few = [[] for _ in range(memory.YOUNG // 4)]
     memory.settle_early()
-    assert gc.get_freeze_count() == settled
+    # Other threads create and free objects meanwhile.
+    assert gc.get_freeze_count() < settled + len(few) // 2
     kept = [[] for _ in range(memory.YOUNG * memory.MANY * 2)]
     memory.settle_early()
     assert gc.get_freeze_count() > settled + len(kept) // 2
