@@ -62,7 +62,9 @@ _CLEAN_S = 0.00005
 _WRITE_AND_WAIT = 7
 """The three flags of sync_file_range(2)."""
 
-_LOOKS = 5
+_WAITS = 5
+"""Parts of `PATIENCE_S`. A pause of the whole machine uses up only one of them."""
+
 _SIZE_BYTES = 4
 _DONE = b"."
 _decode_frame = msgspec.msgpack.Decoder(list[Document] | Change).decode
@@ -147,12 +149,12 @@ class BulkWriter:
         return True
 
     async def _answer(self) -> None:
-        """Wait for the process in several looks. A pause of the machine uses up only one."""
+        """Wait until the process has finished its next step. Raises `TimeoutError`."""
         assert self._process is not None
         assert self._process.stdout is not None
-        for _ in range(_LOOKS):
+        for _ in range(_WAITS):
             with suppress(TimeoutError):
-                async with asyncio.timeout(PATIENCE_S / _LOOKS):
+                async with asyncio.timeout(PATIENCE_S / _WAITS):
                     await self._process.stdout.readexactly(len(_DONE))
                 return
         raise TimeoutError

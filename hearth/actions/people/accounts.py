@@ -127,7 +127,7 @@ async def mailed_resets(world: World, user_id: int) -> list[OneTimeLink]:
     return [each for each in await world.directory.links(FORGOT) if each.user_id == user_id]
 
 
-async def all_resets(world: World, user_id: int) -> list[OneTimeLink]:
+async def password_links_of(world: World, user_id: int) -> list[OneTimeLink]:
     """Return all links that set a person's password. A new password voids them."""
     given = [each for each in await world.directory.links("reset") if each.user_id == user_id]
     return given + await mailed_resets(world, user_id)
@@ -425,5 +425,5 @@ async def set_password(here: OfUser, body: NewPassword) -> None:
     credential = Credential(user_id=user_id, password_hash=body.password_hash)
     beside = [credential, *ended(world, tokens)]
     granted = await world.directory.authorizations(user_id)
-    links = await all_resets(world, user_id) + await links_made_by(world, user_id)
+    links = await password_links_of(world, user_id) + await links_made_by(world, user_id)
     await world.commit(here.home, [], [*links, *tokens, *granted], [], beside)

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from hearth.actions.guilds.former_names import former_names
 from hearth.actions.messages.assets import PICTURE_BODY_BYTES, PictureChange, set_picture
 from hearth.actions.messages.automod import screen_profile
-from hearth.actions.people.accounts import all_resets, check_free, mailed_resets, taken
+from hearth.actions.people.accounts import check_free, mailed_resets, password_links_of, taken
 from hearth.actions.people.auth import make_credential, prove
 from hearth.actions.people.emails import (
     Confirmation,
@@ -187,7 +187,7 @@ async def update_my_user(here: SignedIn, body: MyUserPatch) -> PrivateUserObject
             beside.append(await make_credential(me, body.new_password))
             # Somebody who had the account can have authorized an application of their own.
             delete += await world.directory.authorizations(me)
-            delete += await all_resets(world, me)
+            delete += await password_links_of(world, me)
             token = await renew_token(here, save=save, beside=beside, tell=tell, delete=delete)
             # Encode the user again: events for other sessions must not have the token.
             shown = await my_user(world, me, user=user, account=account, email=email)

@@ -141,12 +141,8 @@ def tidy(data: Path) -> None:
     """Delete what was discarded, and what an interrupted snapshot or rollback has left."""
     if (data / FOLDER).exists():
         for name in staged(data).values():
-            for suffix in (
-                "-journal",
-                "-wal",
-                "-shm",
-                "",
-            ):  # A journal would spoil the next copy.
+            # A journal would spoil the next copy.
+            for suffix in ("-journal", "-wal", "-shm", ""):
                 Path(f"{name}{suffix}").unlink(missing_ok=True)
         shutil.rmtree(data / UNFINISHED, ignore_errors=True)
         with suppress(OSError):
