@@ -102,7 +102,7 @@ async def test_an_owner_restores_a_lost_server(
         await page.keyboard.press("Enter")
         await page.get_by_label("Choose key file").set_input_files(file, timeout=TASK_MS)
         await owner.press("Fetch and verify")
-        await owner.sees("in the backup are: ann.")
+        await owner.sees("Operators in the backup: ann.")
         await expect(result).to_be_focused(timeout=TASK_MS)
         await owner.look("ready")
         await owner.press("Restore now")
