@@ -33,6 +33,8 @@ class Finding(NamedTuple):
     state: Literal["ok", "warning", "trouble"]
     text: str
     todo: str = ""
+    advice: Literal["", "https", "listen", "mail", "contact", "backups"] = ""
+    """A fixed name of `todo`, if the console has a button of its own for it."""
 
 
 def shown(route: Route) -> str:
@@ -84,6 +86,7 @@ def check_addresses(config: Config, routes: Sequence[Route]) -> list[Finding]:
                 " machine."
                 if behind
                 else "To let others connect, set listen in [http] to 0.0.0.0:PORT.",
+                advice="" if behind else "listen",
             )
         ]
     if config.voice.stun is not None and not any(each.is_global for each in known):

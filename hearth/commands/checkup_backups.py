@@ -34,7 +34,7 @@ def check_backups(config: Config) -> list[Finding]:
     if settings.place is None:
         text = "Hearth makes no backups by itself."
         todo = "Run `hearth backups key FILE`, and do what it prints. See docs/backups.md."
-        return [Finding(_SUBJECT, "warning", text, todo)]
+        return [Finding(_SUBJECT, "warning", text, todo, advice="backups")]
     try:
         require_public_keys(settings.public_keys)
         with tempfile.TemporaryDirectory(prefix="hearth-backups-") as work:

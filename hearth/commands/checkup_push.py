@@ -15,7 +15,7 @@ def check_https(config: Config) -> list[Finding]:
         return []
     text = "There is no HTTPS. Browsers offer notifications only on localhost."
     todo = "Set names in [tls], or use a proxy with TLS. See docs/https.md."
-    return [Finding("https", "warning", text, todo)]
+    return [Finding("https", "warning", text, todo, advice="https")]
 
 
 def check_contact(contact: str | None) -> list[Finding]:
@@ -28,6 +28,7 @@ def check_contact(contact: str | None) -> list[Finding]:
             "warning",
             "There is no contact address. Apple refuses notifications to iPhones and Safari.",
             "Set contact in [push] to your e-mail address, then restart Hearth.",
+            advice="contact",
         )
     ]
 

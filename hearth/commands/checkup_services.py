@@ -11,7 +11,8 @@ def check_mail(config: Config) -> list[Finding]:
     """Connect to the mail server and log in, without a mail."""
     if config.mail.server is None:
         text = "Mail is off, so nobody gets alerts or a link for a new password by mail."
-        return [Finding("mail", "warning", text, "Set server and sender in section [mail].")]
+        todo = "Set server and sender in section [mail]."
+        return [Finding("mail", "warning", text, todo, advice="mail")]
     from hearth.server.mail import mail_server
 
     server = mail_server(config)

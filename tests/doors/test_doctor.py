@@ -71,6 +71,7 @@ async def test_a_running_server_is_examined_without_a_mail(server: Server) -> No
         assert box.tries == 0
     assert states(found, "server", "alerts", "ports", "mail", "voice") == ["ok"] * 5
     assert "operator add USER" in found["operators"][0]["todo"]
+    assert [found[each][0]["advice"] for each in ("operators", "backups")] == ["", "backups"]
     assert {"certificate", "disk", "clock", "memory", "push", "versions"} < found.keys()
     assert not {"database", "messages", "counters", "cluster", "files"} & found.keys()
     # The test cannot choose the memory of its machine.

@@ -4,7 +4,9 @@ import ast
 import re
 from importlib import import_module
 from pathlib import Path
+from typing import get_args, get_type_hints
 
+from hearth.commands.checkup import Finding
 from hearth.commands.checkup_all import CHECKS
 from hearth.config.adjustable import ADJUSTABLE
 
@@ -51,10 +53,10 @@ def test_each_check_has_a_remedy() -> None:
 
 
 def test_the_server_gives_each_advice_with_its_own_button() -> None:
-    advice = re.findall(r"\{ advice: /(.+?)/", (PAGES / "server/remedies.ts").read_text())
+    advice = re.findall(r'\{ advice: "(\w+)"', (PAGES / "server/remedies.ts").read_text())
+    assert {"", *advice} == set(get_args(get_type_hints(Finding)["advice"]))
     checks = "".join(each.read_text() for each in (ROOT / "hearth/commands").glob("checkup*.py"))
-    assert advice
-    assert [each for each in advice if not re.search(each, checks)] == []
+    assert [each for each in advice if not re.search(f'advice=.*"{each}"', checks)] == []
 
 
 def test_each_setting_has_a_field() -> None:

@@ -72,6 +72,8 @@ class Finding(Struct, frozen=True):
     todo: str = ""
     take_over: Doubt | UnsetType = UNSET
     """The reason why backups wait for a take-over of their place, if they do."""
+    advice: str | UnsetType = UNSET
+    """For checks: a fixed name of `todo`. It is empty unless the advice has a button of its own."""
 
 
 class Task(Struct, kw_only=True):

@@ -34,15 +34,15 @@ const OF_ALERT: Record<string, Remedy[]> = {
 const steps = (guide: Guide["guide"], manual: string): Remedy => ({ words: "guide", guide, manual });
 
 /**
- * Findings with other buttons than their check, by a pattern for the server's advice. With `replaces`, the button leads to a form
+ * Findings with other buttons than their check, by the name of their advice. With `replaces`, the button leads to a form
  * that does the same, so the advice is hidden. `tests/unit/test_remedies.py` demands that the server gives each advice.
  */
-const OF_ADVICE: { advice: RegExp; remedy: Remedy; replaces?: true }[] = [
-  { advice: /Set names in \[tls\], or use a proxy/, remedy: { words: "certificate", page: "certificate" } },
-  { advice: /To let others connect, set listen in \[http\]/, remedy: steps("listen", "configure.md#listen") },
-  { advice: /Set server and sender in section \[mail\]/, remedy: { words: "mail", page: "mail" }, replaces: true },
-  { advice: /Set contact in \[push\] to your e-mail address/, remedy: { words: "mail", page: "mail" }, replaces: true },
-  { advice: /hearth backups key FILE., and do what it prints/, remedy: { words: "setUp", page: "backups" }, replaces: true },
+const OF_ADVICE: { advice: string; remedy: Remedy; replaces?: true }[] = [
+  { advice: "https", remedy: { words: "certificate", page: "certificate" } },
+  { advice: "listen", remedy: steps("listen", "configure.md#listen") },
+  { advice: "mail", remedy: { words: "mail", page: "mail" }, replaces: true },
+  { advice: "contact", remedy: { words: "mail", page: "mail" }, replaces: true },
+  { advice: "backups", remedy: { words: "setUp", page: "backups" }, replaces: true },
 ];
 
 /** By the check of `hearth doctor`. `tests/unit/test_remedies.py` demands a row for each check. */
@@ -71,7 +71,7 @@ const OF_CHECK: Record<string, Remedy[]> = {
 /** Return the buttons of an alert. That of a newer server leads to the checks. */
 export const remediesOf = (key: string): Remedy[] => OF_ALERT[key] ?? [checks];
 
-const rowOf = (finding: Finding) => OF_ADVICE.find((row) => row.advice.test(finding.todo));
+const rowOf = (finding: Finding) => OF_ADVICE.find((row) => row.advice === finding.advice);
 
 /** Return the buttons of a failed check. */
 export function remediesOfCheck(finding: Finding): Remedy[] {

@@ -18,6 +18,7 @@ export interface Finding {
   text: string;
   todo: string;
   take_over?: TakeOver;
+  advice?: string;
 }
 
 export interface Task {
