@@ -8,6 +8,7 @@ import time
 from collections.abc import AsyncIterator
 from contextlib import closing
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -103,6 +104,26 @@ async def test_a_cancelled_bulk_is_not_taken_for_the_next(index: FtsSearch):
             await index.put(said("lost", *range(10, 20_000)), [], Progress(2, True), bulk=True)
     await index.put(said("old", 2), [], Progress(3, True), bulk=True)
     assert (await found(index, "old"), await index.progress()) == ([2, 1], Progress(3, True))
+
+
+def test_a_stall_of_the_disk_causes_no_long_rest(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    stalled_s, rests = 0.0, list[float]()
+
+    def stall(_: int) -> None:
+        nonlocal stalled_s
+        stalled_s += search_bulk.PATIENCE_S / 2
+
+    def now() -> float:
+        return stalled_s + time.monotonic()
+
+    monkeypatch.setattr(search_bulk, "time", SimpleNamespace(monotonic=now, sleep=rests.append))
+    monkeypatch.setattr(search_bulk, "WRITE_S", -1)  # Even a fast disk gets a rest.
+    monkeypatch.setattr(os, "fdatasync", stall)
+    (path := tmp_path / "file").write_bytes(b"one piece")
+    with path.open("r+b") as file:
+        search_bulk._flush_slowly(file.fileno(), file.fileno())
+    (rest_s,) = rests
+    assert 0 < rest_s < search_bulk.PATIENCE_S / 10
 
 
 async def test_an_id_that_comes_twice_is_indexed_once(index: FtsSearch):
