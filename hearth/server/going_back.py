@@ -7,6 +7,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
+import msgspec
 from msgspec.structs import replace
 
 from hearth import __version__
@@ -16,11 +17,11 @@ from hearth.server.backup_schedule import STATE
 from hearth.server.installation import executable
 from hearth.server.own_commands import command_of
 from hearth.store import replacing
-from hearth.store.carrying import at_rest, carry_backup_settings, carry_log, carry_objections
+from hearth.store.carrying import at_rest, carry_backup_settings, carry_log
 from hearth.store.lock import AlreadyRunning, lock
 from hearth.store.replacing import LAST, STAGE, Order
 from hearth.store.upgrades.program import Program
-from hearth.store.upgrades.snapshot import ROLLBACK
+from hearth.store.upgrades.snapshot import REPORT, ROLLBACK
 from hearth.store.whole import ORDER, RESTORING
 
 logger = logging.getLogger(__name__)
@@ -124,10 +125,19 @@ def _carry_over(data: Path, order: Order) -> Order:
             (data / STATE).unlink(missing_ok=True)
         except OSError as error:
             logger.error("backups not paused reason=%s", error)
-    # The command has carried the objections. A repetition changes nothing, and tells the result.
-    if not _has_carried(data, carry_objections):
+    if not _has_objections(data):
         order = replace(order, returned=replace(order.returned, authors=True))
     return replace(order, log_lost=not has_log, settings_lost=not has_settings)
+
+
+def _has_objections(data: Path) -> bool:
+    """Return whether `hearth rollback` has reported that it kept the newer objections."""
+    try:
+        report = replacing.rolled_back(data)[-1].with_name(REPORT).read_bytes()
+        return msgspec.json.decode(report, type=dict[str, object]).get("objections_lost") is False
+    except (IndexError, OSError, msgspec.DecodeError) as error:
+        logger.warning("report of the rollback not read reason=%s", error)
+        return False
 
 
 def _has_carried(data: Path, carry: Callable[[str, Path], bool]) -> bool:

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from msgspec.structs import replace
 
 from hearth.config import load
 from hearth.core.imports.people import EVERYWHERE, mark_of
@@ -17,6 +18,7 @@ from hearth.server.going_back import complete
 from hearth.store import replacing
 from hearth.store.carrying import in_use, returning
 from hearth.store.replacing import LAST, STAGE, Order
+from hearth.store.upgrades.snapshot import REPORT
 from hearth.store.vault.age import new_private_key
 from hearth.store.whole import ORDER
 from tests import earlier
@@ -42,6 +44,15 @@ def objections(data: Path) -> dict[str, int]:
 def entry_of_now() -> OperatorEntry:
     at_ms = int(time.time() * 1000)
     return OperatorEntry(id=1, at_ms=at_ms, uid=0, action="start_recovery", target_id=0)
+
+
+def concluded(data: Path, entry: OperatorEntry) -> Order:
+    """Return the note that a start leaves after a rollback from the console."""
+    replacing.save(data / STAGE / ORDER, Order(entry=entry, version="1", with_data=True))
+    complete(load(None, {}, {"server.data": str(data)}))
+    last = replacing.order_in(data / LAST)
+    assert last is not None
+    return last
 
 
 @pytest.mark.parametrize("is_same_server", [True, False])
@@ -83,6 +94,7 @@ def test_a_rollback_keeps_objections(tmp_path: Path) -> None:
     assert not any(machine.data.glob("*.rollback*"))
     assert run(machine.data, "SELECT username FROM users") == [("ann",)]
     assert objections(machine.data) == {"new": 2}
+    assert not concluded(machine.data, replace(entry_of_now(), at_ms=0)).returned.authors
 
 
 @pytest.mark.parametrize("damaged", ["nothing", "settings", "file"])
@@ -97,13 +109,23 @@ def test_a_rollback_that_loses_the_settings_pauses_backups(tmp_path: Path, damag
         (kept / "metadata.db").write_bytes(b"damaged" * 1000)
     (data / STATE).parent.mkdir()
     (data / STATE).write_text("{}")
-    replacing.save(data / STAGE / ORDER, Order(entry=entry_of_now(), version="1", with_data=True))
-    complete(load(None, {}, {"server.data": str(data)}))
-    last = replacing.order_in(data / LAST)
-    assert last is not None
+    last = concluded(data, entry_of_now())
     assert (last.settings_lost, last.log_lost) == (damaged != "nothing", damaged == "file")
-    assert last.returned.authors == (damaged == "file")
     assert (data / STATE).exists() == (damaged == "nothing")
+
+
+@pytest.mark.parametrize(
+    "report", ['{"objections_lost":false}', '{"objections_lost":true}', "{}", "{", None]
+)
+def test_the_report_of_a_rollback_tells_of_objections(tmp_path: Path, report: str | None) -> None:
+    data = earlier.from_dump(tmp_path / "data", NEWEST)
+    (kept := data / "upgrades/rolled-back-2999-01-01-000000").mkdir(parents=True)
+    shutil.copy(data / "metadata.db", kept)
+    run(kept, "INSERT INTO objections VALUES ('new', 2)")
+    if report is not None:
+        (kept / REPORT).write_text(report)
+    assert concluded(data, entry_of_now()).returned.authors == ("false" not in (report or ""))
+    assert "new" not in objections(data)  # Only the command copies them.
 
 
 @pytest.mark.parametrize("is_done", [False, True])

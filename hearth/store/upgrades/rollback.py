@@ -33,6 +33,7 @@ from hearth.store.upgrades.nodes import Nodes
 from hearth.store.upgrades.snapshot import (
     FOLDER,
     KEPT,
+    REPORT,
     ROLLBACK,
     SNAPSHOT,
     UNFINISHED,
@@ -47,8 +48,6 @@ from hearth.store.upgrades.snapshot import (
 from hearth.store.upgrades.still_backup import back_up, bucket_of, copy_verified, link_blobs
 
 logger = logging.getLogger(__name__)
-
-REPORT = "rollback.json"
 
 _BACKUP = "Restore a backup from before the upgrade instead."
 _CLUSTER = "The data belong to a cluster. Name the settings of this node with --config."

@@ -29,6 +29,9 @@ from hearth.store.whole import has_messages, require_messages
 
 logger = logging.getLogger(__name__)
 
+REPORT = "rollback.json"
+"""The result of a rollback. A copy stays with the data that it has set aside."""
+
 VERSION = "version"
 FOLDER = "upgrades"
 SNAPSHOT, ROLLBACK, UNFINISHED = (f"{FOLDER}/{n}" for n in ("snapshot", "rollback", "unfinished"))
