@@ -104,6 +104,7 @@ async def test_an_owner_restores_a_lost_server(
         await owner.press("Fetch and verify")
         await owner.sees("Operators in the backup: ann.")
         await expect(result).to_be_focused(timeout=TASK_MS)
+        await owner.sees("If the server restarts before that, you must fetch the backup again.")
         await owner.look("ready")
         await owner.press("Restore now")
         await owner.confirm("Replace all data")

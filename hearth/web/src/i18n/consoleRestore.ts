@@ -44,6 +44,7 @@ export const consoleRestore = texts("consoleRestore", {
     authors: "Erased imported authors come back, or newer objections to imports are lost.",
     damaged: { one: "{count} file is damaged and will be missing.", other: "{count} files are damaged and will be missing." },
     damagedMessages: { one: "{count} message is damaged and stays hidden.", other: "{count} messages are damaged and stay hidden." },
+    lasts: "Restore it within a day. If the server restarts before that, you must fetch the backup again.",
     action: "Restore now",
     discard: "Discard",
   },

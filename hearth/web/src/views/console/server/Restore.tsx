@@ -277,6 +277,7 @@ function Ready(props: { server: Server; prepared: Prepared }): JSX.Element {
       <b>{text.ready.title({ time: time() })}</b>
       <p class="soft">{text.ready.contents({ messages: counts().messages, users: counts().users, files: counts().blobs })}</p>
       <For each={warnings()}>{(one) => <p>{one}</p>}</For>
+      <p class="soft">{text.ready.lasts}</p>
       <Show when={asked() === props.prepared.id}>
         <ConfirmLoss title={text.confirm.title} action={text.confirm.action} since={time()} more={warnings()} afterwards={afterwards()} run={() => props.server.recover("restore", { backup: props.prepared.backup, preparation: asked() })} onClose={() => setAsked(undefined)} />
       </Show>
