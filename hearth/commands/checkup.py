@@ -33,7 +33,7 @@ class Finding(NamedTuple):
     state: Literal["ok", "warning", "trouble"]
     text: str
     todo: str = ""
-    advice: Literal["", "https", "listen", "mail", "contact", "backups"] = ""
+    advice: Literal["", "listen", "mail", "contact", "backups"] = ""
     """A fixed name of `todo`, if the console has a button of its own for it."""
 
 
@@ -224,8 +224,8 @@ def check_certificate(config: Config, now_s: float) -> list[Finding]:
             Finding(
                 "certificate",
                 "warning" if local else "trouble",
-                "There is no TLS. Browsers need it for microphones, except on localhost, and bots"
-                " need it for voice.",
+                "There is no TLS. Browsers need it for microphones and notifications, except on"
+                " localhost, and bots need it for voice.",
                 "Set a certificate in [tls], or use a proxy with TLS. See docs/install.md.",
             )
         ]

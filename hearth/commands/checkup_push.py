@@ -15,7 +15,7 @@ def check_https(config: Config) -> list[Finding]:
         return []
     text = "There is no HTTPS. Browsers offer notifications only on localhost."
     todo = "Set names in [tls], or use a proxy with TLS. See docs/https.md."
-    return [Finding("https", "warning", text, todo, advice="https")]
+    return [Finding("https", "warning", text, todo)]
 
 
 def check_contact(contact: str | None) -> list[Finding]:

@@ -29,11 +29,14 @@ def check_mail(config: Config) -> list[Finding]:
 
 
 def check_push(config: Config) -> list[Finding]:
-    """Check the settings that notifications need, without a notification."""
+    """Check the settings that notifications need, without a notification.
+
+    The check of the certificate reports missing HTTPS.
+    """
     from hearth.server.ways import push_contact
 
     contact = checkup_push.check_contact(push_contact(config))
-    return [*checkup_push.check_https(config), *contact, *checkup_push.check_account(config)]
+    return [*contact, *checkup_push.check_account(config)]
 
 
 def check_postgres(config: Config) -> list[Finding]:

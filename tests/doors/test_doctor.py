@@ -3,6 +3,7 @@
 import asyncio
 import json
 import os
+import re
 import signal
 import socket
 import subprocess
@@ -72,6 +73,8 @@ async def test_a_running_server_is_examined_without_a_mail(server: Server) -> No
     assert states(found, "server", "alerts", "ports", "mail", "voice") == ["ok"] * 5
     assert "operator add USER" in found["operators"][0]["todo"]
     assert [found[each][0]["advice"] for each in ("operators", "backups")] == ["", "backups"]
+    about_tls = re.compile("There is no (TLS|HTTPS)").match
+    assert [k for k, v in found.items() for each in v if about_tls(each["text"])] == ["certificate"]
     assert {"certificate", "disk", "clock", "memory", "push", "versions"} < found.keys()
     assert not {"database", "messages", "counters", "cluster", "files"} & found.keys()
     # The test cannot choose the memory of its machine.

@@ -38,7 +38,6 @@ const steps = (guide: Guide["guide"], manual: string): Remedy => ({ words: "guid
  * that does the same, so the advice is hidden. `tests/unit/test_remedies.py` demands that the server gives each advice.
  */
 const OF_ADVICE: { advice: string; remedy: Remedy; replaces?: true }[] = [
-  { advice: "https", remedy: { words: "certificate", page: "certificate" } },
   { advice: "listen", remedy: steps("listen", "configure.md#listen") },
   { advice: "mail", remedy: { words: "mail", page: "mail" }, replaces: true },
   { advice: "contact", remedy: { words: "mail", page: "mail" }, replaces: true },
