@@ -62,6 +62,11 @@ async def test_a_failed_check_shows_its_steps(browser: Browser, den: Path, tmp_p
         server.operate("start_task", {"name": "doctor"})
         ann = await typist_at(browser, server, "checks")
         owner, failed = Owner(ann.page), ann.page.get_by_role("listitem").filter(has_text="[sso.")
+        local = ann.page.get_by_role("listitem").filter(has_text="only this machine can reach")
+        await local.get_by_role("button", name="Show the steps").click(timeout=TASK_MS)
+        await owner.sees("--listen 0.0.0.0:8080")
+        await owner.look("listen")
+        await ann.page.keyboard.press("Escape")
         await ann.reach(failed.get_by_role("button", name="Show the steps"))
         first = server.operate("show_server")["tasks"]["doctor"]["started_at"]
         await owner.look("failed-check")
