@@ -73,6 +73,8 @@ async def test_an_operator_erases_an_author_and_the_uploaded_export(
     await page.get_by_role("radio", name="All members").check()
     await _press(page, "Start import")
     await _press(page, "Manage authors")
+    await expect(page.get_by_text("“This is me”")).to_be_visible()
+    await eye.look(page, "authors")
     # A tip at the edge keeps its width, wherever the previous tip stood.
     tip = page.locator(".tip")
     await tip.evaluate("tip => tip.style.left = '350px'")

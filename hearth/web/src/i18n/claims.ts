@@ -106,7 +106,7 @@ export const claims = texts("claims", {
   authors: {
     title: "Imported people",
     intro: "Old messages show the old name and picture until their author claims them. A claim gives no roles.",
-    how: "To start a claim, choose “Create personal link” in the menu “…” beside a name, and send the link to that person. They open it and claim the messages with their account.",
+    how: "Members claim their messages with “This is me”, after a click on their old name. To start a claim yourself, choose “Create personal link” in the menu “…” beside a name, and send the link to that person. They open it and claim the messages with their account.",
     list: "Authors",
     listHint: "The list has the old members, including bots. It also has others who appear in the old messages, such as people who had left.",
     count: "{claimed} of {count} claimed",
