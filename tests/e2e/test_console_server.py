@@ -136,4 +136,10 @@ async def test_an_owner_sets_up_backups_and_restarts(
     await page.locator("dialog").get_by_role("button", name="Restart server").click()
     await shows("The server has restarted.")
     await expect(page.get_by_text("Some settings count")).to_be_hidden()
+    await expect(page.get_by_text("The server has restarted.")).to_be_hidden(timeout=TASK_MS)
+    await page.get_by_role("link", name="Checks", exact=True).click()
+    await shows("The server last started")
+    await press("Restart server")
+    await page.locator("dialog").get_by_role("button", name="Restart server").click()
+    await shows("The server has restarted.")
     assert inspector.faults == []

@@ -17,6 +17,7 @@ export const consoleServer = texts("consoleServer", {
     waiting: "Some settings count only after a restart.",
     cluster: "Some settings count only after a restart. Restart one node after the other.",
     done: "The server has restarted.",
+    started: "The server last started {time}.",
   },
   alerts: {
     title: "Alerts",

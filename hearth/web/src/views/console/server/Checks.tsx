@@ -6,7 +6,7 @@ import { consoleServer } from "../../../i18n/consoleServer.ts";
 import { language } from "../../../i18n/index.ts";
 import { Facts, Loaded, Page, Part } from "../pieces.tsx";
 import { createServer } from "./state.ts";
-import { RestartButton, TaskButton, TaskResult } from "./tasks.tsx";
+import { moment, RestartButton, TaskButton, TaskResult } from "./tasks.tsx";
 
 const text = consoleServer.checks;
 
@@ -57,6 +57,7 @@ export default function Checks(): JSX.Element {
             </Part>
             <Show when={!state().machine.cluster}>
               <Part title={text.restart} intro={text.restartIntro} actions={<RestartButton server={server} />}>
+                <p>{consoleServer.restart.started({ time: moment(state().machine.started_at) })}</p>
                 <TaskResult server={server} names={["restart"]} />
               </Part>
             </Show>
