@@ -430,7 +430,20 @@ async def test_nothing_of_a_deleted_community_is_in_its_next_import(move: Move) 
 
 
 @one_world
-async def test_the_report_names_a_missing_file_once(move: Move) -> None:
+@pytest.mark.parametrize(
+    ("foreseen", "reported"),
+    [
+        (["file_not_in_export"], ["file_not_in_source"]),
+        (["dce_files_not_saved"], ["dce_files_not_saved"]),
+        (
+            ["dce_files_not_saved", "file_not_in_export"],
+            ["dce_files_not_saved", "file_not_in_source"],
+        ),
+    ],
+)
+async def test_the_report_names_a_missing_file_with_its_advice(
+    move: Move, foreseen: list[str], reported: list[str]
+) -> None:
     move.old.say(NEWS, [40], attachments=[ForeignAttachment(id=old_id(41), filename="a.txt")])
-    move.old.foreseen = [Loss(reason="dce_files_not_saved"), Loss(reason="json_torn")]
-    assert losses(await move.whole()) == {"file_not_in_source": 1, "json_torn": 1}
+    move.old.foreseen = [Loss(reason=each) for each in (*foreseen, "json_torn")]
+    assert losses(await move.whole()) == dict.fromkeys([*reported, "json_torn"], 1)

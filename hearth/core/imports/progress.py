@@ -3,7 +3,7 @@
 from collections import Counter
 from collections.abc import Iterable
 
-from msgspec.structs import astuple
+from msgspec.structs import astuple, replace
 
 from hearth.core.imports.foreign import Loss, Survey
 from hearth.core.imports.state import Counts, Import, State
@@ -20,8 +20,11 @@ MOST_SUBJECTS = 100
 
 SUBJECT_CHARACTERS = 200
 
+_NOT_SAVED = "dce_files_not_saved"
+"""The reason that advises to export with --media. Only the check sees it."""
+
 _MET_AS = {
-    "dce_files_not_saved": "file_not_in_source",
+    _NOT_SAVED: "file_not_in_source",
     "file_not_in_export": "file_not_in_source",
     "slack_files_hidden": "file_not_in_source",
     "slack_links_expired": "slack_file_refused",
@@ -110,10 +113,15 @@ def report_of(run: Import) -> tuple[Loss, ...]:
     """Return all that a started import has left out, also for reasons that only its check saw."""
     if run.started_at_ms is None or run.checked is None:
         return ()
-    met = {each.reason for each in run.losses}
-    met |= {reason for reason, same in _MET_AS.items() if same in met}
+    losses, same = run.losses, _MET_AS[_NOT_SAVED]
+    causes = {each.reason for each in run.checked.losses if _MET_AS.get(each.reason) == same}
+    if causes == {_NOT_SAVED}:
+        losses = [replace(e, reason=_NOT_SAVED) if e.reason == same else e for e in losses]
+    met = {each.reason for each in losses}
+    # With several causes, the import cannot tell them apart. The check's line keeps the advice.
+    met |= {reason for reason, other in _MET_AS.items() if other in met and reason != _NOT_SAVED}
     foreseen = (each for each in run.checked.losses if each.reason not in met)
-    return tuple(sorted((*run.losses, *foreseen), key=lambda each: each.reason))
+    return tuple(sorted((*losses, *foreseen), key=lambda each: each.reason))
 
 
 def printable(text: str) -> str:
