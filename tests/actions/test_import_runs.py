@@ -325,9 +325,11 @@ async def test_ids_of_other_messages_and_of_the_future_stay_out(move: Move) -> N
 @one_world
 async def test_a_check_promises_no_messages_of_channels_with_taken_ids(move: Move) -> None:
     await move.whole()
-    move.old.community = replace(move.old.community, id=OLD + 1000)
-    counts = (await move.check())["check"]["counts"]
-    assert (counts["channels"], counts["messages"]) == (0, 0)
+    closed = [replace(each, permission_overwrites=None) for each in move.old.community.channels]
+    move.old.community = replace(move.old.community, id=OLD + 1000, channels=closed)
+    check = (await move.check())["check"]
+    assert (check["counts"]["channels"], check["counts"]["messages"]) == (0, 0)
+    assert check["closed_channels"] == []
 
 
 @one_world

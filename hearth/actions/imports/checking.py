@@ -35,10 +35,12 @@ async def check(course: Course) -> None:
     # The check offers to open channels, so being hidden is no loss yet.
     losses = [*survey.losses, *await foreseen(world, new, opened=True)]
     survey = await _without_taken(world, survey)
+    coming = {each.id for each in survey.guild.channels}
     closed = tuple(
         ClosedChannel(each.id, progress.printable(each.name))
         for each in new.channels
-        if each.permission_overwrites is None
+        if each.id in coming
+        and each.permission_overwrites is None
         and each.type != ChannelType.GUILD_CATEGORY
         and 0 < each.id <= MAX_ID
     )
