@@ -213,6 +213,8 @@ async def test_another_server_shows_the_same(house: House, move: Move, tmp_path:
     assert [text in everything for text in (b"Psst", b"Between us", b"Elsewhere")] == [1, 0, 0]
     run, after = await imported(move, path)
     assert after == before
+    for kind in ("channels", "files", "file_bytes"):
+        assert run["check"]["counts"][kind] == run["done"][kind] > 0, kind
     assert set(losses(run)) == {"export_settings"}
     if os.environ.get("HEARTH_RECORD") and not GOLDEN.exists():
         shutil.copy(path, GOLDEN)

@@ -11,6 +11,7 @@ from hearth.core.imports import export_format as names
 from hearth.core.imports.export_format import Manifest
 from hearth.core.imports.fitting import Losses
 from hearth.core.imports.foreign import (
+    ForeignAttachment,
     ForeignBan,
     ForeignChannel,
     ForeignGuild,
@@ -37,6 +38,20 @@ MOST_JSON_BYTES = 16 << 20
 _UNREADABLE = (msgspec.DecodeError, UnicodeError, RecursionError)
 
 T = TypeVar("T", bound=Struct)
+
+
+class _WithFiles(Struct):
+    """The parts of a message that the survey reads: its files, and the message that it forwards."""
+
+    attachments: list[ForeignAttachment] = []
+    message_snapshots: list["_Forwarded"] = []
+
+
+class _Forwarded(Struct):
+    message: _WithFiles
+
+
+_decode_files = msgspec.json.Decoder(_WithFiles, strict=False).decode
 
 
 class HearthExport:
@@ -120,17 +135,29 @@ class HearthExport:
             if (entry := archive.find(names.messages_file(id))) is None:
                 losses.add("export_part_missing", names.messages_file(id))
             else:
-                survey.messages[id] = sum(1 for _ in self._lines(entry, losses))
+                survey.messages[id] = 0
+                for line in self._lines(entry, losses):
+                    sizes = self._file_sizes(line)
+                    survey.messages[id] += 1
+                    survey.files += len(sizes)
+                    survey.file_bytes += sum(sizes)
                 survey.message_bytes += entry.size
         for entry in archive.entries:
             name = entry.name.removeprefix(archive.top).removeprefix("/")
-            if name.startswith(names.FILES):
-                survey.files += 1
-                survey.file_bytes += entry.size
-            elif name.startswith(names.SETTINGS):
+            if name.startswith(names.SETTINGS):
                 losses.add("export_settings", name)
         survey.losses = [*archive.losses, *losses.take()]
         return survey
+
+    def _file_sizes(self, line: bytes) -> list[int]:
+        """Return the sizes of a message's files. The import counts a shared file each time too."""
+        try:
+            told = _decode_files(line.removeprefix(BYTE_ORDER_MARK))
+        except _UNREADABLE:
+            return []  # The import reports this line.
+        files = (told.message_snapshots[0].message if told.message_snapshots else told).attachments
+        entries = (self._archive.find(each.url) for each in files if each.url)
+        return [each.size for each in entries if each is not None]
 
     def _pages(self, name: str, kind: type[T], losses: Losses) -> Iterator[list[T]]:
         """Yield the objects of a file in pages. The last page can be empty."""
