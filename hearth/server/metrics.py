@@ -29,8 +29,7 @@ def count_worker(metrics: Metrics, world: World, gateway: Gateway, server: HttpS
     gauge("hearth_gateway_connections", "Open gateway connections.",
           lambda: len(gateway.connections))  # fmt: skip
     counter("hearth_events_total", "Events sent to gateway sessions.", gateway.events)
-    gauge("hearth_http_connections", "Open HTTP connections.",
-          lambda: len(server.connections) + len(server.newcomers))  # fmt: skip
+    gauge("hearth_http_connections", "Open HTTP connections.", lambda: len(server.clients()))
     counter("hearth_connections_refused_total",
             "Connections refused because their address had too many.",
             lambda: server.refused)  # fmt: skip

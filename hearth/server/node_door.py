@@ -61,6 +61,7 @@ async def serve_node_door(
         gateway.person_left = line.leave
         roles = Roles(door.rest, config.cluster.roles, line.apart)
         door.http.request_handler, door.http.upgrade = roles.handle, roles.upgrade
+        door.http.take = roles.take
         line.parted.append(gateway.send_away)
         voice = NodeVoice(config, door, line)
         world.tasks.start(line.watch(lambda: len(gateway.sessions)), name="watch")

@@ -406,7 +406,7 @@ def doors(
         max_line_size=LINE_BYTES,
         logger=http_logger,
     )
-    server.upgrade = rest.upgrade
+    server.upgrade, server.take = rest.upgrade, rest.take
     return rest, server
 
 

@@ -10,7 +10,8 @@ from hearth.config import Config
 from hearth.core.errors import SHUTTING_DOWN, Refused
 from hearth.edge.tasks import Tasks
 from hearth.net.cluster.roles import unavailable
-from hearth.net.rest.serve import JSON, http_logger
+from hearth.net.rest.replies import JSON
+from hearth.net.rest.serve import http_logger
 from hearth.net.rest.sockets import Counts, HttpServer
 from hearth.server.crew import Worker
 from hearth.server.jobs import every

@@ -8,7 +8,9 @@ from aiohttp import web
 from hearth.core.errors import OTHER_NODE, SHUTTING_DOWN, Refused
 from hearth.core.wire import encode
 from hearth.net.cluster.line import APART
-from hearth.net.rest.serve import JSON, ROLES, Rest
+from hearth.net.rest.callers import Call
+from hearth.net.rest.replies import JSON
+from hearth.net.rest.serve import ROLES, Rest
 
 RETRY_S = 5
 """Seconds after which clients should try again. By then, a proxy has found a node that serves."""
@@ -34,6 +36,11 @@ class Roles:
         if self._apart.is_set():
             return unavailable(request, Refused(SHUTTING_DOWN))
         return await self._rest.handle(request)
+
+    def take(self, data: bytes, peer: str, scheme: str) -> Call | None:
+        """Return an ordinary call if this node serves it; see `Rest.take`."""
+        serves = "rest" in self._roles and not self._apart.is_set()
+        return self._rest.take(data, peer, scheme) if serves else None
 
     def upgrade(self, transport: asyncio.Transport, data: bytes) -> bool:
         """Begin a gateway connection if this node serves it; see `Rest.upgrade`."""

@@ -12,11 +12,12 @@ from msgspec import Struct
 from multidict import MultiDict
 
 from hearth.actions.messages.attachments import receive
-from hearth.core.errors import Refused, invalid_form
+from hearth.core.errors import BODY_TOO_LARGE, Refused, invalid_form
 from hearth.core.models.attachments import MOST_FILES, Upload
 from hearth.core.operations import Operation, RawBody
 from hearth.core.ports.blobs import PIECE_BYTES
 from hearth.core.wire import decode, decode_query
+from hearth.net.rest.ordinary import Ordinary
 from hearth.net.rest.replies import JSON
 from hearth.world.gate import Check
 from hearth.world.world import World
@@ -30,6 +31,16 @@ KEPT_QUERY_LENGTH = 64
 """Maximum length of the queries that are decoded only once. Their forms must be frozen."""
 
 Files = tuple[Upload, ...]
+
+Request = web.BaseRequest | Ordinary
+
+
+def read_json(request: Ordinary, operation: Operation) -> Any:
+    """Return the body of an ordinary request as the operation's form, as `read_body` does."""
+    form = operation.body
+    if len(request.body) > operation.body_bytes:
+        raise Refused(BODY_TOO_LARGE)
+    return decode(form, request.body or (b"[]" if get_origin(form) is list else b"{}"))
 
 
 async def read_body(
@@ -69,13 +80,13 @@ async def read_body(
     raise _bad_type("Expected \"Content-Type\" header to be one of {'application/json'}.")
 
 
-def read_query(request: web.BaseRequest, operation: Operation) -> Any:
+def read_query(request: Request, operation: Operation) -> Any:
     """Return the request's query as the operation's form. Raises 50035."""
     assert operation.query is not None
-    text = request.rel_url.raw_query_string
+    text = request.query_text if isinstance(request, Ordinary) else request.rel_url.raw_query_string
     if operation.query.__struct_config__.frozen and len(text) <= KEPT_QUERY_LENGTH:
         return _kept_query(operation.query, text)
-    return decode_query(operation.query, request.query)
+    return decode_query(operation.query, request.rel_url.query)
 
 
 @lru_cache(256)

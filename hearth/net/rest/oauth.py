@@ -5,7 +5,7 @@ from aiohttp import web
 from hearth.actions.oauth.openid import discovery
 from hearth.core.operations import Operation, Principal
 from hearth.core.wire import encode
-from hearth.net.rest.replies import JSON, JsonReply
+from hearth.net.rest.replies import JSON, Answer, lines_of
 from hearth.world import bearers
 from hearth.world.world import World
 
@@ -17,7 +17,7 @@ TOKEN_ROUTES = frozenset({"create_oauth2_token", "revoke_oauth2_token"})
 
 _SHARED = TOKEN_ROUTES | {"get_public_keys", "get_guild_widget", "get_guild_widget_png"}
 
-NO_STORE = {"Cache-Control": "no-store", "Pragma": "no-cache"}
+NO_STORE = lines_of({"Cache-Control": "no-store", "Pragma": "no-cache"})
 """Headers of the replies of these operations (RFC 6749, 5.1)."""
 
 ANY_SITE = {"Access-Control-Allow-Origin": "*"}
@@ -29,10 +29,10 @@ def is_for_other_sites(operation: Operation) -> bool:
     return bool(operation.oauth) or operation.name in _SHARED
 
 
-def share(response: web.StreamResponse) -> None:
+def share(response: Answer | web.StreamResponse) -> None:
     """Let pages of other sites read a reply."""
-    if isinstance(response, JsonReply):
-        response.add_headers(ANY_SITE)
+    if isinstance(response, Answer):
+        response.lines += lines_of(ANY_SITE)
     else:
         response.headers.update(ANY_SITE)
 

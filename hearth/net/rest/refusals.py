@@ -3,13 +3,12 @@
 import re
 from contextlib import suppress
 
-from aiohttp import web
-
 from hearth.actions.bots.answers import application_of_token
 from hearth.actions.bots.refusals import application_behind, former_holder, note_refused
 from hearth.core.errors import UNAUTHORIZED, Refused
 from hearth.core.interaction_tokens import claims_of
 from hearth.core.operations import ANONYMOUS, OPERATIONS
+from hearth.net.rest.bodies import Request
 from hearth.net.rest.oauth import bearer_of
 from hearth.world.gate import call
 from hearth.world.world import World
@@ -20,7 +19,7 @@ _HARMLESS = re.compile(r"\d{1,20}|@?[a-z][a-z0-9_-]{0,31}|", re.ASCII)
 """Parts of a path that are IDs or words of the API. Tokens are longer."""
 
 
-async def note_request(world: World, request: web.BaseRequest, refused: Refused) -> None:
+async def note_request(world: World, request: Request, refused: Refused) -> None:
     """Note a refused request if it has a token of an application or of its interactions."""
     if refused.error.status in (202, 503):  # 202 asks to wait. During a 503, nothing can be stored.
         return
@@ -50,7 +49,7 @@ async def _note_callback(world: World, token: str) -> None:
         await call(world, OPERATIONS["note_refused_answer"], ANONYMOUS, at)
 
 
-def _subject(request: web.BaseRequest) -> str:
+def _subject(request: Request) -> str:
     """Return the method and path of a request, without tokens and without the query."""
     parts = request.path.split("/")
     path = "/".join(part if _HARMLESS.fullmatch(part) else "…" for part in parts)

@@ -1,4 +1,4 @@
-"""Writes the response to a successful call in one piece.
+"""Writes the API's answers in one piece.
 
 aiohttp's own response collects, checks and joins its headers one by one, which takes a seventh of
 the time of a message. No header here has text from a client, so none needs a check.
@@ -12,11 +12,57 @@ from aiohttp import web
 from aiohttp.abc import AbstractStreamWriter
 from aiohttp.helpers import rfc822_formatted_time
 from aiohttp.http import SERVER_SOFTWARE, HttpVersion11
+from msgspec import Struct
 
+from hearth.core.errors import Refused
 from hearth.core.limits import Limit
+from hearth.core.wire import encode
 
 JSON = "application/json"
 """Never add a charset: discord.py would then read the body as text."""
+
+VIA = "1.1 hearth"
+"""A header of each 429. Without it, discord.py raises an error instead of waiting."""
+
+
+class Answer(Struct, gc=False):
+    """A response with JSON, or with the status 204 and an empty body."""
+
+    status: int
+    body: bytes
+    lines: str = ""
+    """Further headers, as lines of HTTP."""
+    is_last: bool = False
+    """Whether the connection ends after this answer."""
+
+    def __bytes__(self) -> bytes:
+        length = f"Content-Length: {len(self.body)}\r\n" if self.body else ""
+        last = "Connection: close\r\n" if self.is_last else ""
+        date = rfc822_formatted_time()
+        head = f"{_start(self.status)}{self.lines}{length}Date: {date}\r\n{last}\r\n"
+        return head.encode() + self.body
+
+    def response(self, request: web.BaseRequest) -> web.StreamResponse:
+        """Return the answer as aiohttp's response to `request`."""
+        if request.keep_alive and request.version == HttpVersion11 and request.method != "HEAD":
+            return _WholeResponse(self)
+        headers = headers_of(self.lines) | ({"Content-Type": JSON} if self.body else {})
+        response = web.Response(status=self.status, body=self.body or None, headers=headers)
+        if self.is_last:
+            response.force_close()
+        return response
+
+
+def refusal(refused: Refused, wall: float) -> Answer:
+    """Return the answer that tells a client of an error."""
+    headers, status = dict(refused.headers), refused.error.status
+    if status == 429:
+        retry_after = float(refused.more["retry_after"])
+        headers["Retry-After"] = str(max(1, -int(-retry_after // 1)))
+        headers["Via"] = VIA
+        headers["X-RateLimit-Scope"] = "global" if refused.more.get("global") else "user"
+    headers |= headers_of(limit_lines(refused.limit, wall))
+    return Answer(status, encode(refused.body), lines_of(headers))
 
 
 def limit_lines(limit: Limit | None, wall: float) -> str:
@@ -32,26 +78,23 @@ def limit_lines(limit: Limit | None, wall: float) -> str:
     )
 
 
-def is_ordinary(request: web.BaseRequest) -> bool:
-    """Return whether `JsonReply` can answer: HTTP/1.1 on a connection that stays open."""
-    return request.keep_alive and request.version == HttpVersion11 and request.method != "HEAD"
+def lines_of(headers: Mapping[str, str]) -> str:
+    """Return headers as lines of HTTP. They must have no text from a client."""
+    return "".join(f"{name}: {value}\r\n" for name, value in headers.items())
 
 
-class JsonReply(web.StreamResponse):
-    """JSON as the response to an ordinary request. `lines` are further headers.
+def headers_of(lines: str) -> dict[str, str]:
+    """Return the headers in lines of HTTP."""
+    return dict(line.split(": ", 1) for line in lines.splitlines())
 
-    The status 204 has an empty body, and no headers that describe one.
-    """
 
-    def __init__(self, status: int, body: bytes, lines: str) -> None:
-        super().__init__(status=status)
-        self._keep_alive = True
-        self._json = body
-        self._lines = lines
+class _WholeResponse(web.StreamResponse):
+    """An answer that aiohttp writes in one piece."""
 
-    def add_headers(self, headers: Mapping[str, str]) -> None:
-        """Add headers that have no text from a client."""
-        self._lines += "".join(f"{name}: {value}\r\n" for name, value in headers.items())
+    def __init__(self, answer: Answer) -> None:
+        super().__init__(status=answer.status)
+        self._keep_alive = not answer.is_last
+        self._answer = answer
 
     async def prepare(self, request: web.BaseRequest) -> AbstractStreamWriter | None:
         """Write the whole response, and wait while the client reads nothing."""
@@ -59,13 +102,7 @@ class JsonReply(web.StreamResponse):
         transport = protocol.transport
         if transport is None or transport.is_closing():
             raise ConnectionResetError("the client is gone")
-        last = "" if self._keep_alive else "Connection: close\r\n"
-        length = f"Content-Length: {len(self._json)}\r\n" if self._json else ""
-        head = (
-            f"{_start(self._status)}{self._lines}{length}"
-            f"Date: {rfc822_formatted_time()}\r\n{last}\r\n"
-        )
-        transport.write(head.encode() + self._json)
+        transport.write(bytes(self._answer))
         if protocol.writing_paused:
             await request.writer.drain()
         return None
@@ -76,6 +113,6 @@ class JsonReply(web.StreamResponse):
 
 @lru_cache
 def _start(status: int) -> str:
-    """Return the lines that all replies with this status begin with."""
+    """Return the lines that all answers with this status begin with."""
     kind = "" if status == 204 else f"Content-Type: {JSON}\r\n"
     return f"HTTP/1.1 {status} {HTTPStatus(status).phrase}\r\nServer: {SERVER_SOFTWARE}\r\n{kind}"

@@ -1,15 +1,11 @@
 """Finds the operation for a method and path. There is no input or output here."""
 
 from collections.abc import Iterable, Mapping
-from functools import lru_cache
 from typing import Any
 
 from hearth.core.errors import METHOD_NOT_ALLOWED, ROUTE_NOT_FOUND, Refused
 from hearth.core.operations import Operation
 from hearth.core.wire import path_id
-
-KEPT, KEPT_LENGTH = 512, 100
-"""Number and maximum length of the latest paths whose operation is remembered."""
 
 
 class _Node:
@@ -30,7 +26,6 @@ class Routes:
 
     def __init__(self, operations: Iterable[Operation]) -> None:
         self._root = _Node()
-        self._recall = lru_cache(KEPT)(self._search)
         for operation in operations:
             if not operation.path:
                 continue
@@ -46,9 +41,6 @@ class Routes:
 
     def find(self, method: str, path: str) -> tuple[Operation, Mapping[str, str]]:
         """Return the operation and the path's parameters as text; raise 404 or 405."""
-        return (self._recall if len(path) <= KEPT_LENGTH else self._search)(method, path)
-
-    def _search(self, method: str, path: str) -> tuple[Operation, Mapping[str, str]]:
         segments = path.strip("/").split("/")
         found = self._walk(self._root, segments, 0, [])
         if found is None:
@@ -88,12 +80,5 @@ def is_text(operation: Operation, name: str) -> bool:
     return operation.parameters.get(name) is str or name.endswith("_token")
 
 
-_known_names: dict[str, list[str]] = {}
-
-
 def _names(path: str) -> list[str]:
-    names = _known_names.get(path)
-    if names is None:
-        names = [part[1:-1] for part in path.split("/") if part.startswith("{")]
-        _known_names[path] = names
-    return names
+    return [part[1:-1] for part in path.split("/") if part.startswith("{")]

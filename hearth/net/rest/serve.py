@@ -1,4 +1,4 @@
-"""Turns HTTP requests into calls of operations, and replies and errors into responses."""
+"""Answers HTTP requests: finds the part of the server that each path belongs to."""
 
 import asyncio
 import hmac
@@ -7,7 +7,6 @@ import re
 from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
 from typing import Any
-from urllib.parse import unquote
 
 from aiohttp import StreamReader, web
 from aiohttp.abc import AbstractStreamWriter
@@ -15,24 +14,21 @@ from aiohttp.hdrs import HOST
 from aiohttp.http import RawRequestMessage
 from aiohttp.http_exceptions import HttpProcessingError
 from aiohttp.web_protocol import RequestHandler
+from msgspec.structs import replace
 
 from hearth.actions.messages.attachments import upload_reader
-from hearth.actions.messages.direct_uploads import take_in, take_in_named
-from hearth.actions.unsupported import UNSUPPORTED
+from hearth.actions.messages.direct_uploads import take_in
 from hearth.core.errors import (
     BODY_TOO_LARGE,
     INTERNAL,
-    INVALID_API_VERSION,
     INVALID_JSON,
     ROUTE_NOT_FOUND,
     SHUTTING_DOWN,
     UNAUTHORIZED,
     Refused,
-    invalid_form,
     rate_limited,
 )
-from hearth.core.limits import Limit
-from hearth.core.operations import ANONYMOUS, OPERATIONS, File, Operation, Png, Principal
+from hearth.core.operations import ANONYMOUS, OPERATIONS, File, Png, Principal, Reply
 from hearth.core.wire import encode
 from hearth.edge.addresses import own_ipv4
 from hearth.edge.metrics import CONTENT_TYPE, Metrics
@@ -40,17 +36,18 @@ from hearth.net.gateway.connection import Connection, Gateway
 from hearth.net.gateway.upgrade import read_handshake, take_over
 from hearth.net.proxies import FORWARDED_FOR, Proxies, counted_as, is_here, plain
 from hearth.net.rest import oauth, qr, unsubscribe
-from hearth.net.rest.bodies import read_body, read_query
+from hearth.net.rest.api import PATH, Api, Route, header_text
+from hearth.net.rest.bodies import Request
+from hearth.net.rest.callers import Call
 from hearth.net.rest.files import Files, png_reply
+from hearth.net.rest.ordinary import Ordinary, read_ordinary
 from hearth.net.rest.reference import DOCUMENTS, unchanging
 from hearth.net.rest.refusals import note_request
-from hearth.net.rest.replies import JSON, JsonReply, is_ordinary, limit_lines
-from hearth.net.rest.routes import Routes, parameters
+from hearth.net.rest.replies import Answer, headers_of, limit_lines, refusal
 from hearth.net.rest.sockets import Counts
 from hearth.net.rest.static import SHARE, Static
 from hearth.net.rest.trust import Trust
-from hearth.world.gate import Check, Sent, call
-from hearth.world.scopes import Open
+from hearth.world.gate import call
 from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
@@ -76,9 +73,6 @@ http_logger = logging.getLogger(f"{__name__}.http")
 
 http_logger.addFilter(_OneLine())
 
-VIA = "1.1 hearth"
-"""A header of each 429. Without it, discord.py raises an error instead of waiting."""
-
 SETUP = "/setup"
 """The path of the setup page, and of its requests."""
 
@@ -95,8 +89,6 @@ media to, and a function to call when the connection ends.
 
 ROLES = ("gateway", "rest", "voice", "jobs")
 """The roles of nodes, which `/readyz?role=` accepts."""
-
-_API = re.compile(r"^/api(?:/v(\d+))?(/.*)$")
 
 
 class Rest:
@@ -145,11 +137,8 @@ class Rest:
         self._static = Static(bucket=None if world.direct is None else world.direct.origin)
         gateway.left = counts.leave
         self._public = public_url
-        self._count = count
+        self._api = Api(world, count, self.client, self.gateway_url)
         self._files = Files(world)
-        every = [*OPERATIONS.values(), *UNSUPPORTED.values()]
-        self._routes = Routes(every)
-        self._for_other_sites = {each.name for each in every if oauth.is_for_other_sites(each)}
         self._urls: dict[str, str] = {}
 
     def request(
@@ -178,38 +167,40 @@ class Rest:
         now = self.world.clock.now
         start = now()
         response, name = await self._answer(request)
-        if name in self._for_other_sites:
-            oauth.share(response)
-        if self.leaving and not response.prepared:
+        if isinstance(response, Answer):
+            response.is_last |= self.leaving
+            response = response.response(request)
+        elif self.leaving and not response.prepared:
             response.force_close()
         self.metrics.request(name, response.status, now() - start)
         return response
 
-    async def _answer(self, request: web.BaseRequest) -> tuple[web.StreamResponse, str]:
+    async def _answer(self, request: web.BaseRequest) -> tuple[Answer | web.StreamResponse, str]:
         """Return the response, and the name under which the request is counted."""
         path = request.path
         name = "other"
         try:
-            matched = _API.match(path)
+            matched = PATH.match(path)
             if matched is not None:
                 if matched[2] in DOCUMENTS and request.method in ("GET", "HEAD"):
                     return unchanging(matched[2]).answer(request), name
                 if oauth.is_browser(matched[2], request):
                     return oauth.to_page(request), name
+                if self.closing:
+                    raise Refused(SHUTTING_DOWN)
                 if request.method == "OPTIONS":
                     asked = request.headers.get("Access-Control-Request-Method", "OPTIONS")
-                    operation, _ = self._find(asked, matched[1], matched[2])
-                    if oauth.is_for_other_sites(operation):
-                        return oauth.preflight(operation), name
-                operation, values = self._find(request.method, matched[1], matched[2])
-                name = operation.name
-                return await self._api(request, operation, values), name
+                    route = self._api.route(asked, path)
+                    if route.is_shared:
+                        return oauth.preflight(route.operation), name
+                route = self._api.route(request.method, path)
+                return await self._answer_call(request, route), route.operation.name
             if path in _GATEWAY:
                 return self._gateway(request), "gateway"
             if path in ("/voice", "/voice/") and self.voice is not None:
                 return self._voice(request, self.voice), "voice"
             if path == "/healthz":
-                return self._respond(200, b'{"status":"ok"}'), name
+                return Answer(200, b'{"status":"ok"}'), name
             if path == oauth.DISCOVERY:
                 return oauth.discovered(self.world), name
             if path == "/readyz":
@@ -225,29 +216,32 @@ class Rest:
             if path == SETUP and request.method == "POST" and self.setup is not None:
                 return await self.setup(request), "setup"
             if path == SHARE and request.method == "POST":
-                return self._respond(303, None, {"Location": "/"}), "share"
+                return web.Response(status=303, headers={"Location": "/"}), "share"
             if request.method in ("GET", "HEAD"):
                 shown = self.page(path, request)
                 if shown is not None:
                     return shown, name
             raise Refused(ROUTE_NOT_FOUND)
-        except Refused as refused:
-            await note_request(self.world, request, refused)
-            return self._refuse(refused), name
-        except web.HTTPRequestEntityTooLarge:
-            await note_request(self.world, request, Refused(BODY_TOO_LARGE))
-            return self._refuse(Refused(BODY_TOO_LARGE)), name
-        except web.RequestPayloadError:
+        except Exception as error:  # noqa: BLE001 - it is logged
+            return await self._refuse(request, error), name
+
+    async def _refuse(self, request: Request, error: Exception) -> Answer:
+        """Return the answer to a request that has failed. Log errors that are not the client's."""
+        if isinstance(error, ConnectionError):
+            raise error
+        wall = self.world.clock.wall
+        if isinstance(error, web.HTTPRequestEntityTooLarge):
+            error = Refused(BODY_TOO_LARGE)
+        if isinstance(error, Refused):
+            await note_request(self.world, request, error)
+            return refusal(error, wall())
+        if isinstance(error, web.RequestPayloadError) and not isinstance(request, Ordinary):
             # Chunks or a Content-Encoding are invalid, so nothing after them can be read.
             request.content.feed_eof()
-            response = self._refuse(Refused(INVALID_JSON))
-            response.force_close()
-            return response, name
-        except ConnectionError:
-            raise
-        except Exception:
-            logger.exception("call failed method=%s route=%s", request.method, _shape(path))
-            return self._refuse(Refused(INTERNAL)), name
+            return replace(refusal(Refused(INVALID_JSON), wall()), is_last=True)
+        route = _shape(request.path)
+        logger.error("call failed method=%s route=%s", request.method, route, exc_info=error)
+        return refusal(Refused(INTERNAL), wall())
 
     def page(self, path: str, request: web.BaseRequest) -> web.Response | None:
         """Return a file of the web client, or one that its pages show. Return None for others."""
@@ -256,85 +250,63 @@ class Rest:
         shown = self.trust.answer(path)
         return self._static.answer(path, request.headers) if shown is None else shown
 
-    def client(self, request: web.BaseRequest) -> str:
+    def client(self, request: Request) -> str:
         """Return the address of the client, or "" for a Unix socket."""
         return self._proxies.client(plain(request.remote), request.headers)
 
     # The API
 
-    def _find(
-        self, method: str, version: str | None, path: str
-    ) -> tuple[Operation, Mapping[str, str]]:
-        """Return the operation of a request, and the parameters in its path."""
-        if version is not None and version not in ("9", "10"):
-            raise Refused(INVALID_API_VERSION)
-        if self.closing:
-            raise Refused(SHUTTING_DOWN)
-        return self._routes.find(method, path)
+    def take(self, data: bytes, peer: str, scheme: str) -> Call | None:
+        """Return the call that `data` asks for, if it is an ordinary one with JSON as its reply.
 
-    async def _api(
-        self, request: web.BaseRequest, operation: Operation, values: Mapping[str, str]
-    ) -> web.StreamResponse:
-        by_path = operation.scope.token_in_path
-        who = ANONYMOUS if by_path else await self._who(request, operation)
-        params: dict[str, Any] = parameters(operation, values)
-        if not by_path and issubclass(operation.scope, Open):
-            params["address"] = counted_as(self.client(request))
-            if operation.name in oauth.TOKEN_ROUTES:
-                params["client"] = _text(request, "Authorization")
-        if operation.op is None and operation.name in _WANT_DOOR:
-            params["gateway_url"] = self.gateway_url(request)
-        elif operation.name == "execute_github_compatible_webhook":
-            params["event"] = _text(request, "X-GitHub-Event")
-        elif operation.path.startswith("/console/"):
-            params["address"] = counted_as(self.client(request))
-            params["proof"] = _text(request, "X-Hearth-Proof")
-        elif operation.method != "GET" and operation.path.startswith(_WANT_CLIENT):
-            params["address"] = counted_as(self.client(request))
-            params["agent"] = _text(request, "User-Agent")
-            params["properties"] = _text(request, "X-Super-Properties")
-            params["language"] = _text(request, "Accept-Language")
-            params["fingerprint"] = _text(request, "X-Fingerprint")
+        This is `HttpServer.take`. `handle` answers all others.
+        """
+        request = read_ordinary(data, peer, scheme)
+        if request is None or self.closing:
+            return None
+        try:
+            route = self._api.route(request.method, request.path)
+        except Refused:
+            return None
+        return self._answer_ordinary(request, route) if route.is_json else None
 
-        async def read(check: Check) -> Sent:
-            sent = Sent(reason=_reason(request))
-            if operation.query is not None:
-                sent.query = read_query(request, operation)
-            if operation.body is not None:
-                sent.body, sent.uploads = await read_body(
-                    self.world, operation.scope.sender(who, params), request, operation, check
-                )
-                if self.world.direct is not None:
-                    await take_in_named(self.world, who.user_id, sent.body)
-                # The token may have been revoked during a long upload.
-                tokens = self.world.tokens
-                if who.token and not tokens.knows(who):
-                    token = request.headers.get("Authorization", "")
-                    if await tokens.authenticate(token) is None:
-                        raise Refused(UNAUTHORIZED)
-            return sent
+    async def _answer_ordinary(self, request: Ordinary, route: Route) -> Answer:
+        api, now = self._api, self.world.clock.now
+        start = now()
+        try:
+            answer = api.answer(route, await api.call(request, route))
+        except Exception as error:  # noqa: BLE001 - it is logged
+            answer = await self._refuse(request, error)
+        if route.is_shared:
+            oauth.share(answer)
+        answer.is_last = self.leaving
+        self.metrics.request(route.operation.name, answer.status, now() - start)
+        return answer
 
-        reply = await call(self.world, operation, who, params, read=read)
-        if operation.status == 204 or reply.value is None:
-            if is_ordinary(request):
-                return JsonReply(204, b"", limit_lines(reply.limit, self.world.clock.wall()))
-            return self._respond(204, None, limit=reply.limit)
-        if isinstance(reply.value, File):
-            return await self._files.download(
-                request, reply.value, self._limit_headers(reply.limit)
-            )
-        if isinstance(reply.value, Png):
-            return png_reply(reply.value, self._limit_headers(reply.limit))
-        if operation.returns is str:
-            headers = self._limit_headers(reply.limit)
-            return web.Response(text=reply.value, content_type=operation.text_type, headers=headers)
-        body, status = encode(reply.value), 201 if reply.created else operation.status
-        if "client" in params:
-            return self._respond(200, body, {**oauth.NO_STORE}, reply.limit)
-        if is_ordinary(request):
-            lines = limit_lines(reply.limit, self.world.clock.wall())
-            return JsonReply(status, body, lines)
-        return self._respond(status, body, limit=reply.limit)
+    async def _answer_call(
+        self, request: web.BaseRequest, route: Route
+    ) -> Answer | web.StreamResponse:
+        try:
+            response = await self._show(request, route, await self._api.call(request, route))
+        except Exception as error:  # noqa: BLE001 - it is logged
+            response = await self._refuse(request, error)
+        if route.is_shared:
+            oauth.share(response)
+        return response
+
+    async def _show(
+        self, request: web.BaseRequest, route: Route, reply: Reply
+    ) -> Answer | web.StreamResponse:
+        """Return the response with a reply of any kind."""
+        value = reply.value
+        if route.is_json or not isinstance(value, File | Png | str):
+            return self._api.answer(route, reply)
+        headers = headers_of(limit_lines(reply.limit, self.world.clock.wall()))
+        if isinstance(value, File):
+            return await self._files.download(request, value, headers)
+        if isinstance(value, Png):
+            return png_reply(value, headers)
+        return web.Response(text=value, content_type=route.operation.text_type, headers=headers)
 
     async def _upload(self, request: web.BaseRequest, name: str) -> web.Response:
         """Store the bytes of an announced file. POST says that they are in the bucket."""
@@ -346,25 +318,9 @@ class Rest:
         await call(self.world, OPERATIONS["put_upload"], ANONYMOUS, params, read=read)
         return web.Response(status=200)
 
-    async def _who(self, request: web.BaseRequest, operation: Operation) -> Principal:
-        token = request.headers.get("Authorization")
-        if token is None:
-            if issubclass(operation.scope, Open):
-                return ANONYMOUS
-            raise Refused(UNAUTHORIZED)
-        who = await self.world.tokens.authenticate(token)
-        if who is None and operation.oauth:
-            who = await oauth.bearer_of(self.world, token)
-        if who is None:
-            if issubclass(operation.scope, Open):
-                return ANONYMOUS
-            raise Refused(UNAUTHORIZED)
-        self._count(who)
-        return who
-
     # The gateway
 
-    def gateway_url(self, request: web.BaseRequest) -> str:
+    def gateway_url(self, request: Request) -> str:
         """Return the URL of the gateway for this caller, without a query."""
         return self._gateway_url(
             plain(request.remote), request.headers, request.scheme, request.host
@@ -445,18 +401,18 @@ class Rest:
 
     # Requests of machines
 
-    async def _ready(self, role: str | None) -> web.Response:
+    async def _ready(self, role: str | None) -> Answer:
         if role is not None and role not in ROLES:
-            return self._respond(400, encode({"status": "unknown role", "roles": ROLES}))
+            return Answer(400, encode({"status": "unknown role", "roles": ROLES}))
         reason = "draining" if self.closing else await self._unready()
         if reason is None:
-            return self._respond(200, b'{"status":"ready"}')
-        return self._respond(503, encode({"status": reason}))
+            return Answer(200, b'{"status":"ready"}')
+        return Answer(503, encode({"status": reason}))
 
     async def _metrics(self, request: web.BaseRequest) -> web.Response:
         """Return the metrics, to callers with the token and to direct callers on this machine."""
         token = self._metrics_token
-        given = _text(request, "Authorization").encode()
+        given = header_text(request, "Authorization").encode()
         known = token is not None and hmac.compare_digest(given, f"Bearer {token}".encode())
         if not known and (
             not is_here(plain(request.remote))
@@ -466,70 +422,11 @@ class Rest:
         text = (await self._report()).encode()
         return web.Response(body=text, headers={"Content-Type": CONTENT_TYPE})
 
-    # Responses
-
-    def _refuse(self, refused: Refused) -> web.Response:
-        headers = dict(refused.headers)
-        status = refused.error.status
-        if status == 429:
-            retry_after = float(refused.more["retry_after"])
-            headers["Retry-After"] = str(max(1, -int(-retry_after // 1)))
-            headers["Via"] = VIA
-            if refused.more.get("global"):
-                headers["X-RateLimit-Scope"] = "global"
-            else:
-                headers["X-RateLimit-Scope"] = "user"
-        return self._respond(status, encode(refused.body), headers, refused.limit)
-
-    def _respond(
-        self,
-        status: int,
-        body: bytes | None,
-        headers: dict[str, str] | None = None,
-        limit: Limit | None = None,
-    ) -> web.Response:
-        headers = headers or {}
-        if body is not None:
-            headers["Content-Type"] = JSON
-        headers |= self._limit_headers(limit)
-        return web.Response(status=status, body=body, headers=headers)
-
-    def _limit_headers(self, limit: Limit | None) -> dict[str, str]:
-        lines = limit_lines(limit, self.world.clock.wall()).splitlines()
-        return dict(line.split(": ", 1) for line in lines)
-
 
 _GATEWAY = "/gateway", "/gateway/"
 
 _PROXY_MARKS = (FORWARDED_FOR, "Forwarded", "Via", "X-Real-IP")
 """Headers that proxies add to requests."""
-
-_WANT_DOOR = frozenset({"get_gateway", "get_bot_gateway"})
-
-_WANT_CLIENT = "/auth/", "/users/@me", "/applications/"
-"""Operations that need facts about the client, because they check an identity."""
-
-
-def _text(request: web.BaseRequest, name: str) -> str:
-    """Return a header as text. Invalid UTF-8 becomes question marks."""
-    return request.headers.get(name, "").encode(errors="replace").decode()
-
-
-def _reason(request: web.BaseRequest) -> str | None:
-    """Return X-Audit-Log-Reason: percent-encoded UTF-8 with 1 to 512 characters."""
-    header = request.headers.get("X-Audit-Log-Reason")
-    if header is None:
-        return None
-    try:
-        reason = unquote(header, errors="strict").strip()
-        reason.encode()
-    except UnicodeError:
-        reason = ""
-    if len(reason) > 512 or (header and not reason):
-        raise invalid_form(
-            (("reason",), "BASE_TYPE_BAD_LENGTH", "Must be between 1 and 512 in length.")
-        )
-    return reason or None
 
 
 def _shape(path: str) -> str:

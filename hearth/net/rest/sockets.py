@@ -8,7 +8,6 @@ tests/doors/test_slow.py and tests/sfu/test_tcp.py check that they still work.
 
 import asyncio
 import logging
-import select
 from collections import Counter
 from collections.abc import Callable, Iterable
 from functools import partial
@@ -19,17 +18,12 @@ from aiohttp.web_protocol import RequestHandler
 
 from hearth.edge.tally import Column
 from hearth.net.proxies import counted_as, plain
+from hearth.net.rest.callers import KEEPALIVE_S, READING_FACTOR, Caller, Take, has_data
 
 logger = logging.getLogger(__name__)
 
-KEEPALIVE_S = 150.0
-"""Time that a connection can idle between two requests. Proxies close theirs earlier."""
-
 EMPTY_LOOK_S = 0.05
 """Interval at which a server that stops looks for unused connections."""
-
-READING_FACTOR = 4
-"""Time to wait for a client that does not read its response, as a multiple of `head_timeout_s`."""
 
 
 def is_media(data: bytes) -> bool:
@@ -115,6 +109,10 @@ class HttpServer(web.Server):
         """Takes a connection that begins with an ordinary WebSocket handshake; returns whether it
         did. aiohttp needs four times as long for a handshake.
         """
+        self.take: Take | None = None
+        """Answers ordinary calls of the API. They need a fifth less time without aiohttp."""
+        self.callers: dict[Caller, None] = {}
+        """The connections that have sent only such calls."""
         self.newcomers: dict[_Newcomer, None] = {}
         """The connections that have sent nothing yet."""
 
@@ -126,6 +124,16 @@ class HttpServer(web.Server):
         """Return the protocol of a connection that sends HTTP."""
         return _Handler(self, loop=self._loop, **self._kwargs)
 
+    def leave(self, key: str) -> None:
+        """Stop counting a connection for its address."""
+        self.counts.leave(key)
+
+    def pass_on(self, transport: asyncio.Transport, key: str, came: float, data: bytes) -> None:
+        """Give a connection to aiohttp, with the data of its next request."""
+        handler = self()
+        handler.key, handler.came = key, came
+        _continue(transport, handler, data)
+
     @property
     def fresh(self) -> bool:
         """Whether a connection has sent no request so far."""
@@ -134,8 +142,9 @@ class HttpServer(web.Server):
             for handler in self._connections
         )
 
-    def _open(self) -> "list[_Newcomer | _Handler]":
-        return [*self.newcomers, *cast("Iterable[_Handler]", self._connections)]
+    def clients(self) -> "list[_Newcomer | Caller | _Handler]":
+        """Return all open connections."""
+        return [*self.newcomers, *self.callers, *cast("Iterable[_Handler]", self._connections)]
 
     async def empty(
         self, idle_s: float, within_s: float, hurry: asyncio.Event | None = None
@@ -148,7 +157,7 @@ class HttpServer(web.Server):
         now = self._loop.time
         began = now()
         while now() < began + within_s and (hurry is None or not hurry.is_set()):
-            left = [each for each in self._open() if each.came <= began]
+            left = [each for each in self.clients() if each.came <= began]
             if not left:
                 break
             for each in left:
@@ -159,13 +168,14 @@ class HttpServer(web.Server):
         """Close all connections. Requests that are running have `timeout` seconds to finish."""
         for newcomer in list(self.newcomers):
             newcomer.cut()
-        await super().shutdown(timeout)
+        callers = [each.finish(timeout) for each in self.callers]
+        await asyncio.gather(super().shutdown(timeout), *callers)
 
     def sweep(self) -> None:
         """Close connections that are too slow."""
         now = self._loop.time()
         cut: Counter[str] = Counter()
-        for each in self._open():
+        for each in self.clients():
             why = each.fault(now)
             if why:
                 cut[why] += 1
@@ -180,24 +190,25 @@ class HttpServer(web.Server):
 class _Newcomer(asyncio.Protocol):
     """A connection that has sent nothing yet.
 
-    Its first bytes tell whether it belongs to the media server, the gateway or aiohttp.
+    Its first bytes tell whether it belongs to the media server, the gateway or HTTP.
     """
 
-    __slots__ = ("_key", "_loop", "_server", "_transport", "came")
+    __slots__ = ("_key", "_loop", "_peer", "_server", "_transport", "came")
 
     def __init__(self, server: HttpServer, loop: asyncio.AbstractEventLoop) -> None:
         self._server = server
         self._loop = loop
         self._transport: asyncio.Transport | None = None
         self._key: str | None = None
+        self._peer = ""
         self.came = 0.0
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         server, self._transport = self._server, cast(asyncio.Transport, transport)
         peer: Any = transport.get_extra_info("peername")
         # The address of a Unix socket is text.
-        address = plain(peer[0]) if isinstance(peer, tuple) and peer else ""  # pyright: ignore[reportUnknownArgumentType]
-        self._key = server.counts.enter(address)
+        self._peer = plain(peer[0]) if isinstance(peer, tuple) and peer else ""  # pyright: ignore[reportUnknownArgumentType]
+        self._key = server.counts.enter(self._peer)
         if self._key is None:
             server.refused += 1
             self._transport.abort()
@@ -220,9 +231,11 @@ class _Newcomer(asyncio.Protocol):
         if server.upgrade is not None and server.upgrade(transport, data):
             server.counts.leave(key)
             return
-        handler = server()
-        handler.key, handler.came = key, self.came
-        _continue(transport, handler, data)
+        if server.take is None:
+            server.pass_on(transport, key, self.came, data)
+        else:
+            caller = Caller(server, server.take, transport, self._peer, key, self.came)
+            _continue(transport, caller, data)
 
     def connection_lost(self, exc: BaseException | None) -> None:
         if self._key is not None:
@@ -233,7 +246,7 @@ class _Newcomer(asyncio.Protocol):
     def retire(self, since: float) -> None:
         """Close the connection if it was unused since then, and no request is on its way."""
         transport = self._transport
-        if self.came <= since and transport is not None and not _has_data(transport):
+        if self.came <= since and transport is not None and not has_data(transport):
             transport.close()
 
     def fault(self, now: float) -> str | None:
@@ -254,16 +267,16 @@ def _continue(transport: asyncio.Transport, protocol: asyncio.Protocol, data: by
 
 
 class _Handler(RequestHandler):
-    """A connection that sends HTTP, with its state at the last sweep."""
+    """A connection that aiohttp serves, with its state at the last sweep."""
 
-    __slots__ = ("_heard", "_left", "_seen", "_since", "_stuck", "came", "key")
+    __slots__ = ("_begun", "_heard", "_left", "_seen", "_since", "_stuck", "came", "key")
 
     def __init__(self, server: HttpServer, **more: Any) -> None:
         super().__init__(server, **more)
         self.came = 0.0
         self.key: str | None = None
         """The key for `Counts.leave`."""
-        self._heard = 0.0
+        self._begun = self._heard = self._loop.time()
         self._seen: web.BaseRequest | None = None
         self._since = 0.0
         self._left = 0
@@ -293,7 +306,7 @@ class _Handler(RequestHandler):
         if waiter is None or waiter.done() or self._messages or transport is None:
             return  # A request is running.
         answered = self._next_keepalive_close_time - KEEPALIVE_S
-        if max(answered, self._heard) <= since and not _has_data(transport):
+        if max(answered, self._heard) <= since and not has_data(transport):
             self.force_close()
 
     def fault(self, now: float) -> str | None:
@@ -302,7 +315,7 @@ class _Handler(RequestHandler):
         if server is None or transport is None:
             return None
         if not self._request_count:
-            return "head" if now - self.came > server.head_timeout_s else None
+            return "head" if now - self._begun > server.head_timeout_s else None
         if self._paused:
             left = transport.get_write_buffer_size()
             if left != self._left or not self._stuck:
@@ -319,13 +332,3 @@ class _Handler(RequestHandler):
             if spent > request.content.total_bytes / server.body_rate_bytes:
                 return "body"
         return None
-
-
-def _has_data(transport: asyncio.BaseTransport) -> bool:
-    """Return whether the system has received something that the event loop has not read yet."""
-    sock = transport.get_extra_info("socket")
-    if sock is None:
-        return True  # The client has ended a TLS connection, and aiohttp hears of it next.
-    poll = select.poll()
-    poll.register(sock.fileno(), select.POLLIN)
-    return bool(poll.poll(0))

@@ -1,0 +1,287 @@
+"""Ordinary calls are answered without aiohttp, and no client can tell the difference."""
+
+import asyncio
+import json
+import random
+from collections.abc import AsyncIterator
+from typing import Any
+
+import pytest
+from aiohttp import web
+from aiohttp.base_protocol import BaseProtocol
+from aiohttp.http import HttpRequestParser
+
+from hearth.net.listen import Listener, sockets
+from hearth.net.rest.callers import KEEPALIVE_S
+from hearth.net.rest.ordinary import read_ordinary
+from hearth.net.rest.replies import Answer
+from hearth.net.rest.sockets import Counts, HttpServer
+from tests.doors.conftest import Den
+from tests.harness import until
+from tests.sizes import size
+
+Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]
+
+
+def request(method: str, path: str, body: bytes = b"", *lines: str) -> bytes:
+    more = ["Content-Type: application/json", f"Content-Length: {len(body)}"] if body else []
+    return (
+        "\r\n".join([f"{method} {path} HTTP/1.1", "Host: x", *more, *lines, "", ""]).encode() + body
+    )
+
+
+async def response(reader: asyncio.StreamReader) -> tuple[int, dict[str, str], bytes]:
+    async with asyncio.timeout(30):
+        first, *lines = (await reader.readuntil(b"\r\n\r\n")).decode().strip().split("\r\n")
+        headers = dict(line.split(": ", 1) for line in lines)
+        body = await reader.readexactly(int(headers.get("Content-Length", 0)))
+    return int(first.split()[1]), headers, body
+
+
+# The reader
+
+POST = request("POST", "/api/v10/channels/1/messages", b'{"content":"hi"}', "Authorization: a b")
+USUAL = [
+    POST,
+    request("GET", "/api/channels/1/messages?limit=5&q=a+b%20c", b"", "Connection: keep-alive"),
+    request("PUT", "/api/v9/reactions/%F0%9F%91%8D/@me", b"", "content-length: 0", "X-Y: a: b"),
+]
+UNUSUAL = {
+    "half a head": POST[:30],
+    "half a body": POST[:-1],
+    "more than the body": POST + b"\r\n",
+    "two requests": POST + POST,
+    "two lengths": POST.replace(b"Host", b"content-length: 16\r\nHost"),
+    "a padded length": POST.replace(b": 16", b": 016"),
+    "a length and chunks": POST.replace(b"Host", b"Transfer-Encoding: chunked\r\nHost"),
+    "a space before the colon": POST.replace(b"Length:", b"Length :"),
+    "a folded line": POST.replace(b"a b", b"a\r\n b"),
+    "a bare line feed": POST.replace(b"a b", b"a\nX: b"),
+    "no host": POST.replace(b"Host: x\r\n", b""),
+    "HTTP/1.0": POST.replace(b"1.1", b"1.0"),
+    "the last request": POST.replace(b"Host", b"Connection: close\r\nHost"),
+    "an expectation": POST.replace(b"Host", b"Expect: 100-continue\r\nHost"),
+    "compression": POST.replace(b"Host", b"Content-Encoding: gzip\r\nHost"),
+    "a form": POST.replace(b"application/json", b"multipart/form-data"),
+    "no ASCII": POST.replace(b"a b", "ä".encode()),
+    "a long head": POST.replace(b"a b", b"a" * 5000),
+    "a page": request("GET", "/channels/1"),
+}
+
+
+def test_only_the_usual_form_is_ordinary() -> None:
+    assert all(read_ordinary(data, "", "http") for data in USUAL)
+    assert [name for name, data in UNUSUAL.items() if read_ordinary(data, "", "http")] == []
+
+
+async def test_aiohttp_reads_every_ordinary_request_alike() -> None:
+    dice, loop, taken = random.Random(15), asyncio.get_running_loop(), 0
+    pieces = [*(bytes([each]) for each in b" \t\r\n\0\x7f\xff:;,.%?#/+-=&@~*_019aZ"), b"\r\n", b""]
+    for _ in range(size(10_000, 1_000_000)):
+        data = dice.choice(USUAL)
+        for _ in range(dice.randint(1, 3)):
+            at = dice.randrange(len(data))
+            data = data[:at] + dice.choice(pieces) + data[at + dice.randrange(2) :]
+        if (ours := read_ordinary(data, "", "http")) is None:
+            continue
+        taken += 1
+        protocol = Reading(loop)
+        # The second request shows that the first one has ended at the same byte.
+        ((theirs, body), (following, _)), _, _ = protocol.parser.feed_data(data + POST)
+        assert (ours.method, ours.path) == (theirs.method, theirs.url.path), data
+        assert ours.query_text == theirs.url.raw_query_string, data
+        assert (ours.rel_url.query, ours.headers) == (theirs.url.query, theirs.headers), data
+        assert (ours.body, theirs.should_close) == (body.read_nowait(), False), data
+        assert following.path == "/api/v10/channels/1/messages"
+    assert taken > 500
+
+
+class Reading(BaseProtocol):
+    """The least that aiohttp's parser needs."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self.parser = HttpRequestParser(self, loop, 1 << 16)
+        super().__init__(loop, self.parser)
+
+
+# The API
+
+
+async def test_both_ways_give_the_same_answers(den: Den) -> None:
+    token, messages = f"Authorization: {den.ann.token}", f"/api/v10/channels/{den.channel}/messages"
+    id = (await den.ann.post(f"/channels/{den.channel}/messages", {"content": "hi"})).body["id"]
+    asked = [
+        (200, request("GET", f"{messages}?limit=1", b"", token)),
+        (200, request("GET", "/api/v10/gateway")),
+        (200, request("GET", "/api/v10/users/@me", b"", token)),
+        (204, request("PUT", f"{messages}/{id}/reactions/%F0%9F%91%8D/@me", b"", token)),
+        (400, request("GET", f"{messages}?limit=x", b"", token)),
+        (400, request("GET", f"{messages}/x", b"", token)),
+        (400, request("POST", messages, b"{", token)),
+        (400, request("POST", messages, b"", token)),
+        (400, request("POST", messages, b"{}", token, "X-Audit-Log-Reason: %ff")),
+        (401, request("GET", f"{messages}/x")),
+        (404, request("GET", f"{messages}/1", b"", token)),
+    ]
+    ordinary, other = [await asyncio.open_connection("127.0.0.1", den.server.port) for _ in "ab"]
+    other[1].write(request("GET", "/healthz"))
+    await response(other[0])
+    for status, data in asked:
+        assert read_ordinary(data, "", "http") is not None
+        answers = []
+        for reader, writer in (ordinary, other):
+            writer.write(data)
+            said, headers, body = await response(reader)
+            answers.append((said, sorted(headers), body))
+        assert answers[0] == answers[1]
+        assert answers[0][0] == status
+    for _, writer in (ordinary, other):
+        writer.close()
+
+
+async def test_a_message_is_stored_if_its_client_leaves(den: Den) -> None:
+    await den.bob.connect()
+    _, writer = await asyncio.open_connection("127.0.0.1", den.server.port)
+    path, body = f"/api/v10/channels/{den.channel}/messages", b'{"content":"bye"}'
+    writer.write(request("POST", path, body, f"Authorization: {den.ann.token}"))
+    writer.close()
+    assert (await den.bob.event("MESSAGE_CREATE"))["content"] == "bye"
+
+
+# The connection
+
+
+class Door:
+    """An `HttpServer` in this process. Its answers name the path and the way that they took."""
+
+    def __init__(self) -> None:
+        counts = Counts(3, lambda address: False)
+        self.http = HttpServer(self.handle, counts=counts, head_timeout_s=0.05, body_rate_bytes=1)
+        self.http.take = self.take
+        self.taken: list[str] = []
+        self.may_answer = asyncio.Event()
+        self.may_answer.set()
+        (sock,) = sockets(["127.0.0.1:0"], [])
+        self.port = sock.getsockname()[1]
+        self.listener = Listener(self.http, sock, None)
+        self.writers: list[asyncio.StreamWriter] = []
+
+    async def handle(self, request: web.BaseRequest) -> web.Response:
+        return web.json_response(["aiohttp", request.path, await request.text()])
+
+    def take(self, data: bytes, peer: str, scheme: str) -> Any:
+        found = read_ordinary(data, peer, scheme)
+        return None if found is None else self.answer(found.path)
+
+    async def answer(self, path: str) -> Answer:
+        self.taken.append(path)
+        await self.may_answer.wait()
+        filler = "x" * (24 << 20) if path == "/api/big" else ""
+        body = json.dumps(["ordinary", path, filler]).encode()
+        return Answer(200, body, is_last=path == "/api/last")
+
+    async def ask(self, path: str) -> Streams:
+        """Send a request on a new connection, and wait until its call has begun."""
+        reader, writer = await asyncio.open_connection("127.0.0.1", self.port)
+        self.writers.append(writer)
+        writer.write(request("GET", path))
+        await until(lambda: path in self.taken)
+        return reader, writer
+
+
+@pytest.fixture
+async def door() -> AsyncIterator[Door]:
+    made = Door()
+    await made.listener.open()
+    yield made
+    for writer in made.writers:
+        writer.transport.abort()
+    await until(lambda: not made.http.clients())
+    assert made.http.counts.of == {}
+    made.listener.close()
+
+
+async def said(reader: asyncio.StreamReader) -> list[str]:
+    return json.loads((await response(reader))[2])
+
+
+async def test_an_unusual_request_gives_the_connection_to_aiohttp(door: Door) -> None:
+    reader, writer = await door.ask("/api/1")
+    assert await said(reader) == ["ordinary", "/api/1", ""]
+    data = request("POST", "/api/2", b"[1]")
+    writer.write(data[:-1])
+    await until(lambda: door.http.connections)
+    writer.write(data[-1:] + request("GET", "/api/3"))
+    assert await said(reader) == ["aiohttp", "/api/2", "[1]"]
+    assert await said(reader) == ["aiohttp", "/api/3", ""]
+    assert door.http.counts.of == {"127.0.0.1": 1}
+
+
+@pytest.mark.parametrize(("count", "way"), [(1, "ordinary"), (3, "aiohttp")])
+async def test_early_requests_wait_for_their_turn(door: Door, count: int, way: str) -> None:
+    door.may_answer.clear()
+    reader, writer = await door.ask("/api/first")
+    writer.write(b"".join(request("GET", f"/api/{n}") for n in range(count)))
+    (caller,) = door.http.callers
+    await until(lambda: caller._held)
+    assert door.taken == ["/api/first"]
+    door.may_answer.set()
+    assert await said(reader) == ["ordinary", "/api/first", ""]
+    for n in range(count):
+        assert await said(reader) == [way, f"/api/{n}", ""]
+
+
+async def test_no_call_runs_while_an_answer_is_unread(door: Door) -> None:
+    reader, writer = await door.ask("/api/big")
+    writer.write(request("GET", "/api/next"))
+    (caller,) = door.http.callers
+    await until(lambda: caller._held and caller.running is None)
+    assert door.taken == ["/api/big"]
+    assert (await said(reader))[1] == "/api/big"
+    assert await said(reader) == ["ordinary", "/api/next", ""]
+
+
+async def test_a_client_that_reads_nothing_is_cut(door: Door) -> None:
+    await door.ask("/api/big")
+    await until(lambda: door.http.sweep() or not door.http.callers)
+    assert door.http.slow == 1
+
+
+async def test_a_connection_is_closed_after_idling_but_not_during_a_call(door: Door) -> None:
+    door.may_answer.clear()
+    reader, _ = await door.ask("/api/1")
+    (caller,), now = door.http.callers, asyncio.get_running_loop().time
+    assert caller.fault(now() + 2 * KEEPALIVE_S) is None
+    door.may_answer.set()
+    await said(reader)
+    assert caller.fault(now() + KEEPALIVE_S - 5) is None
+    assert not caller._transport.is_closing()
+    assert caller.fault(now() + KEEPALIVE_S + 1) is None
+    assert await reader.read() == b""
+
+
+async def test_half_a_later_head_is_cut(door: Door) -> None:
+    reader, writer = await door.ask("/api/1")
+    await said(reader)
+    writer.write(b"GET /api")
+    await until(lambda: door.http.sweep() or door.http.slow)
+
+
+async def test_the_last_answer_ends_the_connection(door: Door) -> None:
+    reader, _ = await door.ask("/api/last")
+    assert (await response(reader))[1]["Connection"] == "close"
+    assert await reader.read() == b""
+
+
+@pytest.mark.parametrize("ends_in_time", [True, False])
+async def test_a_server_that_stops_waits_for_its_calls(door: Door, ends_in_time: bool) -> None:
+    door.may_answer.clear()
+    reader, _ = await door.ask("/api/1")
+    (caller,) = door.http.callers
+    stopping = asyncio.create_task(door.http.shutdown(30 if ends_in_time else 0.01))
+    if ends_in_time:
+        await until(lambda: not caller._transport.is_reading())
+        door.may_answer.set()
+        assert await said(reader) == ["ordinary", "/api/1", ""]
+    await stopping
+    assert await reader.read() == b""
