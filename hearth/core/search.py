@@ -170,7 +170,8 @@ def document(
         found[f"r{replied_to}"] = None
     text = " ".join(texts)
     kept = words(text)
-    kept += _joined(text)
+    if "*" in text or "_" in text or "~" in text or "|" in text or "`" in text:
+        kept += _joined(text)
     return Document(message.id, message.channel_id, " ".join(found), " ".join(kept))
 
 

@@ -61,13 +61,16 @@ def _translated(code: int) -> str:
     return character if kind[0] in "LMN" else " "
 
 
-_TABLE = _Table()
-
-
 def stands_alone(character: str) -> bool:
     """Return whether a character is a word of its own."""
     code = ord(character)
     return any(first <= code <= last for first, last in _WITHOUT_SPACES)
+
+
+_TABLE = _Table()
+
+_ASCII = "".join(_translated(code).lower() for code in range(128)).encode().ljust(256)
+"""The same for bytes, which is ten times as fast. It also makes letters small."""
 
 
 def words(text: str) -> list[str]:
@@ -76,6 +79,6 @@ def words(text: str) -> list[str]:
     They contain letters, numbers, marks and symbols only, nothing that has a meaning in SQL.
     """
     if text.isascii():
-        return text.lower().translate(_TABLE).split()
+        return text.encode().translate(_ASCII).decode().split()
     bare = _IGNORED.sub("", normalize("NFKD", text)).casefold()
     return normalize("NFC", _IGNORED.sub("", normalize("NFKD", bare))).translate(_TABLE).split()

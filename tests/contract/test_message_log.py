@@ -19,7 +19,7 @@ from hearth.core.ports.message_log import Entry, Exists, Kind, MessageLog, Missi
 from hearth.core.record import decode, encode
 from hearth.store.cassandra.forms import NAMES
 from hearth.store.memory import MemoryLog
-from hearth.store.messages import reads, writer
+from hearth.store.messages import reads, recent, writer
 from hearth.store.messages.log import LmdbLog
 from hearth.store.messages.tables import Tables
 from tests import cassandra
@@ -578,3 +578,33 @@ async def test_several_records_are_read_at_once(rig: Rig) -> None:
     queued = rig.update(2, 2), rig.delete(1, 3)
     assert rig.log.get_many(places) == [b"edited", b"a"]
     await asyncio.gather(*queued)
+    assert rig.log.get_many([(2, 2), (1, 1)]) == [b"edited", b"a"]
+    assert rig.log.get_many([(1, 3), (1, 1)]) == [b"a"]
+    assert await rig.create(1, 1, b"again") is not None
+    assert rig.log.get_many([(1, 1)]) == [b"a"]
+    await rig.log.purge(1)
+    assert rig.log.get_many([(1, 1)]) == []
+
+
+async def test_recent_rows_are_those_of_the_disk(rig: Rig) -> None:
+    """Reads with a limit of entries come from memory if they can, and the others never do."""
+
+    async def compare() -> None:
+        whole = await rig.log.journal(0, 1000)
+        for after in range(whole[-1].n + 2):
+            expected = [row for row in whole if row.n > after]
+            assert await rig.log.journal(after, 1000, 1_000_000) == expected
+            assert await rig.log.journal(after, 2, 1_000_000) == expected[:2]
+            if rig.path is not None:
+                assert await rig.log.journal(after, 1000, 0) == expected[:1]
+
+    await asyncio.gather(rig.create(1, 1), rig.create(1, 1), rig.update(1, 9), rig.create(1, 2))
+    await rig.update(1, 9)
+    await asyncio.gather(rig.delete(1, 1), rig.delete(1, 1))
+    await compare()
+    await asyncio.gather(*(rig.create(2, id) for id in range(1, recent.ENTRIES + 2)))
+    await rig.create(1, 3)
+    await compare()
+    assert rig.log.get_many([(1, 2), (1, 3)]) == [b"new", b"new"]
+    await rig.log.trim(rig.log.last_row())
+    await compare()

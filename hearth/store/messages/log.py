@@ -6,8 +6,9 @@ from collections.abc import Callable
 from pathlib import Path
 
 from hearth.core.ports.failures import StorageAway
-from hearth.core.ports.message_log import ADDITIONS, REMOVALS, Committed, Entry, Kind
+from hearth.core.ports.message_log import ADDITIONS, REMOVALS, Committed, Entry, JournalRow, Kind
 from hearth.store.messages.reads import LogReads
+from hearth.store.messages.recent import Recent
 from hearth.store.messages.tables import Tables, UnknownFormat, message_key
 from hearth.store.messages.upstream import Upstream
 from hearth.store.messages.writer import Item, Outcome, Writer
@@ -48,6 +49,7 @@ class LmdbLog(LogReads):
             upstream.join(self._tables)
         self._subscribers = [] if committed is None else [committed]
         self._last_pins: dict[int, int | None] = {}
+        self._recent = Recent()
         self._closed = False
         self._writer = Writer(
             self._tables, self._finish, wall=wall, reserve_bytes=reserve_bytes, upstream=upstream
@@ -80,6 +82,7 @@ class LmdbLog(LogReads):
                 del pending[key]
             if entry.kind is not Kind.CREATE:
                 self._last_pins.pop(entry.channel_id, None)
+        self._recent.add(outcome)
         for committed in self._subscribers:
             committed(outcome)
 
@@ -89,13 +92,17 @@ class LmdbLog(LogReads):
 
     async def trim(self, before: int) -> int:
         gone = await self._writer.trim(before)
+        self._recent.clear()
         if self._upstream is not None:
             await self._writer.run(self._upstream.trim)
         return gone
 
     async def purge(self, channel_id: int) -> int:
         # The journal has no rows for this, but `check` knows of purged channels.
-        return await self._writer.purge(channel_id)
+        try:
+            return await self._writer.purge(channel_id)
+        finally:
+            self._recent.clear()
 
     async def close(self) -> None:
         if self._closed:
@@ -107,6 +114,13 @@ class LmdbLog(LogReads):
         await super().close()
 
     # Reads
+
+    def _stored(self, keys: list[bytes]) -> list[bytes]:
+        return self._recent.records(keys) or super()._stored(keys)
+
+    async def journal(self, after: int, limit: int, entries: int | None = None) -> list[JournalRow]:
+        rows = None if entries is None else self._recent.rows(after, limit, entries)
+        return await super().journal(after, limit, entries) if rows is None else rows
 
     def last_pin_ms(self, channel_id: int) -> int | None:
         # Each channel that is shown has it, so it is remembered until a pin changes.

@@ -54,8 +54,11 @@ class LogReads:
     def get_many(self, places: Sequence[tuple[int, int]]) -> list[bytes]:
         keys = list(starmap(_pack, places))
         if self._pending.keys().isdisjoint(keys):
-            return self._tables.get_many(keys)
+            return self._stored(keys)
         return [record for place in places if (record := self.get(*place)) is not None]
+
+    def _stored(self, keys: list[bytes]) -> list[bytes]:
+        return self._tables.get_many(keys)
 
     def last_id(self, channel_id: int) -> int | None:
         with self._tables.env.begin() as txn:

@@ -30,6 +30,9 @@ async def derive(world: World, rows: list[JournalRow]) -> tuple[list[Noun], list
             if each.attachments:
                 save += rows_of_message(each.id, each.channel_id, each.author_id, each.attachments)
                 has.update(file.id for file in each.attachments)
-    older = touched.keys() - places_of(rows, {Kind.CREATE})
+    older = places_of(rows, {Kind.UPDATE, Kind.DELETE, Kind.RESTORE}).keys()
+    if not older:
+        return save, []
+    older -= places_of(rows, {Kind.CREATE}).keys()
     stored = await world.directory.files_of([id for _, id in older])
     return save, [file for file in stored if file.id not in has]

@@ -4,6 +4,7 @@ import asyncio
 import logging
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Container, Iterable
+from operator import itemgetter
 
 from hearth.actions.messages.reading import all_readable
 from hearth.core.commits import Noun
@@ -34,6 +35,7 @@ LONGEST_PAUSE_S = 4.0
 """Pause after several failures because of storage."""
 
 _IMPORT = int(Kind.IMPORT)
+_kind = itemgetter(0)
 
 Place = tuple[int, int]
 """The IDs of a channel and of a message."""
@@ -84,6 +86,7 @@ async def _take(world: World, name: str, derive: Derive) -> tuple[int, bool]:
     cursor = await world.directory.cursor(name)
     rows, more = await next_rows(world, cursor)
     if rows:
+        await world.calls.share(patient=False)
         save, delete = await derive(world, rows)
         await world.directory.consume(name, rows[-1].n, save, delete)
     return len(rows), more
@@ -108,16 +111,21 @@ async def next_rows(
         wanted, before = ROWS - len(rows), read
         some = await world.log.journal(rows[-1].n if rows else after, wanted, GROUP)
         for row in some:
-            entries = [each for each in row.entries if each[0] != _IMPORT or imported(each[1])]
-            read, kept = read + len(row.entries), kept + len(entries)
+            read += len(row.entries)
+            taken = _without_imported(row, imported) if _IMPORT in map(_kind, row.entries) else row
+            kept += len(taken.entries)
             if rows and kept > ENTRIES:
                 return rows, True
-            is_whole = len(entries) == len(row.entries)
-            rows.append(row if is_whole else JournalRow(row.n, tuple(entries)))
+            rows.append(taken)
         if len(some) < wanted and read - before <= GROUP:
             return rows, False
         await world.calls.share(patient=patient)
     return rows, True
+
+
+def _without_imported(row: JournalRow, but: Callable[[int], bool]) -> JournalRow:
+    entries = [each for each in row.entries if each[0] != _IMPORT or but(each[1])]
+    return row if len(entries) == len(row.entries) else JournalRow(row.n, tuple(entries))
 
 
 async def entries_of(rows: list[JournalRow]) -> AsyncIterator[tuple[int, int, int]]:
@@ -154,7 +162,7 @@ async def messages_at(
     """Yield the messages that still exist, a few at a time. Calls of clients pass in between."""
     wanted = list(places)
     for start in range(0, len(wanted), STEP):
-        if start:
+        if len(wanted) > STEP:
             await world.calls.share(patient=patient)
         yield all_readable(world.log.get_many(wanted[start : start + STEP]))
 

@@ -66,6 +66,7 @@ async def _count(world: World) -> tuple[int, bool]:
     rows, more = await next_rows(world, after, may_be_thread, patient=False)
     if rows:
         save, delete = await derive(world, rows)
+        await world.calls.share(patient=False)
         counts = await thread_counts.counted(world, rows)
         await world.directory.consume(NAME, rows[-1].n, [*save, *counts], delete)
         await thread_counts.publish(world, counts)
