@@ -232,6 +232,17 @@ class Commit(Struct, gc=False):
     save: Sequence[Noun] = ()
     delete: Sequence[Noun] = ()
     tell: Sequence[Event] = ()
+    is_presence: bool = False
+    """Whether the commit only shows somebody as online or offline. It follows from the others.
+
+    If thousands of people log in, nearly all commits are of this kind.
+    """
+
+    def __post_init__(self) -> None:
+        save, delete = self.save, self.delete
+        if save or delete:
+            is_single = len(save) + len(delete) == 1
+            self.is_presence = is_single and type((save or delete)[0]) is Presence
 
     @property
     def moves_sight(self) -> bool:
@@ -241,16 +252,6 @@ class Commit(Struct, gc=False):
                 if type(noun) in _SIGHT and not _is_thread(noun):
                     return True
         return False
-
-    @property
-    def is_presence(self) -> bool:
-        """Return whether the commit only shows somebody as online or offline.
-
-        If thousands of people log in, nearly all commits are of this kind.
-        """
-        if len(self.save) + len(self.delete) != 1:
-            return False
-        return type(self.save[0] if self.save else self.delete[0]) is Presence
 
 
 IN_SNAPSHOT: dict[type[Any], tuple[str, str]] = {
@@ -311,7 +312,8 @@ def apply(before: Snapshot, commit: Commit) -> Snapshot:
             # Equal IDs share one object, which saves 32 bytes for each person online.
             force_setattr(shown, "user_id", member.user_id)
         before.presences[shown.user_id] = shown
-        return msgspec.structs.replace(before, n=commit.n)
+        before.n = commit.n
+        return before
     after: dict[str, Any] = {"n": commit.n}
 
     def table(name: str) -> dict[int, Any]:
@@ -363,19 +365,15 @@ _TYPES: dict[str, Any] = {
 """Every type that a commit may carry, by name."""
 
 
+_encode = msgspec.msgpack.Encoder().encode
+_decode = msgspec.msgpack.Decoder().decode
+
+
 def pack(commit: Commit) -> bytes:
     """Return a commit as bytes, for a bus that crosses processes."""
-    parts = ((type(x).__name__, x) for x in (*commit.save, *commit.delete, *commit.tell))
-    return msgspec.msgpack.encode(
-        (
-            commit.home,
-            commit.epoch,
-            commit.n,
-            len(commit.save),
-            len(commit.delete),
-            [(name, msgspec.msgpack.encode(x)) for name, x in parts],
-        )
-    )
+    save, delete = commit.save, commit.delete
+    parts = [(type(x).__name__, _encode(x)) for x in (*save, *delete, *commit.tell)]
+    return _encode((commit.home, commit.epoch, commit.n, len(save), len(delete), parts))
 
 
 @cache
@@ -385,10 +383,15 @@ def _decoder(name: str) -> Callable[[bytes], Any]:
 
 def unpack(data: bytes) -> Commit:
     """Return the commit that `pack` turned into `data`."""
-    home, epoch, n, saved, deleted, parts = msgspec.msgpack.decode(data)
+    home, epoch, n, saved, deleted, parts = _decode(data)
     told = saved + deleted
     return Commit(
-        home, epoch, n, _decoded(parts[:saved]), _decoded(parts[saved:told]), _decoded(parts[told:])
+        home,
+        epoch,
+        n,
+        _decoded(parts[:saved]) if saved else [],
+        _decoded(parts[saved:told]) if deleted else [],
+        _decoded(parts[told:]),
     )
 
 

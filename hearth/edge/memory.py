@@ -32,9 +32,13 @@ def settle(*, thoroughly: bool = False) -> None:
 
 
 def settle_early() -> None:
-    """Call `settle` if there are many new objects: 3,000 logins would make it pause for 30 ms."""
+    """Settle if there are many new objects: 3,000 logins would make `settle` pause for 30 ms.
+
+    The automatic passes have just inspected most of them, so only the rest is collected.
+    """
     if gc.get_count()[1] >= MANY:
-        settle()
+        gc.collect(0)
+        gc.freeze()
 
 
 def trimmer() -> Callable[[], object]:

@@ -89,6 +89,7 @@ def counted_as(address: str) -> str:
     return str(ipaddress.ip_address(int(ip) >> 64 << 64)) + "/64"
 
 
+@lru_cache(_MOST_KNOWN // 10)
 def is_here(address: str) -> bool:
     """Return whether an address is this machine: loopback, or a Unix socket."""
     if not address:

@@ -158,10 +158,10 @@ class Home:
         if rebuild and snapshot.guild is not None:
             self.views = tables(snapshot)
 
-    def shows(self, saved: Sequence[object]) -> bool:
-        """Return whether the snapshot has a presence among these objects already."""
+    def shows(self, saved: object) -> bool:
+        """Return whether an object is a presence that the snapshot has already."""
         known = {} if self.snapshot is None else self.snapshot.presences
-        return any(type(each) is Presence and known.get(each.user_id) == each for each in saved)
+        return type(saved) is Presence and known.get(saved.user_id) == saved
 
     def member_json(self, member: Member) -> Raw:
         """Return a member as JSON for lists of all members, rendered once and kept."""

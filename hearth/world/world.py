@@ -530,7 +530,7 @@ class World:
                 home.n = commit.n
                 if not is_presence:
                     home.doubt()
-                elif follows and home.shows(commit.save):
+                elif follows and commit.save and home.shows(commit.save[0]):
                     commit.tell = ()  # A new owner has learned what the sessions here know.
                 before = home.views
                 if commit.delete and any(isinstance(noun, Guild) for noun in commit.delete):

@@ -443,6 +443,18 @@ async def test_a_login_reads_everything_about_a_user_together(world: SqlDirector
     assert await world.caller(b"bot") == Caller(BOT, mfa=False, flags=application.flags)
 
 
+@pytest.mark.parametrize("strangers", [1, 70])
+async def test_logins_at_one_moment_each_get_their_own(world: SqlDirectory, strangers: int) -> None:
+    await world.commit([replace(worlds.token, hash=b"bot", user_id=BOT)], [])
+    users = [ANN, *range(7000, 7000 + strangers), BOB, BOT, ANN]
+    hashes = [worlds.token.hash, *(b"%d" % each for each in range(strangers)), b"bot", b"bot"]
+    for read, keys in ((world.entering, users), (world.audience, users), (world.caller, hashes)):
+        alone = [await read(key) for key in keys]
+        cancelled, *tasks = [asyncio.create_task(read(key)) for key in (keys[0], *keys)]
+        asyncio.get_running_loop().call_soon(cancelled.cancel)
+        assert await asyncio.gather(*tasks) == alone
+
+
 # Journal consumers
 
 

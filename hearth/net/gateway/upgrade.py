@@ -134,8 +134,10 @@ class Handshake(NamedTuple):
 
 
 _PART = r"[\w-]+=[\w-]+"
-_START = re.compile(rf"GET (/[a-z]+/?)(?:\?({_PART}(?:&{_PART})*))? HTTP/1\.1", re.ASCII)
-_HEADER = re.compile(r"([\w-]+): ?([ -~]*)", re.ASCII)
+_HEAD = re.compile(
+    rf"GET (/[a-z]+/?)(?:\?({_PART}(?:&{_PART})*))? HTTP/1\.1((?:\r\n[\w-]++:[ -~]*+)*)", re.ASCII
+)
+_HEADER = re.compile(r"\n([^:]+): *([^\r]*[^\r ]|)")
 _OF_BODIES = "Content-Length", "Transfer-Encoding", "Expect"
 _HEAD_BYTES = 4096
 """Maximum size of an ordinary handshake. Clients send less than a quarter of it."""
@@ -148,24 +150,18 @@ def read_handshake(data: bytes) -> Handshake | None:
     these. So this function can be strict and short.
     """
     head, end, tail = data.partition(b"\r\n\r\n")
-    if not end or len(head) > _HEAD_BYTES or not head.startswith(b"GET /") or not head.isascii():
+    found = _HEAD.fullmatch(head.decode("latin-1")) if end and len(head) <= _HEAD_BYTES else None
+    if found is None:
         return None
-    start, *lines = head.decode().split("\r\n")
-    found = _START.fullmatch(start)
-    headers: CIMultiDict[str] = CIMultiDict()
-    for line in lines:
-        header = _HEADER.fullmatch(line)
-        if header is None:
-            return None
-        headers.add(header[1], header[2].strip(" "))
+    headers: CIMultiDict[str] = CIMultiDict(_HEADER.findall(found[3]))
     if (
-        found is None
-        or headers.get(UPGRADE, "").lower() != "websocket"
+        headers.get(UPGRADE, "").lower() != "websocket"
         or "upgrade" not in headers.get(CONNECTION, "").lower().replace(" ", "").split(",")
         or headers.get(SEC_WEBSOCKET_VERSION) != _VERSION
         or not _is_key(headers.get(SEC_WEBSOCKET_KEY, ""))
-        or any(name in headers for name in _OF_BODIES)
-        or any(len(headers.getall(name, ())) != 1 for name in (HOST, SEC_WEBSOCKET_KEY))
+        or any(map(headers.__contains__, _OF_BODIES))
+        or len(headers.getall(HOST, ())) != 1
+        or len(headers.getall(SEC_WEBSOCKET_KEY)) != 1
     ):
         return None
     # The first of two equal names counts, as in aiohttp.

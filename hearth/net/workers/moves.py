@@ -280,7 +280,7 @@ class Moves:
 
     def _settle(self, coming: dict[str, _Coming], moved: _Moved) -> None:
         """Put the events from the old worker before those that came since the turn."""
-        payloads = [Payload(t, d) for t, d in moved.payloads]
+        payloads = [Payload.of(t, d) for t, d in moved.payloads]
         for one, voice in zip(moved.sessions, moved.voice, strict=True):
             there = coming.pop(one.id, None)
             if there is not None and there.session.id in self._gateway.sessions:

@@ -73,6 +73,9 @@ class Kind(IntEnum):
     """A person has no connection to this worker any more."""
 
 
+_KINDS = {int(kind): kind for kind in Kind}
+
+
 class Gone(ConnectionError):
     """The other worker has ended, or the wire was cut."""
 
@@ -213,7 +216,7 @@ class Wire(asyncio.Protocol):
             if end - body < length:
                 break
             start = body + length
-            self._take(Kind(kind), number, bytes(rest[body:start]))
+            self._take(_KINDS[kind], number, bytes(rest[body:start]))
         del rest[:start]
 
     def _take(self, kind: Kind, number: int, data: bytes) -> None:

@@ -1,9 +1,11 @@
 """Reads of everything that a log-in needs, in as few steps as possible.
 
-If thousands of people log in at once, each step of a thread costs more than the read itself.
+If thousands of people log in at once, each statement costs more than its rows, because its thread
+waits for the interpreter. One statement therefore reads for many people.
 """
 
 from collections.abc import Iterable
+from functools import partial
 
 from hearth.core.models.entering import Caller, Entering
 from hearth.core.models.settings import Personal
@@ -12,7 +14,7 @@ from hearth.store.directory.mail import MAIL_ADDRESSES
 from hearth.store.directory.private import private_channels
 from hearth.store.directory.queries import Queries
 from hearth.store.directory.social import personal, watchers
-from hearth.store.sql.database import Connection
+from hearth.store.sql.database import KEYS, Connection
 
 _GUILDS, _PRIVATE, _ACCOUNT, _FACTOR, _ADDRESS, _TIES, _OTHERS = range(7)
 
@@ -32,48 +34,77 @@ _ROWS = {
     ],
 }
 
-# The names of tables and columns come from this code.
-_PARTS = [
-    *(
-        f"SELECT {kind} AS kind, {column} AS id FROM {table} WHERE user_id = ?"  # noqa: S608
-        for kind, (column, table) in _LISTS.items()
-    ),
-    *(
-        f"SELECT {kind}, 0 WHERE EXISTS (SELECT 1 FROM {table} WHERE user_id = ?)"  # noqa: S608
-        for kind, tables in _ROWS.items()
-        for table in tables
-    ),
-]
-_FOUND = f"FROM ({' UNION ALL '.join(_PARTS)}) AS found ORDER BY kind, id"
+# The names of tables and columns come from this code. `{user}` and `{u}` are conditions.
+_LISTED = {
+    kind: f"SELECT user_id, {kind} AS kind, {column} AS id FROM {table} WHERE {{user}}"  # noqa: S608
+    for kind, (column, table) in _LISTS.items()
+}
 
-_AUDIENCE = (
-    "FROM (SELECT 0 AS kind, guild_id AS id FROM members WHERE user_id = ?"
-    " UNION ALL SELECT 1, 0 WHERE EXISTS (SELECT 1 FROM relationships WHERE user_id = ?)"
-    " OR EXISTS (SELECT 1 FROM recipients WHERE user_id = ?)) AS found ORDER BY kind, id"
+
+def _flag(kind: int, tables: list[str]) -> str:
+    """Return a statement with one row of this kind for each user who is in one of the tables."""
+    found = (f"EXISTS (SELECT 1 FROM {table} t WHERE t.user_id = u.id)" for table in tables)  # noqa: S608
+    return f"SELECT u.id, {kind}, 0 FROM users u WHERE {{u}} AND ({' OR '.join(found)})"  # noqa: S608
+
+
+_FOUND = [*_LISTED.values(), *(_flag(kind, tables) for kind, tables in _ROWS.items())]
+_AUDIENCE = [_LISTED[_GUILDS], _flag(_TIES, ["relationships", "recipients"])]
+
+_CALLERS = (
+    "FROM tokens t LEFT JOIN applications a ON a.bot_id = t.user_id"
+    " LEFT JOIN second_factors f ON f.user_id = t.user_id WHERE t.hash IN ({})"
 )
+
+Kinds = dict[int, list[int]]
+"""The kinds of rows that a user has, each with its IDs in order."""
+
+
+def _callers(connection: Connection, hashes: list[bytes]) -> dict[bytes, Caller]:
+    # Statements have only three sizes, because each one is cached.
+    size = next(each for each in (1, 8, KEYS) if each >= len(hashes))
+    columns = [connection.in_hex("t.hash"), "t.user_id", "f.user_id", "a.flags"]
+    source = _CALLERS.format(",".join("?" * size))
+    rows = connection.bulk(columns, source, hashes + hashes[:1] * (size - len(hashes)))
+    return {
+        bytes.fromhex(hash): Caller(user_id, factor is not None, flags or 0)
+        for hash, user_id, factor, flags in rows
+    }
+
+
+def _kinds(parts: list[str], connection: Connection, user_ids: list[int]) -> dict[int, Kinds]:
+    """Return what the statements in `parts` find about these users."""
+    user, ids = connection.among("user_id", user_ids)
+    union = " UNION ALL ".join(parts).format(user=user, u=connection.among("u.id", ())[0])
+    source = f"FROM ({union}) AS found ORDER BY id"
+    found: dict[int, Kinds] = {}
+    for user_id, kind, id in connection.bulk(["user_id", "kind", "id"], source, [ids] * len(parts)):
+        found.setdefault(user_id, {}).setdefault(kind, []).append(id)
+    return found
+
+
+_found = partial(_kinds, _FOUND)
+
+
+def _audiences(
+    connection: Connection, user_ids: list[int]
+) -> dict[int, tuple[list[int], list[int]]]:
+    return {
+        user_id: (kinds.get(_GUILDS, []), watchers(connection, user_id) if _TIES in kinds else [])
+        for user_id, kinds in _kinds(_AUDIENCE, connection, user_ids).items()
+    }
 
 
 class EnteringQueries(Queries):
     """Reads for log-ins."""
 
     async def caller(self, hash: bytes) -> Caller | None:
-        statement = (
-            "SELECT t.user_id, (SELECT 1 FROM second_factors f WHERE f.user_id = t.user_id),"
-            " (SELECT a.flags FROM applications a WHERE a.bot_id = t.user_id)"
-            " FROM tokens t WHERE t.hash = ?"
-        )
-        row = await self._database.read(lambda c: c.one(statement, (hash,)))
-        return None if row is None else Caller(row[0], row[1] is not None, row[2] or 0)
+        return await self._database.read_for(_callers, hash)
 
     async def entering(self, user_id: int, *, bot: bool = False) -> Entering:
         # Most tables have nothing about most users. The first statement tells which ones do.
-        found: dict[int, list[int]] = {}
-        parameters = [user_id] * len(_PARTS)
-        rows = await self._database.read(lambda c: c.bulk(["kind", "id"], _FOUND, parameters))
-        for kind, id in rows:
-            found.setdefault(kind, []).append(id)
-        guild_ids = found.pop(_GUILDS, [])
-        if not found:
+        found = await self._database.read_for(_found, user_id) or {}
+        guild_ids = found.get(_GUILDS, [])
+        if found.keys() <= {_GUILDS}:
             return Entering(guild_ids=guild_ids)
 
         def read(connection: Connection) -> Entering:
@@ -107,10 +138,4 @@ class EnteringQueries(Queries):
         return await self._database.read(read)
 
     async def audience(self, user_id: int) -> tuple[list[int], list[int]]:
-        def read(connection: Connection) -> tuple[list[int], list[int]]:
-            rows = connection.bulk(["kind", "id"], _AUDIENCE, [user_id] * 3)
-            guild_ids = [id for kind, id in rows if not kind]
-            has_others = len(rows) > len(guild_ids)
-            return guild_ids, watchers(connection, user_id) if has_others else []
-
-        return await self._database.read(read)
+        return await self._database.read_for(_audiences, user_id) or ([], [])

@@ -14,6 +14,7 @@ from typing import Any, Protocol, TypeVar
 
 from hearth.core.ports.failures import Unavailable
 
+K = TypeVar("K")
 T = TypeVar("T")
 
 Value = int | str | bytes | None
@@ -162,6 +163,15 @@ class Instant(Protocol):
 Look = tuple[Callable[[Connection], Any], "asyncio.Future[Any]"]
 """A function that reads, and the future for its result."""
 
+ForKeys = Callable[[Connection, list[K]], Mapping[K, T]]
+"""A function that reads the values of different keys."""
+
+Want = tuple[Any, "asyncio.Future[Any]"]
+"""A key, and the future for its value."""
+
+KEYS = 64
+"""Maximum keys in one call of such a function."""
+
 TOGETHER = 16
 """Reads that a thread does before it answers."""
 
@@ -210,6 +220,8 @@ class Database:
         self._write_idle = self._read_idle = _idle([writing])
         self._looks: list[Look] = []
         """Reads that begin with the next step of the event loop."""
+        self._wanted: dict[ForKeys[Any, Any], list[Want]] = {}
+        """The same for `read_for`."""
         if reading:
             self._reader = ThreadPoolExecutor(len(reading), "sql-read")
             self._read_idle = _idle(reading)
@@ -240,9 +252,21 @@ class Database:
         # Each statement can wait for the interpreter lock, so BEGIN is used only if needed.
         loop = asyncio.get_running_loop()
         answer: asyncio.Future[Any] = loop.create_future()
-        if not self._looks:
+        if not self._looks and not self._wanted:
             loop.call_soon(self._look, loop)
         self._looks.append((fn, answer))
+        return await answer
+
+    async def read_for(self, fn: ForKeys[K, T], key: K) -> T | None:
+        """Return the result of `fn` for one key, or None if it has none; see `read`.
+
+        One call of `fn` serves all who ask in the same step of the event loop.
+        """
+        loop = asyncio.get_running_loop()
+        answer: asyncio.Future[Any] = loop.create_future()
+        if not self._looks and not self._wanted:
+            loop.call_soon(self._look, loop)
+        self._wanted.setdefault(fn, []).append((key, answer))
         return await answer
 
     @asynccontextmanager
@@ -273,6 +297,10 @@ class Database:
         Waking a thread costs more than a short read.
         """
         looks, self._looks = self._looks, []
+        wanted, self._wanted = self._wanted, {}
+        for fn, wants in wanted.items():
+            for start in range(0, len(wants), KEYS):
+                looks.append(_look_for(loop, fn, wants[start : start + KEYS]))
         for start in range(0, len(looks), TOGETHER):
             try:
                 self._reader.submit(self._look_at, loop, looks[start : start + TOGETHER])
@@ -353,6 +381,20 @@ def _be_nice(niceness: int) -> None:
     if niceness and sys.platform == "linux":
         with suppress(OSError):  # A sandbox can forbid it.
             os.nice(niceness)
+
+
+def _look_for(loop: asyncio.AbstractEventLoop, fn: ForKeys[Any, Any], wants: list[Want]) -> Look:
+    """Return one read for all these keys. Each future gets its own part of the result."""
+    keys = list({key for key, _ in wants})
+
+    def hand_out(whole: "asyncio.Future[Mapping[Any, Any]]") -> None:
+        error = whole.exception()
+        values = whole.result() if error is None else {}
+        _answer((answer, values.get(key), error) for key, answer in wants)
+
+    whole: asyncio.Future[Mapping[Any, Any]] = loop.create_future()
+    whole.add_done_callback(hand_out)
+    return lambda connection: fn(connection, keys), whole
 
 
 def _answer(found: Iterable[tuple["asyncio.Future[Any]", Any, BaseException | None]]) -> None:
