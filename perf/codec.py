@@ -23,7 +23,7 @@ def main() -> None:
     text = " ".join(words[i * i % 8] + str(i * 7919 % 1000) for i in range(120))
     d = ('{"content":"' + text)[: 950 - 40].encode() + b'"}'
     for encoding in Encoding:
-        payload = Payload("MESSAGE_CREATE", d)
+        payload = Payload.of("MESSAGE_CREATE", d)
         size = len(codec.frame(payload, 1, encoding))
         one = nanoseconds(lambda p=payload, e=encoding: codec.frame(p, 123_456, e))
         single = nanoseconds(lambda p=[payload], e=encoding: codec.frames(p, 123_456, e, 16_384))
@@ -34,8 +34,8 @@ def main() -> None:
         )
         if encoding is Encoding.PLAIN:
             print(f"goal_ns={GOAL_NS} {'met' if one <= GOAL_NS else 'missed'}")
-    made = nanoseconds(lambda: Payload("MESSAGE_CREATE", d), 20_000)
-    deflated = nanoseconds(lambda: Payload("MESSAGE_CREATE", d).deflate(), 5_000)
+    made = nanoseconds(lambda: Payload.of("MESSAGE_CREATE", d), 20_000)
+    deflated = nanoseconds(lambda: Payload.of("MESSAGE_CREATE", d).deflate(), 5_000)
     beat = nanoseconds(lambda: codec.control(11, b"null", Encoding.ZLIB_STREAM), 20_000)
     print(f"once per event: payload_ns={made:.0f} and_deflate_ns={deflated:.0f}")
     print(f"heartbeat answer, zlib-stream: control_ns={beat:.0f}")

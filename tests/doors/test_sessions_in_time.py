@@ -253,12 +253,12 @@ async def test_sending_to_many_sessions_does_not_block_the_event_loop(inside: In
 
     inside.clock.now = ticking
     try:
-        inside.gateway.hub.tell(clients[0].session, Payload("A", b"{}"))
+        inside.gateway.hub.tell(clients[0].session, Payload.of("A", b"{}"))
         for client in clients:
-            inside.gateway.hub.tell(client.session, Payload("B", b"{}"))
+            inside.gateway.hub.tell(client.session, Payload.of("B", b"{}"))
         written: list[bool] = []
         loop.call_soon(lambda: written.extend(bool(client.pipe.written) for client in clients))
-        loop.call_soon(inside.gateway.hub.tell, clients[-1].session, Payload("C", b"{}"))
+        loop.call_soon(inside.gateway.hub.tell, clients[-1].session, Payload.of("C", b"{}"))
         await inside.settle()
         assert written == [True] * SESSIONS_PER_STEP + [False] * 4
     finally:
@@ -272,7 +272,7 @@ async def test_no_events_follow_an_invalid_session(inside: Inside) -> None:
     bob = await inside.connect("token12")
     bob.take()
     session = bob.session
-    inside.gateway.hub.tell(session, Payload("TEST", b"{}"))
+    inside.gateway.hub.tell(session, Payload.of("TEST", b"{}"))
     inside.gateway.invalidate(session)
     await inside.settle()
     assert bob.names() == []

@@ -1,6 +1,5 @@
 """Encoding of gateway events: clients can read every stream, whole or cut at any byte."""
 
-import random
 import zlib
 from collections.abc import Callable
 
@@ -16,6 +15,7 @@ from websockets.uri import parse_uri
 
 from hearth.net.gateway import codec
 from hearth.net.gateway.codec import PLAIN, ZLIB, ZLIB_STREAM, Encoding, Payload, ZstdStream
+from hearth.net.gateway.session import Deferred
 
 FLUSHED = b"\x00\x00\xff\xff"
 
@@ -77,7 +77,7 @@ HELLO = {"s": None, "op": 10, "t": None, "d": {"heartbeat_interval": 41250}}
 
 @pytest.mark.parametrize("encoding", Encoding)
 def test_dispatches_and_controls_share_a_connection(encoding: Encoding) -> None:
-    payload = Payload("MESSAGE_CREATE", MESSAGE)
+    payload = Payload.of("MESSAGE_CREATE", MESSAGE)
     stream = (
         hello(encoding)
         + codec.control(11, b"null", encoding)
@@ -100,7 +100,7 @@ def test_dispatches_and_controls_share_a_connection(encoding: Encoding) -> None:
 @pytest.mark.parametrize("encoding", Encoding)
 def test_payloads_of_any_size_are_read(encoding: Encoding, size: int) -> None:
     d = data_of(size)
-    payload = Payload("GUILD_CREATE", d)
+    payload = Payload.of("GUILD_CREATE", d)
     stream = hello(encoding) + b"".join(codec.frame(payload, s, encoding) for s in (1, 2, 3))
     assert read(stream, encoding) == [HELLO, *(dispatch(s, "GUILD_CREATE", d) for s in (1, 2, 3))]
     assert payload.size == len(codec.frame(payload, 7, PLAIN))
@@ -108,7 +108,7 @@ def test_payloads_of_any_size_are_read(encoding: Encoding, size: int) -> None:
 
 
 def test_a_zlib_stream_can_be_cut_at_any_byte() -> None:
-    payloads = [Payload("TYPING_START", data_of(size)) for size in (3, 70, 900, 70_000)]
+    payloads = [Payload.of("TYPING_START", data_of(size)) for size in (3, 70, 900, 70_000)]
     stream, count = codec.frames(payloads, 1, ZLIB_STREAM, 1 << 20)
     assert count == 4
     messages = [bytes(m.data) for m in websocket_messages(hello(ZLIB_STREAM) + stream)]
@@ -126,11 +126,11 @@ def test_a_zlib_stream_can_be_cut_at_any_byte() -> None:
 
 def test_compressed_blocks_do_not_depend_on_earlier_data() -> None:
     """Append the same blocks to different streams. Sessions can share only independent blocks."""
-    shared = Payload("MESSAGE_CREATE", MESSAGE)
+    shared = Payload.of("MESSAGE_CREATE", MESSAGE)
     codec.frame(shared, 1, ZLIB_STREAM)
     blocks = shared.deflated
     for before in ([], [MESSAGE], [data_of(40_000), MESSAGE]):
-        payloads = [*(Payload("X", d) for d in before), shared]
+        payloads = [*(Payload.of("X", d) for d in before), shared]
         stream, _ = codec.frames(payloads, 1, ZLIB_STREAM, 1 << 20)
         last = read(hello(ZLIB_STREAM) + stream, ZLIB_STREAM)[-1]
         assert last == dispatch(len(payloads), "MESSAGE_CREATE", MESSAGE)
@@ -139,7 +139,7 @@ def test_compressed_blocks_do_not_depend_on_earlier_data() -> None:
 
 @pytest.mark.parametrize("encoding", Encoding)
 def test_frames_stay_within_the_size_limit(encoding: Encoding) -> None:
-    payloads = [Payload("X", data_of(size)) for size in (100, 100, 300, 5000, 10)]
+    payloads = [Payload.of("X", data_of(size)) for size in (100, 100, 300, 5000, 10)]
     each = [codec.frame(payload, 5 + i, encoding) for i, payload in enumerate(payloads)]
     for count in range(1, 6):
         exact = sum(map(len, each[:count]))
@@ -154,30 +154,34 @@ def test_frames_stay_within_the_size_limit(encoding: Encoding) -> None:
     assert codec.frames([], 1, encoding, 1) == (b"", 0)
 
 
-@pytest.mark.parametrize("encoding", Encoding)
+@pytest.mark.parametrize("encoding", [PLAIN, ZLIB_STREAM])
 def test_a_stencil_gives_the_same_bytes_as_frames(encoding: Encoding) -> None:
-    """Check the first, second and later sessions, with other requests in between."""
-    first, second, third = (Payload("X", b'"%d %% %b %(a)s %10d"' + b"!" * i) for i in range(3))
-    noise = Payload("X", msgspec.json.encode(random.Random(1).randbytes(6000).hex()))
-    lists = [[first], [first, second], [second, third, first], [noise, noise], [first, noise]]
-    limit = 8000
-    stencil = codec.Stencil()
-    for payloads in (*lists, *(each for each in lists for _ in range(4)), *lists):
-        for s in (1, 99, 123_456_789):
-            expected = codec.frames(payloads, s, encoding, limit)
-            assert stencil.frames(list(payloads), s, encoding, limit) == expected
-    shared = codec.Stencil()
-    for s in range(1, 5):
-        for each in Encoding:
-            expected = codec.frames(lists[1], s, each, limit)
-            assert shared.frames(list(lists[1]), s, each, limit) == expected
+    """The numbers include those whose text is kept, the first ones after them, and large ones."""
+    events = [Payload.of("X", b'"%d %% %b %(a)s %10d"' + b"!" * i) for i in range(3)]
+    for payloads in (events[:1], events):
+        stencil = codec.stencil_of(payloads, encoding, 8000)
+        assert stencil is not None
+        for s in (5000, *range(1, 16_500), 123_456_789, 1):
+            expected, _ = codec.frames(payloads, s, encoding, 8000)
+            assert codec.fill(stencil, s, s + len(payloads)) == expected
+
+
+def test_only_small_and_shared_frames_have_a_stencil() -> None:
+    payloads = [Payload.of("X", b"1"), Payload.of("X", b"2")]
+    size = sum(each.size for each in payloads)
+    assert codec.stencil_of(payloads, PLAIN, size) is not None
+    assert codec.stencil_of(payloads, PLAIN, size - 1) is None
+    assert codec.stencil_of([], PLAIN, size) is None
+    assert codec.stencil_of([Deferred(lambda: payloads[0])], PLAIN, size) is None
+    for coding in (Encoding.ZLIB, ZstdStream()):
+        assert codec.stencil_of(payloads, coding, 8000) is None
 
 
 def test_the_payload_keys_come_before_the_data() -> None:
     """Some libraries search the text for "s", "op" and "t", and must find the payload's own keys
     first.
     """
-    data = codec.frame(Payload("MESSAGE_CREATE", MESSAGE), 7, PLAIN)
+    data = codec.frame(Payload.of("MESSAGE_CREATE", MESSAGE), 7, PLAIN)
     for key, value in ((b'"s":', b"7"), (b'"op":', b"0"), (b'"t":', b'"MESSAGE_CREATE"')):
         found = data.index(key) + len(key)
         assert data[found : data.index(b",", found)].strip() == value
@@ -193,8 +197,7 @@ def read_zstd(stream: bytes, decompress: Callable[[bytes], bytes]) -> list[dict[
 def test_a_zstd_stream_is_flushed_after_each_message() -> None:
     coding = ZstdStream()
     decompress = zstandard.ZstdDecompressor().decompressobj().decompress
-    payloads = [Payload("MESSAGE_CREATE", data_of(size)) for size in SIZES]
-    stencil = codec.Stencil()
+    payloads = [Payload.of("MESSAGE_CREATE", data_of(size)) for size in SIZES]
     stream = codec.control(10, b"{}", coding, first=True)
     assert read_zstd(stream, decompress) == [{"s": None, "op": 10, "t": None, "d": {}}]
     s = 1
@@ -207,17 +210,11 @@ def test_a_zstd_stream_is_flushed_after_each_message() -> None:
             dispatch(s + i, "MESSAGE_CREATE", payload.d) for i, payload in enumerate(expected)
         ]
         s += count
-    # A zstd stream cannot use a stencil of other sessions.
-    for _ in range(3):
-        stencil.frames(payloads[:3], 1, PLAIN, 1 << 20)
-        data, count = stencil.frames(payloads[:3], s, coding, 1 << 20)
-        assert [each["s"] for each in read_zstd(data, decompress)] == [s, s + 1, s + 2]
-        s += count
 
 
 def test_zstd_streams_use_earlier_messages_and_a_small_window() -> None:
     coding = ZstdStream()
-    payload = Payload("MESSAGE_CREATE", MESSAGE)
+    payload = Payload.of("MESSAGE_CREATE", MESSAGE)
     first = codec.control(10, b"{}", coding, first=True)
     # RFC 8878 3.1.1.1.2: the window size is 2 to the power of 10 plus this exponent.
     body = bytes(websocket_messages(first)[0].data)
@@ -244,7 +241,7 @@ datas = st.one_of(
 def test_random_payloads_round_trip(
     datas: list[bytes], first_s: int, encoding: Encoding, limit_bytes: int
 ) -> None:
-    payloads = [Payload("EVENT", d) for d in datas]
+    payloads = [Payload.of("EVENT", d) for d in datas]
     stream = hello(encoding)
     start = 0
     while start < len(payloads):

@@ -26,7 +26,7 @@ async def test_later_events_are_sent_together_with_waiting_ones() -> None:
 
     def tell_all(name: str) -> None:
         for session in sessions:
-            pump.tell(session, Payload(name, b"{}"))
+            pump.tell(session, Payload.of(name, b"{}"))
 
     tell_all("FIRST")
     # The event loop runs this between the first and the second step of the pump.
@@ -47,7 +47,7 @@ async def test_later_events_are_sent_together_with_waiting_ones() -> None:
 async def test_sessions_share_events_but_no_numbers_or_failures(count: int, failing: int) -> None:
     invalid: list[Session] = []
     pump = Pump(invalid.append, lambda: False)
-    events = [Payload("EVENT", b'"100 %% of %d"' % number) for number in range(count)]
+    events = [Payload.of("EVENT", b'"100 %% of %d"' % number) for number in range(count)]
     written: dict[Session, list[bytes]] = {}
 
     def fail(data: bytes) -> None:
@@ -73,7 +73,7 @@ def crowd(pump: Pump, count: int) -> tuple[list[Session], list[int]]:
     sessions = [Session(str(number), number, b"", intents=1, bot=True) for number in range(count)]
     for session in sessions:
         session.write = lambda data: writes.append(data.count(b'{"s":'))
-        pump.tell(session, Payload("FIRST", b"{}"))
+        pump.tell(session, Payload.of("FIRST", b"{}"))
     return sessions, writes
 
 
@@ -85,7 +85,7 @@ async def test_a_large_fan_out_takes_messages_along_that_are_being_stored() -> N
     assert writes == []
     storing = False
     for session in sessions:
-        pump.tell(session, Payload("SECOND", b"{}"))
+        pump.tell(session, Payload.of("SECOND", b"{}"))
     pump.wake()
     for _ in range(5):
         await asyncio.sleep(0)

@@ -11,7 +11,7 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, pr
 from hypothesis.strategies import booleans, integers, sampled_from
 
 from hearth.net.gateway import session as module
-from hearth.net.gateway.codec import PLAIN, ZLIB_STREAM, Encoding, Payload, Stencil, control
+from hearth.net.gateway.codec import PLAIN, ZLIB_STREAM, Encoding, Payload, control
 from hearth.net.gateway.conversation import HELLO
 from hearth.net.gateway.session import Deferred, Session
 
@@ -24,7 +24,7 @@ def make(**more: Any) -> Session:
 def payload(number: int, size: int = 0) -> Payload:
     """Return an event with its number and `size` bytes that compress badly."""
     more = random.Random(number).randbytes(size // 2).hex()
-    return Payload("TEST", msgspec.json.encode({"number": number, "more": more}))
+    return Payload.of("TEST", msgspec.json.encode({"number": number, "more": more}))
 
 
 def split(stream: bytes) -> tuple[list[bytes], bytes]:
@@ -94,7 +94,6 @@ class Sessions(RuleBasedStateMachine):
             self.EVENTS,
             self.BYTES,
         )
-        self.stencil = Stencil()
         self.identify(encoding)
 
     def identify(self, encoding: Encoding) -> None:
@@ -142,7 +141,7 @@ class Sessions(RuleBasedStateMachine):
     @alive
     @rule()
     def pump(self) -> None:
-        self.session.pump(self.stencil)
+        self.session.pump()
 
     @attached
     @rule()
@@ -154,7 +153,7 @@ class Sessions(RuleBasedStateMachine):
     def room(self) -> None:
         assert self.wire is not None
         self.session.write = self.wire.write
-        self.session.pump(self.stencil)
+        self.session.pump()
 
     @attached
     @rule(most=integers(1, 2000))
@@ -191,7 +190,7 @@ class Sessions(RuleBasedStateMachine):
             return
         self.encoding = self.session.coding = encoding
         self.attach(mark)
-        self.session.pump(self.stencil)
+        self.session.pump()
 
     @alive
     @rule()

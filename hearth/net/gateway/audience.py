@@ -63,7 +63,7 @@ class Audience:
         if sessions is None:
             sessions = self._of_user.get(event.user_id)
         if sessions:
-            payload = Payload(event.name, _encode(event.data(home or self._world.nowhere)))
+            payload = Payload.of(event.name, _encode(event.data(home or self._world.nowhere)))
             for session in sessions:
                 if session.intents & event.intent and in_shard(event.shard_key, session.shard):
                     self._pump.tell(session, payload)
@@ -77,7 +77,7 @@ class Audience:
             for session in self._of_user.get(user_id, ()):
                 if session.intents & event.direct and in_shard(0, session.shard):
                     if payload is None:
-                        payload = Payload(event.name, _encode(event.data(home)))
+                        payload = Payload.of(event.name, _encode(event.data(home)))
                     self._pump.tell(session, payload)
 
     def tell_guild(self, event: Event, home: Home, guild: GuildSessions) -> None:
@@ -96,7 +96,7 @@ class Audience:
                 for session in cohort.sessions:
                     if session.intents & intent:
                         if full is None:
-                            full = Payload(event.name, _encode(event.data(home)))
+                            full = Payload.of(event.name, _encode(event.data(home)))
                         session.events.append(full)
                         if not session.dirty:
                             session.dirty = True
@@ -110,14 +110,14 @@ class Audience:
                 has = session.intents
                 if has == EVERYTHING or has & both == both:
                     if full is None:
-                        full = Payload(event.name, _encode(event.data(home)))
+                        full = Payload.of(event.name, _encode(event.data(home)))
                     session.events.append(full)
                 elif has & intent and event.concerns(session.user_id):
                     own = event.concerned(home, session.user_id)
-                    session.events.append(Payload(event.name, _encode(own)))
+                    session.events.append(Payload.of(event.name, _encode(own)))
                 elif has & intent:
                     if blank is None:
-                        blank = Payload(event.name, _encode(event.blank(home)))
+                        blank = Payload.of(event.name, _encode(event.blank(home)))
                     session.events.append(blank)
                 else:
                     continue
@@ -163,10 +163,10 @@ class Audience:
             elif event.to_others and session.user_id == event.user_id and not session.wants_all:
                 continue
             if event.content and not session.intents & CONTENT:
-                self._pump.tell(session, Payload(event.name, _encode(event.blank(home))))
+                self._pump.tell(session, Payload.of(event.name, _encode(event.blank(home))))
                 continue
             if payload is None:
-                payload = Payload(event.name, _encode(event.data(home)))
+                payload = Payload.of(event.name, _encode(event.data(home)))
             self._pump.tell(session, payload)
 
     def send_all(self, sessions: Iterable[Session], events: Sequence[Event], home: Home) -> None:
@@ -176,7 +176,7 @@ class Audience:
         for session in sessions if events else ():
             if session.intents & intent:
                 payloads = payloads or [
-                    Payload(event.name, _encode(event.data(home))) for event in events
+                    Payload.of(event.name, _encode(event.data(home))) for event in events
                 ]
                 session.events.extend(payloads)
                 if not session.dirty:

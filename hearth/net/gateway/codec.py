@@ -21,6 +21,7 @@ from collections.abc import Sequence
 from enum import Enum
 from typing import Final, Protocol, TypeAlias
 
+from msgspec import Struct
 from zstandard import COMPRESSOBJ_FLUSH_BLOCK, ZstdCompressionParameters, ZstdCompressor
 
 from hearth.net.gateway.frames import BINARY, TEXT, binary_frame, frame_header, text_frame
@@ -81,38 +82,45 @@ def _deflate(data: bytes) -> bytes:
     return compressor.compress(data) + compressor.flush(zlib.Z_FULL_FLUSH)
 
 
-class Payload:
-    """An event, encoded once for all sessions: its name `t` and the JSON of `d`.
+class Payload(Struct, gc=False, eq=False):
+    """An event, encoded once for all sessions. Create it with `of`.
 
-    `plain` is (head, tail) for plain connections. `deflated` is the same for compressed ones, after
-    `deflate`. `size` is the size of a plain frame in bytes.
+    Sessions keep thousands of them, so the garbage collector must not have to visit them.
     """
 
-    __slots__ = ("_d_start", "deflated", "plain", "size")
+    head: bytes
+    tail: bytes
+    """The parts of a plain frame before and after `s`."""
+    size: int
+    """The size of a plain frame in bytes."""
+    deflated: tuple[bytes, bytes] | None = None
+    """Head and tail for compressed connections, after `deflate`."""
 
-    def __init__(self, t: str, d: bytes) -> None:
-        before_d = b"".join((_BEFORE_T, t.encode(), _BEFORE_D))
-        tail = b"".join((before_d, d, b"}"))
-        length = len(_BEFORE_S) + _S_BYTES + len(tail)
-        head = frame_header(TEXT, length) + _BEFORE_S
-        self._d_start = len(before_d)
-        self.plain = head, tail
-        self.deflated: tuple[bytes, bytes] | None = None
-        self.size = len(head) + _S_BYTES + len(tail)
+    @staticmethod
+    def of(t: str, d: bytes) -> "Payload":
+        """Return the event with the name `t` and the JSON of `d`."""
+        tail = b"".join((_BEFORE_T, t.encode(), _BEFORE_D, d, b"}"))
+        head = frame_header(TEXT, len(_BEFORE_S) + _S_BYTES + len(tail)) + _BEFORE_S
+        return Payload(head, tail, len(head) + _S_BYTES + len(tail))
+
+    @property
+    def plain(self) -> tuple[bytes, bytes]:
+        """Head and tail of a plain frame."""
+        return self.head, self.tail
 
     @property
     def t(self) -> str:
         """The event's name."""
-        return self.plain[1][len(_BEFORE_T) : self._d_start - len(_BEFORE_D)].decode()
+        return self.tail[len(_BEFORE_T) : self.tail.index(_BEFORE_D)].decode()
 
     @property
     def d(self) -> bytes:
         """The event's data, as JSON."""
-        return self.plain[1][self._d_start : -1]
+        return self.tail[self.tail.index(_BEFORE_D) + len(_BEFORE_D) : -1]
 
     def deflate(self) -> tuple[bytes, bytes]:
         """Create `deflated` and return it."""
-        tail = _deflate(self.plain[1])
+        tail = _deflate(self.tail)
         head = frame_header(BINARY, len(_STORED_S) + _S_BYTES + len(tail)) + _STORED_S
         self.deflated = head, tail
         return self.deflated
@@ -242,45 +250,49 @@ def _made_apart(
     return b"".join(pieces), len(pieces)
 
 
-class Stencil:
-    """Creates frames for several sessions in a row that wait for the same payloads.
+Stencil: TypeAlias = list[bytes]
+"""The frames of some payloads in pieces. Every second piece is the gap for an `s`."""
 
-    The second session with the same payloads creates a format string with gaps for `s`. Each
-    further session only fills the gaps.
+_KEPT_NUMBERS, _MORE_NUMBERS = 16_384, 64
+"""Values of `s` whose text is kept, in at most 1 MB, and those that are added at a time.
+
+Formatting them for each session would take longer than joining the frames.
+"""
+
+_numbers: list[bytes] = []
+
+
+def stencil_of(payloads: Sequence[object], coding: Coding, limit_bytes: int) -> Stencil | None:
+    """Return a stencil for all sessions that wait for these payloads.
+
+    The result is None if there are none, if the encoding shares no bytes, if an event is not
+    encoded yet, or if the frames are larger than `limit_bytes`.
     """
+    if not payloads or (coding is not PLAIN and coding is not ZLIB_STREAM):
+        return None
+    pieces = [b""]
+    for payload in payloads:
+        if type(payload) is not Payload:
+            return None
+        head, tail = _ends(payload, coding)
+        limit_bytes -= len(head) + _S_BYTES + len(tail)
+        if limit_bytes < 0:
+            return None
+        pieces[-1] += head
+        pieces += (b"", tail)
+    return pieces
 
-    __slots__ = ("_encoding", "_form", "_payloads", "cut")
 
-    def __init__(self) -> None:
-        self._payloads: Sequence[Encodable] = []
-        self._encoding: Encoding = PLAIN
-        self._form: bytes | None = None
-        self.cut: tuple[Sequence[Encodable], Encoding | None, bytes] = [], None, b""
-        """The payloads and the encoding of the newest format string, and that string."""
-
-    def frames(
-        self, payloads: Sequence[Encodable], first_s: int, coding: Coding, limit_bytes: int
-    ) -> tuple[bytes, int]:
-        """Do the same as `frames`. Do not change `payloads` afterwards, and keep `limit_bytes` the
-        same.
-        """
-        count = len(payloads)
-        if isinstance(coding, ZstdStream) or coding is ZLIB:
-            return frames(payloads, first_s, coding, limit_bytes)
-        encoding = coding
-        if payloads != self._payloads or encoding is not self._encoding:
-            data, fit = frames(payloads, first_s, encoding, limit_bytes)
-            if fit == count:
-                self._payloads, self._encoding, self._form = payloads, encoding, None
-            return data, fit
-        if self._form is None:
-            pieces: list[bytes] = []
-            for payload in payloads:
-                head, tail = _ends(payload, encoding)
-                pieces += (head.replace(b"%", b"%%"), b"%10d", tail.replace(b"%", b"%%"))
-            self._form = b"".join(pieces)
-            self.cut = payloads, encoding, self._form
-        return self._form % tuple(range(first_s, first_s + count)), count
+def fill(stencil: Stencil, first_s: int, end_s: int) -> bytes:
+    """Return the frames of a stencil, numbered from `first_s` up to the one before `end_s`."""
+    if end_s <= len(_numbers):
+        stencil[1::2] = _numbers[first_s:end_s]
+    else:
+        stencil[1::2] = [b"%10d" % s for s in range(first_s, end_s)]
+        if end_s <= _KEPT_NUMBERS:
+            known = len(_numbers)
+            _numbers.extend([b"%10d" % s for s in range(known, known + _MORE_NUMBERS)])
+    return b"".join(stencil)
 
 
 def control(op: int, d: bytes, coding: Coding, *, first: bool = False) -> bytes:

@@ -165,12 +165,12 @@ async def _ask(
             hub.audience.threads.sync([session], hub.world.homes[guild_id], None)
     elif op == CALL_CONNECT:
         if value is not None:
-            hub.tell(session, Payload("CALL_CREATE", _encode(value)))
+            hub.tell(session, Payload.of("CALL_CREATE", _encode(value)))
     elif isinstance(value, SoundboardSounds):
-        hub.tell(session, Payload("SOUNDBOARD_SOUNDS", _encode(value)))
+        hub.tell(session, Payload.of("SOUNDBOARD_SOUNDS", _encode(value)))
     elif isinstance(value, LastMessages):
-        hub.tell(session, Payload("LAST_MESSAGES", _encode(value)))
+        hub.tell(session, Payload.of("LAST_MESSAGES", _encode(value)))
     elif isinstance(value, ChannelInfo) and op == CHANNEL_STATUSES:
-        hub.tell(session, Payload("CHANNEL_STATUSES", _encode(value)))
+        hub.tell(session, Payload.of("CHANNEL_STATUSES", _encode(value)))
     elif isinstance(value, ChannelInfo):
-        hub.tell(session, Payload("CHANNEL_INFO", _encode(value)))
+        hub.tell(session, Payload.of("CHANNEL_INFO", _encode(value)))

@@ -562,7 +562,7 @@ class Connection(Framed):
             self.say(INVALID_SESSION, b"false")
             return
         announced = self._attach(session)
-        session.push(Payload("RESUMED", b'{"_trace":["hearth"]}'))
+        session.push(Payload.of("RESUMED", b'{"_trace":["hearth"]}'))
         hub.subscriptions.returned(session)
         session.pump()
         with suppress(Exception):  # It is logged.

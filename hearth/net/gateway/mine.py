@@ -238,4 +238,4 @@ def _by_id(presence: dict[str, Any]) -> dict[str, Any]:
 
 def supplemental(d: dict[str, Any]) -> Deferred:
     """Return READY_SUPPLEMENTAL. `d` is filled before the event is encoded."""
-    return Deferred(lambda: Payload("READY_SUPPLEMENTAL", _encode(d)))
+    return Deferred(lambda: Payload.of("READY_SUPPLEMENTAL", _encode(d)))

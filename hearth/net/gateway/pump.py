@@ -8,8 +8,8 @@ from collections.abc import Callable
 from itertools import starmap
 from operator import call, length_hint
 
-from hearth.net.gateway.codec import Payload, Stencil
-from hearth.net.gateway.session import Deferred, Session
+from hearth.net.gateway.codec import Coding, Payload, Stencil, fill, stencil_of
+from hearth.net.gateway.session import PIECE_BYTES, Deferred, Queued, Session
 
 logger = logging.getLogger(__name__)
 
@@ -52,7 +52,8 @@ class Pump:
         self._budget_s = LONGEST_WAIT_S
         self._waiting: tuple[asyncio.TimerHandle, float] | None = None
         """The timer of the present wait, and when the wait began."""
-        self._stencil = Stencil()
+        self._cut: tuple[list[Queued], Coding | None, Stencil] = [], None, []
+        """The events and the encoding of the newest stencil, and that stencil."""
 
     def tell(self, session: Session, event: Payload | Deferred) -> None:
         """Append an event to one session."""
@@ -93,8 +94,8 @@ class Pump:
         """
         self._pumping = False
         before = len(self.dirty)
-        stencil, take = self._stencil, self.dirty.popleft
-        shared, coding, form = stencil.cut
+        take = self.dirty.popleft
+        shared, coding, stencil = self._cut
         sessions: list[Session] = []
         writes: list[Callable[[bytes], None]] = []
         frames: list[bytes] = []
@@ -104,18 +105,19 @@ class Pump:
             write, sent = session.write, session.sent
             if write is None:
                 continue
-            if session.coding is coding and session.events[sent - session.base :] == shared:
-                # The most frequent case: the same events as for the session before.
-                session.sent = last = sent + len(shared)
-                first = sent + 1
-                frames.append(form % (last if first == last else (*range(first, last + 1),)))
-                writes.append(write)
-                sessions.append(session)
-                continue
-            self._write(sessions, writes, frames)
-            if not self._write_alone(session):
-                break
-            shared, coding, form = stencil.cut
+            pending = session.events[sent - session.base :]
+            if pending != shared or session.coding is not coding:
+                made = stencil_of(pending, session.coding, PIECE_BYTES)
+                if made is None:
+                    self._write(sessions, writes, frames)
+                    if self._write_alone(session):
+                        continue
+                    break
+                shared, coding, stencil = self._cut = pending, session.coding, made
+            session.sent = last = sent + len(shared)
+            frames.append(fill(stencil, sent + 1, last + 1))
+            writes.append(write)
+            sessions.append(session)
         self._write(sessions, writes, frames)
         earned_s = max(before - len(self.dirty), 0) * WAIT_PER_WRITE_S
         self._budget_s = min(self._budget_s + earned_s, LONGEST_WAIT_S)
@@ -138,7 +140,7 @@ class Pump:
         """Write the events of one session; return whether this step has time for further ones."""
         few = session.unsent <= MANY_EVENTS
         try:
-            session.pump(self._stencil)
+            session.pump()
         except Exception:  # noqa: BLE001 - it is logged
             self._fail(session)
         return few

@@ -99,7 +99,7 @@ def ready(
         else:
             more = mine.fill(d, world, session, homes, found, private, wish.capabilities)
             beside.update(more or {})
-        return Payload("READY", _encode(d))
+        return Payload.of("READY", _encode(d))
 
     prioritized = wish.capabilities & mine.PRIORITIZED == mine.PRIORITIZED
     if application is None and prioritized:
@@ -114,7 +114,7 @@ def guild_create(session: Session, home: Home, *, joined: bool = False) -> Defer
         d = guild_object_for(session, home)
         if not joined:
             d["unavailable"] = False
-        return Payload("GUILD_CREATE", _encode(d))
+        return Payload.of("GUILD_CREATE", _encode(d))
 
     return Deferred(make)
 
@@ -215,7 +215,7 @@ def _chunk(session: Session, home: Home, asked: MembersAsked, index: int, count:
             ]
         if asked.nonce is not None:
             d["nonce"] = asked.nonce
-        return Payload("GUILD_MEMBERS_CHUNK", _encode(d))
+        return Payload.of("GUILD_MEMBERS_CHUNK", _encode(d))
 
     return make
 
@@ -231,4 +231,4 @@ def rate_limited(
     if guild_id is not None:
         meta = {"guild_id": str(guild_id), "nonce": nonce_of(getattr(body, "nonce", None))}
     d = {"opcode": op, "retry_after": retry_after, "meta": meta}
-    return Payload("RATE_LIMITED", _encode(d))
+    return Payload.of("RATE_LIMITED", _encode(d))

@@ -231,7 +231,7 @@ async def restore(gateway: Gateway, path: Path, shelf: Shelf | None = None) -> N
     if data.format != FORMAT or not 0 <= age < DETACHED_S:
         return
     payloads = [
-        Payload(t, _opened(world.settings.key, d) if t == WITH_TOKEN else d)
+        Payload.of(t, _opened(world.settings.key, d) if t == WITH_TOKEN else d)
         for t, d in data.payloads
     ]
     for one in data.sessions:

@@ -11,15 +11,12 @@ from operator import attrgetter
 
 from hearth.core.models.presence import PresencePut
 from hearth.core.visibility import Views, message_access, sight
-from hearth.net.gateway.codec import PLAIN, Coding, Payload, Stencil, frames
+from hearth.net.gateway.codec import PLAIN, Coding, Payload, frames
 
 PIECE_BYTES = 16 * 1024
 """Maximum size of one write, and so of the data that waits in a paused connection."""
 
 _size = attrgetter("size")
-
-STENCIL_EVENTS = 16
-"""Sessions with at most this many pending events often share them with other sessions."""
 
 MAX_EVENTS = 2048
 MAX_BYTES = 4 * 1024 * 1024
@@ -196,19 +193,12 @@ class Session:
         """Append an event. `pump` writes it."""
         self.events.append(event)
 
-    def pump(self, stencil: Stencil | None = None) -> None:
-        """Write pending events until none is left or the connection pauses.
-
-        `stencil` is shared with the sessions that are written to before and after.
-        """
+    def pump(self) -> None:
+        """Write pending events until none is left or the connection pauses."""
         events = self.events
         start = self.sent - self.base
         while (write := self.write) is not None and start < len(events):
-            if stencil is not None and len(events) - start <= STENCIL_EVENTS:
-                waiting = events[start:]
-                data, count = stencil.frames(waiting, self.sent + 1, self.coding, PIECE_BYTES)
-            else:
-                data, count = frames(events, self.sent + 1, self.coding, PIECE_BYTES, start)
+            data, count = frames(events, self.sent + 1, self.coding, PIECE_BYTES, start)
             self.sent += count
             start += count
             write(data)

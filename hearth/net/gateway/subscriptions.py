@@ -173,7 +173,7 @@ class Subscriptions:
                 return
             watch.pieces, watch.last = None, loop.time()
             for told in watch.followed.turn(home, self._away):
-                payload = Payload(told.name, _encode(told.d))
+                payload = Payload.of(told.name, _encode(told.d))
                 for session in told.to:
                     self._tell(session, payload)
         except Exception:

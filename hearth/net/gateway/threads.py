@@ -229,5 +229,5 @@ class ThreadAudience:
         payload: Payload | None = None
         for session in sessions:
             if session.intents & (intent or event.intent):
-                payload = payload or Payload(event.name, _encode(event.data(home)))
+                payload = payload or Payload.of(event.name, _encode(event.data(home)))
                 self._tell(session, payload)

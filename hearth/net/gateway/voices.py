@@ -86,7 +86,7 @@ class Voices:
         """Tell the session that connects for voice where to connect."""
         session = self._sessions.get(event.session)
         if session is not None and session.user_id == event.user:
-            self._tell(session, Payload(event.name, _encode(event.data(self._world.nowhere))))
+            self._tell(session, Payload.of(event.name, _encode(event.data(self._world.nowhere))))
 
     def tell_guild(self, event: VoiceStateUpdate, home: Home, guild: GuildSessions) -> None:
         """Send a voice state to sessions that see the channel.
@@ -103,10 +103,10 @@ class Voices:
                 if not session.intents & event.intent:
                     continue
                 if here or session.user_id == event.user_id:
-                    full = full or Payload(event.name, _encode(event.data(home)))
+                    full = full or Payload.of(event.name, _encode(event.data(home)))
                     self._tell(session, full)
                 elif there:
-                    left = left or Payload(event.name, _encode(event.left(home)))
+                    left = left or Payload.of(event.name, _encode(event.left(home)))
                     self._tell(session, left)
 
 
