@@ -45,11 +45,12 @@ async def check(course: Course) -> None:
         and 0 < each.id <= MAX_ID
     )
     files_on_disk = world.exports is None
+    file_bytes = survey.file_bytes if survey.stored_bytes is None else survey.stored_bytes
     checked = Check(
         counts=_counts(survey),
         exact=survey.exact,
         duration_s=progress.duration_s(survey),
-        needed_bytes=progress.message_bytes(survey) + survey.file_bytes * files_on_disk,
+        needed_bytes=progress.message_bytes(survey) + file_bytes * files_on_disk,
         again=bool(had[ledger.GUILD]),
         closed=closed,
         losses=progress.with_losses((), losses),

@@ -265,6 +265,9 @@ class Survey(Struct, kw_only=True):
     message_bytes: int = 0
     files: int = 0
     file_bytes: int = 0
+    """The size of the attachments. A shared file counts once for each message."""
+    stored_bytes: int | None = None
+    """The size of all different files and pictures, if the source knows it."""
     exact: bool = True
     """False if the numbers of messages and files are estimates."""
     waiting_s: float = 0.0

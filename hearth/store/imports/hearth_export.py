@@ -142,9 +142,12 @@ class HearthExport:
                     survey.files += len(sizes)
                     survey.file_bytes += sum(sizes)
                 survey.message_bytes += entry.size
+        survey.stored_bytes = 0
         for entry in archive.entries:
             name = entry.name.removeprefix(archive.top).removeprefix("/")
-            if name.startswith(names.SETTINGS):
+            if name.startswith(names.FILES):
+                survey.stored_bytes += entry.size
+            elif name.startswith(names.SETTINGS):
                 losses.add("export_settings", name)
         survey.losses = [*archive.losses, *losses.take()]
         return survey
