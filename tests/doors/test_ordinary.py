@@ -285,3 +285,23 @@ async def test_a_server_that_stops_waits_for_its_calls(door: Door, ends_in_time:
         assert await said(reader) == ["ordinary", "/api/1", ""]
     await stopping
     assert await reader.read() == b""
+
+
+async def test_a_server_that_stops_waits_for_a_call_whose_client_has_left(door: Door) -> None:
+    door.may_answer.clear()
+    _, writer = await door.ask("/api/1")
+    (caller,) = door.http.callers
+    call = caller.running
+    writer.transport.abort()
+    await until(lambda: not door.http.counts.of)
+    asyncio.get_running_loop().call_later(0.05, door.may_answer.set)
+    await door.http.shutdown(30)
+    assert call.result() is None
+
+
+async def test_a_server_that_stops_waits_until_a_long_answer_is_read(door: Door) -> None:
+    reader, _ = await door.ask("/api/big")
+    stopping = asyncio.create_task(door.http.shutdown(30))
+    assert not (await asyncio.wait([stopping], timeout=0.1))[0]
+    assert (await said(reader))[1] == "/api/big"
+    await stopping

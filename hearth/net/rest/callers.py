@@ -16,6 +16,8 @@ KEEPALIVE_S = 150.0
 READING_FACTOR = 4
 """Time to wait for a client that does not read its response, as a multiple of `head_timeout_s`."""
 
+_FINISH_LOOK_S = 0.02
+
 Call = Coroutine[Any, Any, Answer]
 
 Take = Callable[[bytes, str, str], Call | None]
@@ -78,9 +80,12 @@ class Caller(asyncio.Protocol):
         self._host.callers[self] = None
 
     def connection_lost(self, exc: BaseException | None) -> None:
-        del self._host.callers[self]
         self._host.leave(self._key)
-        self._held = b""
+        self._held, self._full_since = b"", None
+        if self.running is None:
+            del self._host.callers[self]
+        else:  # A server that stops must still find the call.
+            self.running.add_done_callback(lambda _: self._host.callers.pop(self))
 
     def data_received(self, data: bytes) -> None:
         if self.running is not None or self._full_since is not None:
@@ -147,14 +152,17 @@ class Caller(asyncio.Protocol):
         """Close the connection at once."""
         self._transport.abort()
 
-    async def finish(self, timeout_s: float | None) -> None:
-        """Let the present call end within the given time, then close the connection."""
+    async def finish(self, deadline: float) -> None:
+        """Close the connection once the present call is answered, at the deadline at the latest."""
         self._held = b""
         if not self._transport.is_closing():
             self._transport.pause_reading()
-        if (task := self.running) is not None:
-            await asyncio.wait([task], timeout=timeout_s)
-            task.cancel()
+        while self._loop.time() < deadline:
+            if (self.running is None or self.running.done()) and self._full_since is None:
+                break
+            await asyncio.sleep(_FINISH_LOOK_S)
+        if self.running is not None:
+            self.running.cancel()
         self._transport.close()
 
 

@@ -8,6 +8,7 @@ tests/doors/test_slow.py and tests/sfu/test_tcp.py check that they still work.
 
 import asyncio
 import logging
+import math
 from collections import Counter
 from collections.abc import Callable, Iterable
 from functools import partial
@@ -165,10 +166,11 @@ class HttpServer(web.Server):
             await asyncio.sleep(EMPTY_LOOK_S)
 
     async def shutdown(self, timeout: float | None = None) -> None:  # noqa: ASYNC109
-        """Close all connections. Requests that are running have `timeout` seconds to finish."""
+        """Close all connections. Running requests get `timeout` seconds twice, as in aiohttp."""
         for newcomer in list(self.newcomers):
             newcomer.cut()
-        callers = [each.finish(timeout) for each in self.callers]
+        deadline = math.inf if timeout is None else self._loop.time() + 2 * timeout
+        callers = [each.finish(deadline) for each in self.callers]
         await asyncio.gather(super().shutdown(timeout), *callers)
 
     def sweep(self) -> None:
