@@ -389,7 +389,7 @@ def _look_for(loop: asyncio.AbstractEventLoop, fn: ForKeys[Any, Any], wants: lis
 
     def hand_out(whole: "asyncio.Future[Mapping[Any, Any]]") -> None:
         error = whole.exception()
-        values = whole.result() if error is None else {}
+        values: Mapping[Any, Any] = whole.result() if error is None else {}
         _answer((answer, values.get(key), error) for key, answer in wants)
 
     whole: asyncio.Future[Mapping[Any, Any]] = loop.create_future()
