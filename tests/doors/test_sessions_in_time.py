@@ -3,6 +3,7 @@
 import asyncio
 import hashlib
 import logging
+from contextlib import AsyncExitStack
 from typing import Any
 
 import pytest
@@ -14,7 +15,7 @@ from hearth.net.gateway import connection as connection_module
 from hearth.net.gateway import session as session_module
 from hearth.net.gateway.codec import Payload
 from hearth.net.gateway.connection import ABSENT_S
-from hearth.net.gateway.logins import Logins
+from hearth.net.gateway.logins import CROWD, GROUP, Logins
 from hearth.net.gateway.pump import SESSIONS_PER_STEP
 from hearth.net.gateway.session import DETACHED_S, STALLED_S, Deferred
 from tests.doors.inside import (
@@ -397,5 +398,24 @@ async def test_one_user_cannot_stop_other_log_ins(inside: Inside, most: int, hol
         identifying(inside, BOB, BOB, BOB)
         await until(lambda: len(inside.gateway.sessions) == 3)
         (ann,) = identifying(inside, ANN)
+        await until(lambda: ann.connection.session)
+    await inside.settle()
+
+
+@pytest.mark.parametrize(("count", "gather_s"), [(GROUP, 3600), (2, 0.2)], ids=["full", "timeout"])
+async def test_log_ins_of_a_crowd_begin_together(
+    inside: Inside, count: int, gather_s: float
+) -> None:
+    logins = inside.gateway.logins = Logins(gather_s=gather_s)
+    async with AsyncExitStack() as others, asyncio.timeout(WAIT_S):
+        for user_id in range(CROWD):
+            await logins.gather()  # So few do not wait.
+            await others.enter_async_context(logins.place(user_id))
+        waiting = [asyncio.create_task(logins.gather()) for _ in range(count - 1)]
+        for _ in range(10):
+            await asyncio.sleep(0)
+        assert not any(each.done() for each in waiting)
+        (ann,) = identifying(inside, ANN)
+        await asyncio.gather(*waiting)
         await until(lambda: ann.connection.session)
     await inside.settle()

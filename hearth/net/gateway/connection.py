@@ -406,6 +406,7 @@ class Connection(Framed):
 
     async def _log_in(self, wish: Identify) -> None:
         authenticate = self.gateway.world.tokens.authenticate
+        await self.gateway.logins.gather()
         who = await authenticate(wish.token)
         if who is not None:
             async with self.gateway.logins.place(who.user_id):
