@@ -79,6 +79,9 @@ class MemoryLog:
             asyncio.get_running_loop().call_soon(self._commit)
         self._queue.append(entry)
 
+    def hurry(self) -> None:
+        """Do nothing: there is no pause between batches."""
+
     def get(self, channel_id: int, id: int) -> bytes | None:
         queued = self._pending.get((channel_id, id))
         return self._values.get((channel_id, id)) if queued is None else queued.value

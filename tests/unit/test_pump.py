@@ -12,7 +12,7 @@ from tests.harness import until
 
 async def test_later_events_are_sent_together_with_waiting_ones() -> None:
     invalid: list[Session] = []
-    pump = Pump(invalid.append, lambda: False)
+    pump = Pump(invalid.append, lambda: False, lambda: None)
     writes: list[tuple[int, int]] = []
     sessions: list[Session] = []
     for number in range(3 * SESSIONS_PER_STEP):
@@ -46,7 +46,7 @@ async def test_later_events_are_sent_together_with_waiting_ones() -> None:
 @pytest.mark.parametrize("failing", [0, 3, 11])
 async def test_sessions_share_events_but_no_numbers_or_failures(count: int, failing: int) -> None:
     invalid: list[Session] = []
-    pump = Pump(invalid.append, lambda: False)
+    pump = Pump(invalid.append, lambda: False, lambda: None)
     events = [Payload.of("EVENT", b'"100 %% of %d"' % number) for number in range(count)]
     written: dict[Session, list[bytes]] = {}
 
@@ -78,11 +78,11 @@ def crowd(pump: Pump, count: int) -> tuple[list[Session], list[int]]:
 
 
 async def test_a_large_fan_out_takes_messages_along_that_are_being_stored() -> None:
-    storing = True
-    pump = Pump(lambda session: None, lambda: storing)
+    storing, hurried = True, asyncio.Event()
+    pump = Pump(lambda session: None, lambda: storing, hurried.set)
     sessions, writes = crowd(pump, 3 * SESSIONS_PER_STEP)
     await asyncio.sleep(0)
-    assert writes == []
+    assert (writes, hurried.is_set()) == ([], True)
     storing = False
     for session in sessions:
         pump.tell(session, Payload.of("SECOND", b"{}"))
@@ -93,14 +93,18 @@ async def test_a_large_fan_out_takes_messages_along_that_are_being_stored() -> N
 
 
 async def test_a_small_fan_out_does_not_wait_for_the_log() -> None:
-    sessions, writes = crowd(Pump(lambda session: None, lambda: True), SESSIONS_PER_STEP)
+    sessions, writes = crowd(
+        Pump(lambda session: None, lambda: True, lambda: None), SESSIONS_PER_STEP
+    )
     await asyncio.sleep(0)
     assert writes == [1] * len(sessions)
 
 
 async def test_a_log_that_hangs_stops_no_fan_out() -> None:
     """After a wait that used the whole budget, several steps follow without one."""
-    sessions, writes = crowd(Pump(lambda session: None, lambda: True), 20 * SESSIONS_PER_STEP)
+    sessions, writes = crowd(
+        Pump(lambda session: None, lambda: True, lambda: None), 20 * SESSIONS_PER_STEP
+    )
     while not writes:  # noqa: ASYNC110
         await asyncio.sleep(0)
     for _ in range(3):

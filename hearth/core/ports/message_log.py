@@ -123,6 +123,10 @@ class MessageLog(Protocol):
         """
         ...
 
+    def hurry(self) -> None:
+        """Begin the next batch without the pause that makes batches larger."""
+        ...
+
     def get(self, channel_id: int, id: int) -> bytes | None:
         """Return the newest record, queued or committed; None if it is missing or damaged."""
         ...

@@ -64,7 +64,7 @@ class Hub:
         self.detached: dict[Session, bool] = {}
         """Sessions without a connection, which can be resumed, and whether their client left."""
         self.arrivals = Arrivals()
-        self.pump = Pump(invalidate, lambda: world.storing > 0)
+        self.pump = Pump(invalidate, lambda: world.storing > 0, lambda: world.log.hurry())
         self.tell = self.pump.tell
         self.voices = Voices(world, self.tell, self.sessions, self.of_user)
         self.subscriptions = Subscriptions(world, self.tell, self.of_user, self.detached)

@@ -38,16 +38,20 @@ class Pump:
     """The sessions with pending events, in the order in which they got the first one.
 
     `is_storing` returns whether messages wait for the log. Call `wake` once they are stored.
+    `hurry` tells the log that a fan-out waits for it.
     """
 
     def __init__(
-        self, invalidate: Callable[[Session], None], is_storing: Callable[[], bool]
+        self,
+        invalidate: Callable[[Session], None],
+        is_storing: Callable[[], bool],
+        hurry: Callable[[], None],
     ) -> None:
         self.dirty: deque[Session] = deque()
         """Sessions to write to. After appending one, set its `dirty`, and call `wake` later."""
         self._invalidate = invalidate
         """Tells a session to identify again."""
-        self._is_storing = is_storing
+        self._is_storing, self._hurry = is_storing, hurry
         self._pumping = False
         self._budget_s = LONGEST_WAIT_S
         self._waiting: tuple[asyncio.TimerHandle, float] | None = None
@@ -77,6 +81,7 @@ class Pump:
         if is_large and self._budget_s >= SHORTEST_WAIT_S and self._is_storing():
             timer = asyncio.get_running_loop().call_later(self._budget_s, self._end_wait)
             self._waiting = timer, time.monotonic()
+            self._hurry()
         else:
             self._step()
 

@@ -74,6 +74,9 @@ class LmdbLog(LogReads):
             self._pending[key] = entry
         self._writer.put(key, entry)
 
+    def hurry(self) -> None:
+        self._writer.hurried.set()
+
     def _finish(self, batch: list[Item], outcome: Outcome) -> None:
         """Read these entries from the disk from now on, then report their outcome."""
         pending = self._pending

@@ -194,6 +194,9 @@ class LogCopy(LogReads):
     def put(self, entry: Entry) -> None:
         raise RuntimeError("only the owner writes messages")
 
+    def hurry(self) -> None:
+        """Do nothing: this process writes no batches."""
+
     async def trim(self, before: int) -> int:
         raise RuntimeError("only the owner writes messages")
 

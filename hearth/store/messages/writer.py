@@ -105,6 +105,8 @@ class Writer:
         self._queue: SimpleQueue[Item | _Job] = SimpleQueue()
         self._job: _Job | None = None
         """The job that has ended the collection of a batch."""
+        self.hurried = threading.Event()
+        """Set this to end the present rest, or to skip the next one."""
         self._running = True
         self._disk_at = self._readers_at = self._full_at = 0.0
         self._sweep = b""
@@ -186,7 +188,8 @@ class Writer:
                 begun = time.monotonic()
                 tell(self._finish, batch, self._commit(batch))
                 if len(batch) > 1 and not batch[-1][1].patient:
-                    time.sleep(min((time.monotonic() - begun) * _REST, _REST_S))
+                    self.hurried.wait(min((time.monotonic() - begun) * _REST, _REST_S))
+                    self.hurried.clear()
             if (job := self._job) is not None:
                 self._job = None
                 try:
