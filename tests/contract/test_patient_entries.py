@@ -63,3 +63,14 @@ async def test_a_broken_patient_entry_loses_no_other(rig: Rig):
     assert (first.result(), last.result()) == (None, None)
     assert isinstance(broken.result(), TypeError)
     assert rig.log.count() == 3
+
+
+async def test_hurrying_ends_the_rest_after_a_batch(rig: Rig, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setattr(writer, "_REST", 1e9)
+    monkeypatch.setattr(writer, "_REST_S", 60)
+    await patient(rig, 1)
+    await rig.create(2, 8)
+    post = asyncio.ensure_future(rig.create(2, 9))
+    assert not (await asyncio.wait([post], timeout=0.05))[0]
+    rig.log.hurry()
+    assert await asyncio.wait_for(post, 30) is None
