@@ -16,6 +16,7 @@ from hearth.actions.messages.consumers import unread
 from hearth.actions.operator.admin import UserNamed
 from hearth.actions.operator.exports import finish_exports, tidy_exports
 from hearth.core import errors
+from hearth.core.imports.progress import MESSAGE_BYTES, TEXT_COPIES
 from hearth.core.imports.state import SourceWish
 from hearth.core.models.attachments import Upload
 from hearth.core.models.exports import KEEP_MS, QUEUED, GuildExport
@@ -210,14 +211,17 @@ async def test_another_server_shows_the_same(house: House, move: Move, tmp_path:
     with zipfile.ZipFile(path) as archive:
         everything = b"".join(archive.read(name) for name in archive.namelist())
         assert json.loads(archive.read("guild.json"))["id"] == str(guild)
-        stored = sum(each.file_size for each in archive.filelist if each.filename[:6] == "files/")
+        sizes = [(each.filename, each.file_size) for each in archive.filelist]
     assert [text in everything for text in (b"Psst", b"Between us", b"Elsewhere")] == [1, 0, 0]
     run, after = await imported(move, path)
     assert after == before
     for kind in ("channels", "files", "file_bytes"):
         assert run["check"]["counts"][kind] == run["done"][kind] > 0, kind
     assert set(losses(run)) == {"export_settings"}
-    assert run["check"]["counts"]["file_bytes"] != stored < run["check"]["needed_bytes"]
+    counts, text = run["check"]["counts"], sum(n for f, n in sizes if f.startswith("messages/"))
+    stored = sum(n for f, n in sizes if f.startswith("files/"))
+    for_messages = counts["messages"] * MESSAGE_BYTES + text * TEXT_COPIES
+    assert run["check"]["needed_bytes"] - for_messages == stored != counts["file_bytes"]
     if os.environ.get("HEARTH_RECORD") and not GOLDEN.exists():
         shutil.copy(path, GOLDEN)
         GOLDEN.with_suffix(".json").write_text(json.dumps(after, ensure_ascii=False) + "\n")

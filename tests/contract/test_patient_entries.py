@@ -1,6 +1,7 @@
 """Patient entries of the message log wait for an urgent one, and share its flush to disk."""
 
 import asyncio
+import threading
 from collections.abc import AsyncIterator
 from pathlib import Path
 
@@ -68,9 +69,13 @@ async def test_a_broken_patient_entry_loses_no_other(rig: Rig):
 async def test_hurrying_ends_the_rest_after_a_batch(rig: Rig, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(writer, "_REST", 1e9)
     monkeypatch.setattr(writer, "_REST_S", 60)
-    await patient(rig, 1)
-    await rig.create(2, 8)
-    post = asyncio.ensure_future(rig.create(2, 9))
+    queued = threading.Event()
+    held = asyncio.create_task(rig.log.between_commits(queued.wait))
+    await asyncio.sleep(0)
+    batch = rig.create(2, 7), rig.create(2, 8)
+    queued.set()
+    await asyncio.gather(held, *batch)
+    post = rig.create(2, 9)
     assert not (await asyncio.wait([post], timeout=0.05))[0]
     rig.log.hurry()
     assert await asyncio.wait_for(post, 30) is None

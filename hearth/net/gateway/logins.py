@@ -11,7 +11,7 @@ HOLD_S = 2.0
 """Time after which a log-in no longer counts, in seconds. Log-ins go on while no owner answers."""
 
 CROWD = 4
-"""Log-ins in progress from which on further ones form groups."""
+"""If this many log-ins are in progress, further ones form groups."""
 
 GROUP, GATHER_S = 32, 0.1
 """A group begins when it has this size, or after this many seconds.

@@ -17,6 +17,7 @@ READING_FACTOR = 4
 """Time to wait for a client that does not read its response, as a multiple of `head_timeout_s`."""
 
 _FINISH_LOOK_S = 0.02
+"""Interval at which a server that stops looks whether a call has been answered."""
 
 Call = Coroutine[Any, Any, Answer]
 
