@@ -115,6 +115,7 @@ class Operation(Struct, frozen=True, kw_only=True):
     creates: bool = False
     oauth: str = ""
     quiet: bool = False
+    anywhere: bool = False
     text_type: str = "text/plain"
 
     @property
@@ -148,6 +149,7 @@ def operation(
     creates: bool = False,
     oauth: str = "",
     quiet: bool = False,
+    anywhere: bool = False,
     text_type: str = "text/plain",
 ) -> Callable[[Verb], Verb]:
     """Declare the function below as an operation. Its name is Discord's operationId.
@@ -160,6 +162,10 @@ def operation(
     that a Bearer token needs; without it, Bearer tokens are refused. With `quiet`, replies have the
     headers of the rate limit only once it is reached: libraries expect no limit there.
     `text_type` is the content type of a reply that is a str.
+
+    With `anywhere`, any worker may run the operation on its copy of the home. Such an operation
+    changes nothing. It reads only the snapshot, users, SQL, and the methods of the log that
+    `net/cluster/remote_log.py` has.
     """
 
     def declare(verb: Verb) -> Verb:
@@ -191,6 +197,7 @@ def operation(
             creates=creates,
             oauth=oauth,
             quiet=quiet,
+            anywhere=anywhere,
             text_type=text_type,
         )
         return verb

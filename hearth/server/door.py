@@ -45,6 +45,7 @@ from hearth.store.images import ImagePool
 from hearth.store.key import secret_key
 from hearth.store.messages.reads import LogCopy
 from hearth.store.metadata import open_metadata_copy
+from hearth.store.sql.migrate import migrations
 from hearth.world.bus import MemoryBus
 from hearth.world.read_marks import WRITE_AFTER_S, ReadMarks
 from hearth.world.world import World
@@ -57,10 +58,10 @@ async def serve_door(config: Config, worker: Worker) -> None:
     allow_sockets()
     data, number = config.server.data, worker.number
     async with AsyncExitStack() as stack:
-        line = Line(data / OWNER_SOCKET, number, MemoryBus(), Tasks())
+        line = Line(data / OWNER_SOCKET, number, len(migrations()), MemoryBus(), Tasks())
         await line.connect()
         stack.push_async_callback(line.close)
-        log = LogCopy(data / "messages", config.storage.map_size_bytes)
+        log = LogCopy(data / "messages", config.storage.map_size_bytes, line.damaged)
         stack.push_async_callback(log.close)
         world = await open_world(stack, config, line, log)
         config = live_settings(world).config

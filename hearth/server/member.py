@@ -46,7 +46,6 @@ from hearth.server.upgrades import expire_daily
 from hearth.store.identity import Identity, adopt, identity_of
 from hearth.store.lock import lock
 from hearth.store.message_place import follow_messages
-from hearth.store.sql.migrate import migrations
 from hearth.store.sql.postgres_claim import Owned
 from hearth.store.sql.postgres_places import PostgresPlaces
 from hearth.store.upgrades.snapshot import require_no_rollback
@@ -177,7 +176,7 @@ class Member:
 
     def owner(self, world: World, gateway: Gateway, path: Path, **more: Any) -> ClusterOwner:
         """Return the owner that the workers of all nodes reach from now on."""
-        owner = ClusterOwner(world, gateway, path, self._address, len(migrations()), **more)
+        owner = ClusterOwner(world, gateway, path, self._address, **more)
         self._owner = owner
         self.services.offer(SERVICE, lambda node: owner.accept())
         return owner

@@ -52,8 +52,8 @@ async def serve_node_door(
     async with AsyncExitStack() as stack:
         line = await _connect(config, worker, waits)
         stack.push_async_callback(line.close)
-        # Operations run in the owner, so this process needs only a small part of the log.
-        world = await open_world(stack, config, line, cast(MessageLog, line.heads))
+        # Changes run in the owner, so this process needs only a part of the log's methods.
+        world = await open_world(stack, config, line, cast(MessageLog, line.log))
         config = live_settings(world).config
         # Workers of different nodes have the same numbers, so moves need another one.
         door = Door(config, worker, world, line, secrets.randbits(62), VOICE_S)

@@ -55,6 +55,7 @@ from hearth.server.voice import open_voice, place_voice
 from hearth.server.ways import open_ways
 from hearth.store.messages.log import LmdbLog
 from hearth.store.share import share_of
+from hearth.store.sql.migrate import migrations
 from hearth.world.bus import MemoryBus
 from hearth.world.limits import Everywhere
 from hearth.world.world import World
@@ -150,6 +151,7 @@ async def serve(
                 world,
                 gateway,
                 data / OWNER_SOCKET,
+                migrations=len(migrations()),
                 count=count,
                 metrics=metrics.text,
                 unready=refusal,

@@ -5,7 +5,7 @@ import hashlib
 import tempfile
 import time
 from bisect import bisect_left, bisect_right, insort
-from collections.abc import AsyncIterable, AsyncIterator, Callable, Sequence
+from collections.abc import AsyncIterable, AsyncIterator, Callable, Collection, Sequence
 from pathlib import Path
 
 from hearth.core.models.messages import Message
@@ -88,6 +88,12 @@ class MemoryLog:
 
     def get_many(self, places: Sequence[tuple[int, int]]) -> list[bytes]:
         return [record for place in places if (record := self.get(*place)) is not None]
+
+    async def fetch(self, places: Sequence[tuple[int, int]]) -> list[bytes]:
+        return self.get_many(places)
+
+    async def load_heads(self, channel_ids: Collection[int]) -> None:
+        """Do nothing: this log has all channels."""
 
     def last_id(self, channel_id: int) -> int | None:
         ids = self._ids.get(channel_id)

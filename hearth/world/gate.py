@@ -11,6 +11,8 @@ from hearth.core.errors import MISSING_SCOPE, UNAUTHORIZED, Refused
 from hearth.core.limits import Limit
 from hearth.core.models.attachments import Upload
 from hearth.core.operations import ANY_SCOPE, Bearer, Created, Operation, Principal, Reply
+from hearth.core.ports.failures import Unavailable
+from hearth.core.ports.processes import Link, OwnerChanged
 from hearth.world.activity import DEEDS
 from hearth.world.home import Home
 from hearth.world.limits import count_call
@@ -75,9 +77,9 @@ async def call(
             except Refused as refused:
                 refused.limit = await link.count(operation.name, who, dict(params))
                 raise
-        return await link.call(
-            operation.name, who, dict(params), sent.body, sent.query, sent.reason, sent.uploads
-        )
+        if operation.anywhere:
+            return await _read_anywhere(world, link, operation, key, who, params, sent)
+        return await _pass_on(link, operation, who, params, sent)
     if who.kind == "user" and operation.method in DEEDS:
         world.activity.note(who.user_id)
     home = await _home(world, operation, key)
@@ -101,6 +103,63 @@ async def call(
         refused.limit = limit
         raise
     return Reply(value, limit, isinstance(value, Created))
+
+
+def _pass_on(
+    link: Link, operation: Operation, who: Principal, params: Params, sent: Sent
+) -> Awaitable[Reply]:
+    return link.call(
+        operation.name, who, dict(params), sent.body, sent.query, sent.reason, sent.uploads
+    )
+
+
+async def _read_anywhere(
+    world: World,
+    link: Link,
+    operation: Operation,
+    key: int,
+    who: Principal,
+    params: Params,
+    sent: Sent,
+) -> Reply:
+    """Run a call that changes nothing on this process's copy, or in the owner if there is none.
+
+    The owner counts the call first. Its answer follows all earlier commits, so the copy then has
+    every change that was acknowledged before the call began, such as a ban.
+    """
+    if _copy_for(world, link, operation.scope, key, params) is not None:
+        limit = await link.count(operation.name, who, dict(params))
+        if (home := _copy_for(world, link, operation.scope, key, params)) is not None:
+            try:
+                return Reply(await _run(world, operation, home, who, params, sent, None), limit)
+            except (OwnerChanged, Unavailable):
+                pass  # The owner may still reach the database.
+            except Refused as refused:
+                refused.limit = limit
+                raise
+    reply = await _pass_on(link, operation, who, params, sent)
+    # Only calls that succeed count, so that strangers cannot fill the memory.
+    if operation.scope.holds_guild and key not in world.homes and world.demand.note(key):
+        world.tasks.start(world.home(key), name="copy")
+    return reply
+
+
+def _copy_for(
+    world: World, link: Link, scope: type[Scope], key: int, params: Params
+) -> Home | None:
+    """Return the copy of a home if it has the place of a call. The owner loads archived threads."""
+    if not link.is_level:
+        return None
+    if not scope.holds_guild:
+        return world.user_home(key)
+    home = world.homes.get(key)
+    if home is None or home.snapshot is None:
+        return None
+    channel_id = scope.channel_named(params)
+    if channel_id and home.snapshot.channel(channel_id) is None:
+        return None
+    home.touched = world.clock.now()
+    return home
 
 
 def _check_bearer(operation: Operation, bearer: Bearer) -> None:

@@ -35,7 +35,7 @@ class Asked(Struct, array_like=True):
     reason: str | None
     uploads: list[Upload] = []
     only_count: bool = False
-    """Whether the request was refused already, and only counts against the rate limit."""
+    """Whether the caller runs or has refused the call, which only counts against its limit."""
 
 
 class _Answer(Struct, array_like=True):

@@ -61,6 +61,7 @@ from hearth.world.claiming import Claiming
 from hearth.world.command_lists import CommandLists
 from hearth.world.counters import Counters
 from hearth.world.counting import Counting
+from hearth.world.demand import Demand
 from hearth.world.home import Home
 from hearth.world.importing import Importing
 from hearth.world.indexing import Indexing
@@ -191,6 +192,7 @@ class World:
         self.threads = ArchivedThreads(directory, tasks, clock, self.publish)
         self.activity = Activity(clock)
         self.calls = Calls()
+        self.demand = Demand()
         self.claiming = Claiming()
         self.command_lists = CommandLists()
         self.fresh_decisions: Callable[[int], Sequence[Decision]] = lambda user_id: ()

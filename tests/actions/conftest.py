@@ -50,7 +50,7 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Use PostgreSQL with one world only: the second one never reads SQL."""
+    """Use PostgreSQL with one world only: the second one has no SQL of its own."""
     items[:] = [each for each in items if not _is_needless(each)]
 
 

@@ -27,6 +27,9 @@ from hearth.core.ports.processes import Alone, Link
 from hearth.core.threads import rows_of
 from hearth.core.wire import decode, decode_query
 from hearth.edge.tasks import Tasks
+from hearth.net.cluster.remote_log import RemoteLog
+from hearth.net.workers.reads import answer_read
+from hearth.net.workers.wire import Kind
 from hearth.store.directory import SqlDirectory
 from hearth.store.images import ImagePool
 from hearth.store.memory import MemoryBlobs, MemoryLog
@@ -79,6 +82,8 @@ class BytesBus(MemoryBus):
 class Wire:
     """A link to another World of this process that transfers bytes."""
 
+    is_level = True
+
     def __init__(self, owner: World) -> None:
         self._owner = owner
 
@@ -98,13 +103,26 @@ class Wire:
 
     async def count(self, name: str, who: Principal, params: dict[str, int | str]) -> Limit | None:
         """Count the call at the owner."""
-        frame = link.pack_count(name, who, params)
-        return link.unpack_reply(name, await link.answer(self._owner, frame)).limit
+        answer = await link.answer(self._owner, link.pack_count(name, who, params))
+        await asyncio.sleep(0)  # As on a wire, the answer follows all earlier commits.
+        return link.unpack_reply(name, answer).limit
 
     async def snapshot(self, key: int) -> Snapshot | None:
         """Return the owner's snapshot."""
         home = await self._owner.home(key)
         return link.unpack_snapshot(link.pack_snapshot(home.snapshot, home.n))
+
+
+class AskingLog(RemoteLog):
+    """The log of a worker of a cluster. It takes the heads of channels from the owner's log."""
+
+    def __init__(self, log: MemoryLog) -> None:
+        async def ask(kind: Kind, data: bytes) -> bytes:
+            return await answer_read(log, data) if kind is Kind.READ else b""
+
+        super().__init__(ask)
+        for name in ("last_id", "last_pin_ms", "pinned", "pins"):
+            setattr(self, name, getattr(log, name))
 
 
 class Elsewhere:
@@ -153,6 +171,7 @@ class House:
         owner = World(**more, placement=Alone(), ids=IdMaker(0))
         entry = owner
         if worlds == 2:
+            more["log"] = AskingLog(log)
             entry = World(**more, placement=Elsewhere(owner), ids=IdMaker(1))
         entry.receivers.append(lambda home, before, commit: told.append(commit))
         people = [
@@ -231,6 +250,13 @@ class House:
         assert caught.value.error is error, caught.value.error
         assert self.told() == []
         return caught.value
+
+    async def join(self, user_id: int) -> None:
+        """Make a user a member, without events."""
+        home = await self.owner.home(GUILD)
+        async with home.busy.turn:
+            member = Member(guild_id=GUILD, user_id=user_id, joined_at_ms=1)
+            await self.owner.commit(home, [member], (), ())
 
     async def snapshot(self) -> Snapshot:
         """Return the guild as the entry process sees it, after comparing it with the owner's."""

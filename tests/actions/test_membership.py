@@ -48,7 +48,7 @@ async def test_a_bot_lists_members_only_if_its_application_may(house: House) -> 
             Application(id=BOT, bot_id=BOT, owner_id=ANN, name="Robot"),
         ]
     )
-    await house.owner.save([Member(guild_id=GUILD, user_id=BOT, joined_at_ms=1)], home=GUILD)
+    await house.join(BOT)
     operation = OPERATIONS["list_guild_members"]
     assert operation.query is not None
     who = Principal(kind="bot", user_id=BOT)

@@ -10,7 +10,6 @@ import pytest
 from hearth.actions.people.auth import make_token
 from hearth.core.errors import SLOWMODE, UNKNOWN_MESSAGE, Refused
 from hearth.core.events.messages import MessageCreate
-from hearth.core.models.members import Member
 from hearth.core.models.users import Application, User
 from tests.actions.house import ANN, BOB, CAT, GUILD, TEXT, House
 
@@ -140,10 +139,9 @@ async def test_bots_need_the_message_content_intent_to_read_texts(house: House, 
         [
             User(id=BOT, username="robot", bot=True),
             Application(id=BOT, bot_id=BOT, owner_id=ANN, name="Robot", flags=flags),
-            Member(guild_id=GUILD, user_id=BOT, joined_at_ms=1),
-        ],
-        home=GUILD,
+        ]
     )
+    await house.join(BOT)
     text, token = make_token(house.owner, BOT)
     await house.owner.save([token])
     robot = await house.entry.tokens.authenticate(text)

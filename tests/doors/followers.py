@@ -5,7 +5,8 @@ Clients stay connected while their worker is cut off, so they get what a resume 
 """
 
 import asyncio
-from contextlib import AsyncExitStack
+from collections.abc import AsyncIterator
+from contextlib import AsyncExitStack, asynccontextmanager
 from pathlib import Path
 from typing import Any, Self
 
@@ -41,7 +42,7 @@ class Follower:
         self.member = Guided(path)
         me = Joining(f"node{number}", HERE, ("gateway",), "", number, migrations)
         line = self.line = NodeLine(group.path, me, Guide(path, me.name, KEY), MemoryBus(), Tasks())
-        self.world = group.make_world(line.heads, line.bus, line, line.tasks)
+        self.world = group.make_world(line.log, line.bus, line, line.tasks)
         self.gateway = Gateway(self.world, scale=1000.0)
         self.gateway.person_left, line.revoke = line.leave, self.world.tokens.learn
         line.moves = Moves(self.gateway, number, line)
@@ -109,7 +110,7 @@ class Followers:
             Gateway(world, scale=1000.0),
             self.path,
             HERE,
-            migrations,
+            migrations=migrations,
             count=lambda who: None,
             metrics=str,
             unready=lambda: None,
@@ -127,6 +128,15 @@ class Followers:
         """Let Ann write a message at the owner; return its ID."""
         made = await self.inside.call("create_message", ANN, {"content": content}, channel_id=to)
         return id_of(made)
+
+
+@asynccontextmanager
+async def following(inside: Inside, folder: Path) -> AsyncIterator[Followers]:
+    """Yield a first owner without workers."""
+    async with AsyncExitStack() as stack:
+        made = Followers(inside, folder, stack)
+        await made.next_owner()
+        yield made
 
 
 def id_of(reply: Any) -> int:

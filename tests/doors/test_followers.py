@@ -2,7 +2,6 @@
 
 import asyncio
 from collections.abc import AsyncIterator
-from contextlib import AsyncExitStack
 from pathlib import Path
 from typing import Any
 
@@ -13,7 +12,7 @@ from hearth.core.operations import Principal
 from hearth.net.cluster import feed, missed
 from hearth.net.cluster.digests import repair
 from hearth.net.workers import leftovers, owner
-from tests.doors.followers import Follower, Followers, id_of, told
+from tests.doors.followers import Follower, Followers, following, id_of, told
 from tests.doors.inside import ANN, BOB, DEN, NEXT, TEXT, Client, Inside, token_of, told_status
 from tests.harness import until
 
@@ -22,9 +21,7 @@ INVALID_SESSION = 9
 
 @pytest.fixture
 async def group(inside: Inside, tmp_path: Path) -> AsyncIterator[Followers]:
-    async with AsyncExitStack() as stack:
-        made = Followers(inside, tmp_path, stack)
-        await made.next_owner()
+    async with following(inside, tmp_path) as made:
         yield made
 
 

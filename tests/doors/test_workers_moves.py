@@ -35,7 +35,7 @@ async def joined(inside: Inside, folder: Path, heard: Heard) -> AsyncGenerator[t
     path = folder / "workers.sock"
     end = Wire(hear, lambda wire: None)
     server = await asyncio.get_running_loop().create_unix_server(lambda: end, str(path))
-    line = Line(path, 1, MemoryBus(), inside.tasks)
+    line = Line(path, 1, 0, MemoryBus(), inside.tasks)
     await line.connect()
     try:
         yield line, end
@@ -69,7 +69,7 @@ async def test_an_unexpected_error_ends_a_start_but_no_search_for_the_next_owner
 
     path, loop = tmp_path / "workers.sock", asyncio.get_running_loop()
     async with await loop.create_unix_server(lambda: Wire(hear, lambda wire: None), str(path)):
-        line = Line(path, 1, MemoryBus(), inside.tasks)
+        line = Line(path, 1, 0, MemoryBus(), inside.tasks)
         with pytest.raises(msgspec.DecodeError):
             await line.connect()
         await line.connect()

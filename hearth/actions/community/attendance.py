@@ -40,7 +40,7 @@ OCCURRENCE = EVENT + "/{guild_scheduled_event_exception_id}"
 _ANSWERS = Rate(20, per=20)
 
 
-@operation("GET", EVENT + "/users")
+@operation("GET", EVENT + "/users", anywhere=True)
 async def list_guild_scheduled_event_users(
     here: InGuild, query: AttendeesQuery
 ) -> list[AttendanceObject]:

@@ -62,7 +62,7 @@ _REQUIRED = ("BASE_TYPE_REQUIRED", "This field is required")
 _CHANNEL_TYPES = {STAGE: ChannelType.GUILD_STAGE_VOICE, VOICE: ChannelType.GUILD_VOICE}
 
 
-@operation("GET", EVENTS)
+@operation("GET", EVENTS, anywhere=True)
 async def list_guild_scheduled_events(
     here: InGuild, query: EventQuery
 ) -> list[ScheduledEventObject]:
@@ -77,7 +77,7 @@ async def list_guild_scheduled_events(
     return shown
 
 
-@operation("GET", EVENT)
+@operation("GET", EVENT, anywhere=True)
 async def get_guild_scheduled_event(here: InGuild, query: EventQuery) -> ScheduledEventObject:
     """Return an event. A completed or cancelled one stays for 90 days."""
     event = await event_of(here)

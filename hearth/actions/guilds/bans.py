@@ -42,7 +42,7 @@ ON_ITS_WAY_MS = 5000
 """Milliseconds after a ban in which messages that were already on their way are deleted too."""
 
 
-@operation("GET", "/guilds/{guild_id}/bans", needs=P.BAN_MEMBERS)
+@operation("GET", "/guilds/{guild_id}/bans", needs=P.BAN_MEMBERS, anywhere=True)
 async def list_guild_bans(here: InGuild, query: BansQuery) -> list[BanObject]:
     """Return the bans of a guild, ordered by user ID."""
     bans = await here.world.directory.bans(
@@ -55,7 +55,7 @@ async def list_guild_bans(here: InGuild, query: BansQuery) -> list[BanObject]:
     return [ban_object(ban, here.home.user(ban.user_id)) for ban in bans]
 
 
-@operation("GET", "/guilds/{guild_id}/bans/{user_id}", needs=P.BAN_MEMBERS)
+@operation("GET", "/guilds/{guild_id}/bans/{user_id}", needs=P.BAN_MEMBERS, anywhere=True)
 async def get_guild_ban(here: InGuild, user_id: int) -> BanObject:
     """Return one ban."""
     ban = await _ban(here, user_id)

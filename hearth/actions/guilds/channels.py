@@ -77,7 +77,7 @@ AUDITED = (
 )
 
 
-@operation("GET", "/guilds/{guild_id}/channels")
+@operation("GET", "/guilds/{guild_id}/channels", anywhere=True)
 async def list_guild_channels(here: InGuild) -> list[ChannelObject]:
     """Return the channels that the caller sees, without threads."""
     return [

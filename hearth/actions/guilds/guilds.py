@@ -90,7 +90,7 @@ class GuildQuery(Struct, kw_only=True):
     with_counts: bool = False
 
 
-@operation("GET", "/guilds/{guild_id}")
+@operation("GET", "/guilds/{guild_id}", anywhere=True)
 async def get_guild(here: InGuild, query: GuildQuery) -> GuildObject:
     """Return a guild, with member counts if asked."""
     return guild_object(here.snapshot, with_counts=query.with_counts)

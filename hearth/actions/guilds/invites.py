@@ -158,14 +158,14 @@ async def create_channel_invite(here: InChannel, body: InviteCreate) -> InviteOb
     return await _shown(here, invite)
 
 
-@operation("GET", "/channels/{channel_id}/invites", needs=P.MANAGE_CHANNELS)
+@operation("GET", "/channels/{channel_id}/invites", needs=P.MANAGE_CHANNELS, anywhere=True)
 async def list_channel_invites(here: InChannel) -> list[InviteObject]:
     """Return the invites to a channel with their number of uses."""
     alive = await _alive(here)
     return [await _shown(here, each) for each in alive if each.channel_id == here.channel.id]
 
 
-@operation("GET", "/guilds/{guild_id}/invites")
+@operation("GET", "/guilds/{guild_id}/invites", anywhere=True)
 async def list_guild_invites(here: InGuild) -> list[InviteObject]:
     """Return the invites of a guild. The number of uses needs MANAGE_GUILD."""
     if not here.permissions & (P.MANAGE_GUILD | P.VIEW_AUDIT_LOG):

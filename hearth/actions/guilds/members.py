@@ -53,7 +53,7 @@ SLICE = 2000
 """Number of members that a search reads in one step of the event loop."""
 
 
-@operation("GET", "/guilds/{guild_id}/members/{user_id}")
+@operation("GET", "/guilds/{guild_id}/members/{user_id}", anywhere=True)
 async def get_guild_member(here: InGuild, user_id: int) -> MemberObject:
     """Return one member."""
     return member_object(here.member_of(user_id), here.home.user(user_id))
@@ -161,7 +161,7 @@ def shown_changes(before: Member, after: Member) -> list[Change]:
     return [change for change in shown if change.moved]
 
 
-@operation("GET", "/users/@me/guilds/{guild_id}/member", oauth="guilds.members.read")
+@operation("GET", "/users/@me/guilds/{guild_id}/member", oauth="guilds.members.read", anywhere=True)
 async def get_my_guild_member(here: InGuild) -> MemberObject:
     """Return the caller as a member of a guild."""
     return _myself(here, _me(here))
@@ -231,7 +231,7 @@ def _myself(here: InGuild, member: Member) -> MemberObject:
     return member_object(member, here.home.user(member.user_id))
 
 
-@operation("GET", "/guilds/{guild_id}/members", rate=Rate(10, per=10))
+@operation("GET", "/guilds/{guild_id}/members", rate=Rate(10, per=10), anywhere=True)
 async def list_guild_members(here: InGuild, query: MembersQuery) -> list[MemberObject]:
     """Return members by ID. Bots need the intent GUILD_MEMBERS."""
     await require_members_intent(here)
@@ -248,7 +248,7 @@ async def require_members_intent(here: InGuild) -> None:
             raise Refused(MISSING_ACCESS)
 
 
-@operation("GET", "/guilds/{guild_id}/members/search", rate=Rate(10, per=10))
+@operation("GET", "/guilds/{guild_id}/members/search", rate=Rate(10, per=10), anywhere=True)
 async def search_guild_members(here: InGuild, query: MemberSearchQuery) -> list[MemberObject]:
     """Return members whose username, display name or nickname starts with a text."""
     return [_myself(here, each) for each in await members_named(here, query.query, query.limit)]

@@ -68,7 +68,7 @@ async def bulk_update_guild_roles(here: InGuild, body: list[RolePosition]) -> li
     return [role_object(moved.get(role.id, role)) for role in roles.values()]
 
 
-@operation("GET", "/guilds/{guild_id}/roles/member-counts")
+@operation("GET", "/guilds/{guild_id}/roles/member-counts", anywhere=True)
 async def guild_role_member_counts(here: InGuild) -> dict[str, int]:
     """Return the number of members with each role, except @everyone."""
     counts = {role_id: 0 for role_id in here.snapshot.roles if role_id != here.guild.id}

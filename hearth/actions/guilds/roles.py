@@ -59,13 +59,13 @@ AUDITED = (
 )
 
 
-@operation("GET", "/guilds/{guild_id}/roles")
+@operation("GET", "/guilds/{guild_id}/roles", anywhere=True)
 async def list_guild_roles(here: InGuild) -> list[RoleObject]:
     """Return the roles of a guild."""
     return [role_object(role) for role in here.snapshot.roles.values()]
 
 
-@operation("GET", "/guilds/{guild_id}/roles/{role_id}")
+@operation("GET", "/guilds/{guild_id}/roles/{role_id}", anywhere=True)
 async def get_guild_role(here: InGuild, role_id: int) -> RoleObject:
     """Return one role."""
     return role_object(here.role(role_id, UNKNOWN_ROLE))

@@ -15,6 +15,7 @@ COUNTED = 50_000
     "/channels/{channel_id}/messages/count",
     needs=P.READ_MESSAGE_HISTORY,
     rate=Rate(30, per=10),
+    anywhere=True,
 )
 async def count_messages(here: InMessages, query: MessageCountQuery) -> MessageCount:
     """Return how many messages the channel has after the message `after`."""

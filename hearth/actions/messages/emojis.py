@@ -55,13 +55,13 @@ async def move_pictures(world: World) -> int:
     return moved
 
 
-@operation("GET", "/guilds/{guild_id}/emojis")
+@operation("GET", "/guilds/{guild_id}/emojis", anywhere=True)
 async def list_guild_emojis(here: InGuild) -> list[EmojiObject]:
     """The guild's emojis. Their creators are shown to people who manage emojis."""
     return await _shown(here, *here.snapshot.emojis.values())
 
 
-@operation("GET", "/guilds/{guild_id}/emojis/{emoji_id}")
+@operation("GET", "/guilds/{guild_id}/emojis/{emoji_id}", anywhere=True)
 async def get_guild_emoji(here: InGuild, emoji_id: int) -> EmojiObject:
     """One emoji. Its creator is shown to people who manage emojis."""
     return (await _shown(here, EMOJIS.get(here, emoji_id)))[0]

@@ -22,6 +22,7 @@ from hearth.actions.messages.reach import open_for_all, require_reachable
 from hearth.actions.messages.reading import (
     WEBHOOK,
     all_readable,
+    fetch_message,
     load_named,
     message_of,
     page,
@@ -271,7 +272,7 @@ async def send_message(
     return await _answer(here, message, nonce, new=True)
 
 
-@operation("GET", "/channels/{channel_id}/messages", rate=Rate(50, per=5))
+@operation("GET", "/channels/{channel_id}/messages", rate=Rate(50, per=5), anywhere=True)
 async def list_messages(here: InMessages, query: MessagesQuery) -> list[MessageObject]:
     """A page of a channel's messages, newest first; empty without READ_MESSAGE_HISTORY."""
     if not here.may(P.READ_MESSAGE_HISTORY):
@@ -281,9 +282,9 @@ async def list_messages(here: InMessages, query: MessagesQuery) -> list[MessageO
         # As on Discord: half of `limit` on both sides, and the message itself. 100 gives 101.
         half = limit // 2
         newer = await log.page(channel_id, half, after=query.around) if half else []
-        itself = log.get(channel_id, query.around)
+        itself = await log.fetch([(channel_id, query.around)])
         older = await log.page(channel_id, half, before=query.around) if half else []
-        records = [*newer, *([] if itself is None else [itself]), *older]
+        records = [*newer, *itself, *older]
     else:
         # Only one of the two counts, and `after` wins, as in the list of a user's guilds.
         before = query.before if query.after is None else None
@@ -293,10 +294,15 @@ async def list_messages(here: InMessages, query: MessagesQuery) -> list[MessageO
     return await page(here, messages, cold=not newest)
 
 
-@operation("GET", "/channels/{channel_id}/messages/{message_id}", needs=P.READ_MESSAGE_HISTORY)
+@operation(
+    "GET",
+    "/channels/{channel_id}/messages/{message_id}",
+    needs=P.READ_MESSAGE_HISTORY,
+    anywhere=True,
+)
 async def get_message(here: InMessages, message_id: int) -> MessageObject:
     """One message."""
-    return (await page(here, [message_of(here, message_id)]))[0]
+    return (await page(here, [await fetch_message(here, message_id)]))[0]
 
 
 @operation(

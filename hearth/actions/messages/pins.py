@@ -2,7 +2,13 @@
 
 from hearth.actions.messages.in_threads import require_unlocked
 from hearth.actions.messages.reach import open_for_all, require_reachable
-from hearth.actions.messages.reading import load_named, message_of, messages_of, page, referenced_by
+from hearth.actions.messages.reading import (
+    fetch_messages,
+    load_named,
+    message_of,
+    page,
+    referenced_by,
+)
 from hearth.actions.messages.system_messages import write_system_message
 from hearth.core.errors import (
     MAX_PINS,
@@ -34,7 +40,7 @@ from hearth.core.wire import timestamp
 from hearth.world.scopes import Audit, InChannel, InMessages
 
 
-@operation("GET", "/channels/{channel_id}/messages/pins")
+@operation("GET", "/channels/{channel_id}/messages/pins", anywhere=True)
 async def list_pins(here: InMessages, query: PinsQuery) -> PinnedMessagesObject:
     """A page of a channel's pins, newest first; empty without READ_MESSAGE_HISTORY."""
     before_ms = query.before_ms
@@ -75,7 +81,7 @@ async def delete_pin(here: InMessages, message_id: int) -> None:
         await _audit(here, AuditAction.MESSAGE_UNPIN, message)
 
 
-@operation("GET", "/channels/{channel_id}/pins")
+@operation("GET", "/channels/{channel_id}/pins", anywhere=True)
 async def deprecated_list_pins(here: InMessages) -> list[MessageObject]:
     """The newest 50 pinned messages of a channel; empty without READ_MESSAGE_HISTORY."""
     found, _ = await _pins(here, 50, None)
@@ -103,7 +109,7 @@ async def _pins(
     pins = await here.world.log.pins(here.channel.id)
     pins = [pin for pin in pins if before_ms is None or pin[0] < before_ms]
     when = {message_id: at_ms for at_ms, message_id in pins[:limit]}
-    messages = messages_of(here, when)
+    messages = await fetch_messages(here, when)
     shown = await page(here, messages, cold=True)
     pairs = zip(messages, shown, strict=True)
     return [(when[message.id], each) for message, each in pairs], len(pins) > limit

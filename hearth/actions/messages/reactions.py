@@ -1,7 +1,7 @@
 """Reactions to messages (Discord reference, "Message resource", from "Create Reaction")."""
 
 from hearth.actions.messages.in_threads import require_unlocked
-from hearth.actions.messages.reading import message_of
+from hearth.actions.messages.reading import fetch_message, message_of
 from hearth.core.emoji import CUSTOM, spelled
 from hearth.core.errors import (
     MAX_REACTIONS,
@@ -101,13 +101,13 @@ async def delete_user_message_reaction(
     await _remove_reaction(here, message_id, emoji_name, user_id)
 
 
-@operation("GET", f"{PATH}/{{emoji_name}}", needs=P.READ_MESSAGE_HISTORY)
+@operation("GET", f"{PATH}/{{emoji_name}}", needs=P.READ_MESSAGE_HISTORY, anywhere=True)
 async def list_message_reactions_by_emoji(
     here: InMessages, message_id: int, emoji_name: str, query: ReactionsQuery
 ) -> list[UserObject]:
     """The users who reacted with an emoji, by ID. Super reactions (type 1) do not exist."""
     emoji = _parse_emoji(here, emoji_name)
-    message_of(here, message_id)
+    await fetch_message(here, message_id)
     if query.type:
         return []
     world = here.world

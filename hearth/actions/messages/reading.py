@@ -66,6 +66,18 @@ def message_of(here: InChannel, message_id: int) -> Message:
     return message
 
 
+async def fetch_message(here: InChannel, message_id: int) -> Message:
+    """Return what `message_of` returns, in an operation that runs anywhere."""
+    for message in await fetch_messages(here, [message_id]):
+        return message
+    raise Refused(UNKNOWN_MESSAGE)
+
+
+async def fetch_messages(here: InChannel, message_ids: Iterable[int]) -> list[Message]:
+    """Return what `messages_of` returns, in an operation that runs anywhere."""
+    return all_readable(await here.world.log.fetch([(here.channel.id, i) for i in message_ids]))
+
+
 def messages_of(here: InChannel, message_ids: Iterable[int]) -> list[Message]:
     """Return the messages that still exist, in the order of `message_ids`."""
     records = (here.world.log.get(here.channel.id, message_id) for message_id in message_ids)
@@ -77,6 +89,20 @@ def referenced_by(here: InGuild, message: Message) -> Message | None:
     if message.reference is None or not message.shows_referenced:
         return None
     return readable(here.world.log.get(message.reference.channel_id, message.reference.message_id))
+
+
+async def _all_referenced(world: World, messages: Sequence[Message]) -> list[Message | None]:
+    """Return `referenced_by` of each message. Most replies refer to a message of the same page."""
+    places = [
+        (each.reference.channel_id, each.reference.message_id)
+        if each.reference is not None and each.shows_referenced
+        else None
+        for each in messages
+    ]
+    known = {(each.channel_id, each.id): each for each in messages}
+    others = await world.log.fetch([each for each in {*places} if each and each not in known])
+    known |= {(each.channel_id, each.id): each for each in all_readable(others)}
+    return [place and known.get(place) for place in places]
 
 
 def reads_content(here: InGuild) -> bool:
@@ -141,7 +167,7 @@ async def page(
             for message in messages
         ]
     whole = reads_content(here)
-    referenced = [referenced_by(here, message) for message in messages]
+    referenced = await _all_referenced(world, messages)
     await load_named(world, [*messages, *referenced])
     shown = [
         show(here, message, other, attached, whole=whole)
@@ -155,6 +181,8 @@ async def add_threads(here: InGuild, messages: Sequence[MessageObject]) -> None:
     """Add their threads to those messages that started one. Such a thread is always public."""
     started = {int(each.id): each for each in messages if each.flags & HAS_THREAD}
     snapshot = await here.world.threads.including(here.snapshot, started)
+    if snapshot is not here.snapshot:
+        await here.world.log.load_heads(started)
     for thread_id, message in started.items():
         if (thread := snapshot.thread(thread_id)) is not None:
             message.thread = shown_thread(here.home, thread, here.who.user_id)

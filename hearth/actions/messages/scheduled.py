@@ -88,7 +88,7 @@ class Prepared(Struct):
     stickers: tuple[StickerItem, ...]
 
 
-@operation("GET", PATH, rate=Rate(10, per=10))
+@operation("GET", PATH, rate=Rate(10, per=10), anywhere=True)
 async def list_scheduled_messages(here: AsPerson) -> list[ScheduledMessageObject]:
     """Return the caller's scheduled messages by time."""
     found = await here.world.directory.scheduled_messages(here.who.user_id)

@@ -45,13 +45,13 @@ STICKERS = Expressions[Sticker](
 )
 
 
-@operation("GET", "/guilds/{guild_id}/stickers")
+@operation("GET", "/guilds/{guild_id}/stickers", anywhere=True)
 async def list_guild_stickers(here: InGuild) -> list[StickerObject]:
     """The guild's stickers. Their creators are shown to people who manage stickers."""
     return await _shown(here, *here.snapshot.stickers.values())
 
 
-@operation("GET", "/guilds/{guild_id}/stickers/{sticker_id}")
+@operation("GET", "/guilds/{guild_id}/stickers/{sticker_id}", anywhere=True)
 async def get_guild_sticker(here: InGuild, sticker_id: int) -> StickerObject:
     """One sticker. Its creator is shown to people who manage stickers."""
     return (await _shown(here, STICKERS.get(here, sticker_id)))[0]

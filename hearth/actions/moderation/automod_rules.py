@@ -48,13 +48,13 @@ _CHANGES = Rate(20, per=10)
 _FOR_ALERTS = (ChannelType.GUILD_TEXT, ChannelType.GUILD_ANNOUNCEMENT)
 
 
-@operation("GET", RULES, needs=P.MANAGE_GUILD)
+@operation("GET", RULES, needs=P.MANAGE_GUILD, anywhere=True)
 async def list_auto_moderation_rules(here: InGuild) -> list[RuleObject]:
     """Return the automod rules of a guild."""
     return [rule_object(each) for each in here.snapshot.automod_rules.values()]
 
 
-@operation("GET", RULE, needs=P.MANAGE_GUILD)
+@operation("GET", RULE, needs=P.MANAGE_GUILD, anywhere=True)
 async def get_auto_moderation_rule(here: InGuild, rule_id: int) -> RuleObject:
     """Return one automod rule."""
     return rule_object(_rule(here, rule_id))

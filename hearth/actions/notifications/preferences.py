@@ -30,7 +30,7 @@ async def preferences(world: World, user_id: int) -> Preferences:
     return preferences_of(await world.directory.setting(user_id, PREFERENCES))
 
 
-@operation("GET", "/users/@me/notification-preferences")
+@operation("GET", "/users/@me/notification-preferences", anywhere=True)
 async def get_notification_preferences(here: AsPerson) -> PreferencesObject:
     """Return the caller's notification preferences."""
     return preferences_object(await preferences(here.world, here.who.user_id))

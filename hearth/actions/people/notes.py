@@ -14,13 +14,13 @@ async def notes_of(world: World, user_id: int) -> dict[str, str]:
     return {str(each.other_id): each.note for each in await world.directory.notes(user_id)}
 
 
-@operation("GET", "/users/@me/notes")
+@operation("GET", "/users/@me/notes", anywhere=True)
 async def list_notes(here: AsPerson) -> dict[str, str]:
     """Return all notes of the caller by user ID."""
     return await notes_of(here.world, here.who.user_id)
 
 
-@operation("GET", "/users/@me/notes/{user_id}")
+@operation("GET", "/users/@me/notes/{user_id}", anywhere=True)
 async def get_note(here: AsPerson, user_id: int) -> NoteObject:
     """Return the caller's note about a user."""
     for note in await here.world.directory.notes(here.who.user_id):

@@ -47,7 +47,7 @@ FRIEND, BLOCKED = RelationshipType.FRIEND, RelationshipType.BLOCKED
 INCOMING, OUTGOING = RelationshipType.INCOMING, RelationshipType.OUTGOING
 
 
-@operation("GET", "/users/@me/relationships")
+@operation("GET", "/users/@me/relationships", anywhere=True)
 async def list_relationships(here: AsPerson) -> list[RelationshipObject]:
     """Return the caller's friends, friend requests and blocked users."""
     return await relationships_of(here.world, here.who.user_id)

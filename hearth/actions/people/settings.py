@@ -91,7 +91,7 @@ def _shown(kept: UserSettingsPatch) -> dict[str, Any]:
     return shown
 
 
-@operation("GET", "/users/@me/settings")
+@operation("GET", "/users/@me/settings", anywhere=True)
 async def get_user_settings(here: AsPerson) -> dict[str, Any]:
     """Return the settings that the caller's clients share."""
     return shown_settings(await kept_settings(here.world, here.who.user_id))

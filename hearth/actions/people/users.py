@@ -123,7 +123,7 @@ def _private(
     )
 
 
-@operation("GET", "/users/@me", oauth="identify")
+@operation("GET", "/users/@me", oauth="identify", anywhere=True)
 async def get_my_user(here: SignedIn) -> PrivateUserObject:
     """Return the caller's own account. A Bearer token sees the address with the scope `email`."""
     shown, bearer = await my_user(here.world, here.who.user_id), here.who.bearer
@@ -341,7 +341,7 @@ async def _share_a_channel(world: World, one: int, other: int) -> bool:
     return not mine.isdisjoint(await world.directory.private_channel_ids(other))
 
 
-@operation("GET", "/users/{user_id}")
+@operation("GET", "/users/{user_id}", anywhere=True)
 async def get_user(here: SignedIn, user_id: int) -> UserObject:
     """Return a user by ID."""
     await here.world.load_users([user_id])

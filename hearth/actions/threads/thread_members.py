@@ -35,7 +35,7 @@ PAGE = 100
 """Members in a page with `with_member`, unless the query has a limit."""
 
 
-@operation("GET", PATH)
+@operation("GET", PATH, anywhere=True)
 async def list_thread_members(
     here: InChannel, query: ThreadMembersQuery
 ) -> list[ThreadMemberObject]:
@@ -46,7 +46,7 @@ async def list_thread_members(
     return [_shown(here, members[user_id], query) for user_id in user_ids]
 
 
-@operation("GET", f"{PATH}/{{user_id}}")
+@operation("GET", f"{PATH}/{{user_id}}", anywhere=True)
 async def get_thread_member(
     here: InChannel, user_id: int, query: ThreadMemberQuery
 ) -> ThreadMemberObject:

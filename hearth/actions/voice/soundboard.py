@@ -55,13 +55,13 @@ async def get_soundboard_default_sounds(here: SignedIn) -> list[SoundObject]:
     return [sound_object(each) for each in DEFAULT_SOUNDS.values()]
 
 
-@operation("GET", PATH)
+@operation("GET", PATH, anywhere=True)
 async def list_guild_soundboard_sounds(here: InGuild) -> SoundsObject:
     """The guild's sounds. Their creators are shown to people who manage sounds."""
     return SoundsObject(await _shown(here, *here.snapshot.sounds.values()))
 
 
-@operation("GET", f"{PATH}/{{sound_id}}")
+@operation("GET", f"{PATH}/{{sound_id}}", anywhere=True)
 async def get_guild_soundboard_sound(here: InGuild, sound_id: int) -> SoundObject:
     """One sound. Its creator is shown to people who manage sounds."""
     return (await _shown(here, SOUNDS.get(here, sound_id)))[0]

@@ -1,6 +1,6 @@
 """The port of the message log, and the changes that it stores."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from enum import IntEnum
 from typing import Protocol
 
@@ -133,6 +133,14 @@ class MessageLog(Protocol):
 
     def get_many(self, places: Sequence[tuple[int, int]]) -> list[bytes]:
         """Return the records that `get` finds for pairs of channel ID and ID, in their order."""
+        ...
+
+    async def fetch(self, places: Sequence[tuple[int, int]]) -> list[bytes]:
+        """Return what `get_many` returns, also in a worker that must ask the owner."""
+        ...
+
+    async def load_heads(self, channel_ids: Collection[int]) -> None:
+        """Prepare `last_id` and `last_pin_ms` for channels that no snapshot has."""
         ...
 
     def last_id(self, channel_id: int) -> int | None:

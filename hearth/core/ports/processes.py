@@ -30,8 +30,17 @@ class Bus(Protocol):
         ...
 
 
+class OwnerChanged(Exception):
+    """The owner ended while a call ran on a copy. The next owner must run the call."""
+
+
 class Link(Protocol):
     """The connection to the process that owns a home."""
+
+    @property
+    def is_level(self) -> bool:
+        """Whether each commit reaches the copies of this process before any later answer does."""
+        ...
 
     async def call(
         self,
@@ -50,7 +59,7 @@ class Link(Protocol):
         ...
 
     async def count(self, name: str, who: Principal, params: dict[str, int | str]) -> Limit | None:
-        """Count a call whose request was refused here against its rate limit. Can raise a 429."""
+        """Count a call that runs or was refused here against its rate limit. Can raise a 429."""
         ...
 
     async def snapshot(self, key: int) -> Snapshot | None:

@@ -1,4 +1,4 @@
-"""The heads of channels: the only facts about stored messages that a worker of a cluster needs.
+"""The heads of channels: the only facts about stored messages that a worker of a cluster keeps.
 
 The owner sends them with each snapshot and each change, so workers read no copy of the messages.
 """
@@ -44,6 +44,10 @@ class Heads:
     def last_id(self, channel_id: int) -> int | None:
         """Return the ID of the newest message of a channel."""
         return self._last_ids.get(channel_id)
+
+    async def pins(self, channel_id: int) -> list[tuple[int, int]]:
+        """Return the time and the message of each pin, newest first."""
+        return [*self._pins.get(channel_id, ())]
 
     def pinned(self, channel_id: int, id: int) -> bool:
         """Return whether a message is pinned."""

@@ -16,8 +16,9 @@ from hearth.core.errors import Refused
 from hearth.edge.tasks import Tasks
 from hearth.net.cluster.feed import Logged, Position
 from hearth.net.cluster.guide import Guide, Load
-from hearth.net.cluster.heads import Head, Heads
+from hearth.net.cluster.heads import Head
 from hearth.net.cluster.owner import SERVICE, Joining, Welcome
+from hearth.net.cluster.remote_log import RemoteLog
 from hearth.net.workers.door import ANSWER_S, GATHER_S, Gap, Line
 from hearth.net.workers.owner import Told
 from hearth.net.workers.wire import Failed, Gone, Kind, Wire
@@ -45,9 +46,9 @@ class NodeLine(Line):
     """The line of the worker `me`. The owner is at `path` if it runs on this node."""
 
     def __init__(self, path: Path, me: Joining, guide: Guide, bus: MemoryBus, tasks: Tasks) -> None:
-        super().__init__(path, me.number, bus, tasks)
+        super().__init__(path, me.number, me.migrations, bus, tasks)
         self.me, self.guide = me, guide
-        self.heads = Heads()
+        self.log = RemoteLog(self.read)
         self.apart = asyncio.Event()
         """Set while this worker cannot serve, because it is cut off or has no owner for long."""
         self.parted: list[Callable[[], None]] = []
@@ -205,10 +206,10 @@ class NodeLine(Line):
 
     def _heard(self, wire: Wire, kind: Kind, number: int, data: bytes) -> None:
         if kind is Kind.HEADS:
-            self.heads.learn(_decode(data, type=list[Head]))
+            self.log.learn(_decode(data, type=list[Head]))
         elif kind is Kind.LOGGED:
             batch = _decode(data, type=Logged)
-            self.heads.learn(batch.heads)
+            self.log.learn(batch.heads)
             for commit in batch.commits:
                 super()._heard(wire, Kind.COMMIT, 0, commit)
             self._in_turn(partial(self._advance, batch.row))

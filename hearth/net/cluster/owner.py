@@ -3,7 +3,7 @@
 import asyncio
 import logging
 import random
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from pathlib import Path
 
 import msgspec
@@ -76,7 +76,7 @@ def digest_of(session_id: str) -> int:
 
 
 class ClusterOwner(Owner):
-    """The owner on the node at `address`, whose metadata have this number of `migrations`."""
+    """The owner on the node at `address`."""
 
     def __init__(
         self,
@@ -84,17 +84,25 @@ class ClusterOwner(Owner):
         gateway: Gateway,
         path: Path,
         address: Address,
-        migrations: int,
         *,
+        migrations: int,
         count: Callable[[Principal], None],
         metrics: Callable[[], str],
         unready: Callable[[], str | None],
     ) -> None:
-        super().__init__(world, gateway, path, count=count, metrics=metrics, unready=unready)
+        super().__init__(
+            world,
+            gateway,
+            path,
+            migrations=migrations,
+            count=count,
+            metrics=metrics,
+            unready=unready,
+        )
         assert isinstance(world.bus, Feed)
         feed = self._feed = world.bus
         feed.log = world.log
-        self._address, self._migrations = address, migrations
+        self._address = address
         self._first_row = feed.position.row = world.log.last_row()
         self._began = world.clock.now()
         self._ending = False
@@ -147,6 +155,9 @@ class ClusterOwner(Owner):
             return _encode(self._digests.get(wire, 0))
         if kind is Kind.PRESENT:
             return _encode(self._compare(wire, _decode(data, type=set[str])))
+        if kind is Kind.HEADS:
+            self._tell_heads(wire, _decode(data, type=list[int]))
+            return b""
         if kind is Kind.REPORT and wire in self.workers:
             at = self.workers[wire].address
             return (await self._report(self._of_node(at), own=at == self._address)).encode()
@@ -171,14 +182,16 @@ class ClusterOwner(Owner):
         wire.worker, self.workers[wire], self._wires[wire] = worker.number, worker, None
         self._digests[wire] = 0
         logger.info("worker joined node=%s worker=%d", worker.name, worker.number)
-        told = Told(self._world.settings.origin, self._gateway.has_voice, frames is not None)
+        told = self._told(complete=frames is not None)
         position = replace(feed.position if frames is None else position)
         return Welcome(told, position, lacking or Missed())
 
     def _follow(self, wire: Wire, key: int, snapshot: Snapshot) -> None:
         super()._follow(wire, key, snapshot)
-        ids = (*snapshot.channels, *snapshot.threads, *snapshot.archived)
-        wire.say(Kind.HEADS, _encode([head_of(self._world.log, i) for i in ids]))
+        self._tell_heads(wire, (*snapshot.channels, *snapshot.threads, *snapshot.archived))
+
+    def _tell_heads(self, wire: Wire, channel_ids: Iterable[int]) -> None:
+        wire.say(Kind.HEADS, _encode([head_of(self._world.log, i) for i in channel_ids]))
 
     def _send_heads(self, home: Home | None, before: Views | None, commit: Commit) -> None:
         """Send the heads of channels that may be new in a snapshot, such as archived threads."""

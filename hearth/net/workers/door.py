@@ -15,9 +15,11 @@ from hearth.core.limits import Limit
 from hearth.core.models.attachments import Upload
 from hearth.core.models.guilds import Snapshot
 from hearth.core.operations import OPERATIONS, Principal, Reply
+from hearth.core.ports.processes import OwnerChanged
 from hearth.edge.tasks import Tasks
 from hearth.net.workers.moves import Moves, Turn
 from hearth.net.workers.owner import Told
+from hearth.net.workers.reads import Fetch
 from hearth.net.workers.wire import Failed, Gone, Kind, Wire
 from hearth.world import link
 from hearth.world.bus import MemoryBus
@@ -62,16 +64,19 @@ class Gap(Struct, frozen=True):
 
 
 class Line:
-    """The wire to the owner at `path`, for the worker `number`.
+    """The wire to the owner at `path`, for the worker `number`, whose version has `migrations`.
 
     It is also the placement of this worker, because the owner has every home. Commits arrive on
     `bus`. If the owner ends, the line connects to the next one, and holds its commits back until
     `compare` has compared all copies with it.
     """
 
-    def __init__(self, path: Path, number: int, bus: MemoryBus, tasks: Tasks) -> None:
+    def __init__(
+        self, path: Path, number: int, migrations: int, bus: MemoryBus, tasks: Tasks
+    ) -> None:
         self._path = path
         self.number = number
+        self._migrations = migrations
         self.bus = bus
         self.tasks = tasks
         self._wire = self._new_wire()
@@ -163,6 +168,11 @@ class Line:
         """Tell the owner of a client that vanished; see `world.activity`."""
         self._wire.say(Kind.VANISHED, _encode((user_id, heard)))
 
+    def damaged(self, place: tuple[int, int]) -> None:
+        """Let the owner read a damaged message, so that it reports the damage."""
+        if self.is_level:
+            self._wire.say(Kind.READ, _encode(Fetch([place])))
+
     async def flush(self) -> None:
         """Let the owner write all read marks to SQL."""
         await self._ask(Kind.FLUSH)
@@ -198,6 +208,12 @@ class Line:
         """Return this line: no home is here."""
         return self
 
+    @property
+    def is_level(self) -> bool:
+        """Whether the copies follow an owner whose stored forms this version knows."""
+        is_known = self.told.migrations == self._migrations
+        return is_known and self._held is None and self._up.is_set()
+
     async def call(
         self,
         name: str,
@@ -228,13 +244,24 @@ class Line:
         return link.unpack_reply(name, answer)
 
     async def count(self, name: str, who: Principal, params: dict[str, int | str]) -> Limit | None:
-        """Count a call that was refused here in the owner."""
+        """Count a call in the owner, without running it."""
         answer = await self._ask(Kind.CALL, link.pack_count(name, who, params))
         return link.unpack_reply(name, answer).limit
 
     async def snapshot(self, key: int) -> Snapshot | None:
         """Return the owner's snapshot of a home, and follow the home."""
         return link.unpack_snapshot(await self._ask(Kind.SNAPSHOT, key.to_bytes(8)))
+
+    async def read(self, kind: Kind, data: bytes) -> bytes:
+        """Ask the present owner about the message log. Raises `OwnerChanged`."""
+        try:
+            if self.is_level:
+                return await self._wire.ask(kind, data)
+        except Gone:
+            pass
+        except Failed:
+            raise Refused(INTERNAL) from None
+        raise OwnerChanged
 
     async def _ask(
         self,

@@ -19,6 +19,7 @@ from hearth.edge.metrics import merged
 from hearth.net.gateway.connection import ABSENT_S, Gateway
 from hearth.net.rest.serve import Voice
 from hearth.net.workers.moves import Moves, Turn, count, joined
+from hearth.net.workers.reads import answer_read
 from hearth.net.workers.relay import Caller, accept_relayed, listen, remove
 from hearth.net.workers.wire import Failed, Gone, Kind, Wire
 from hearth.world import link
@@ -62,6 +63,8 @@ class Told(Struct, array_like=True):
     has_voice: bool
     complete: bool
     """Whether the worker gets every commit of this owner."""
+    migrations: int = 0
+    """The number of migrations of the owner's version. Owners that answer no reads send none."""
 
 
 class OwnerBus(MemoryBus):
@@ -89,8 +92,8 @@ class OwnerBus(MemoryBus):
 class Owner:
     """The socket at `path`, and the workers that are connected to it.
 
-    `count` counts a user's request, `metrics` returns those of this process, and `unready` returns
-    why the server should get no requests now.
+    The metadata have this number of `migrations`. `count` counts a user's request, `metrics`
+    returns those of this process, and `unready` returns why the server should get no requests now.
     """
 
     def __init__(
@@ -99,6 +102,7 @@ class Owner:
         gateway: Gateway,
         path: Path,
         *,
+        migrations: int,
         count: Callable[[Principal], None],
         metrics: Callable[[], str],
         unready: Callable[[], str | None],
@@ -108,6 +112,7 @@ class Owner:
         self._wires = world.bus.wires
         self._gateway = gateway
         self._path = path
+        self._migrations = migrations
         self._count = count
         self._metrics = metrics
         self._unready = unready
@@ -276,8 +281,11 @@ class Owner:
 
     async def _greet(self, wire: Wire, number: int, *, complete: bool) -> None:
         await self._up.wait()
-        told = Told(self._world.settings.origin, self._gateway.has_voice, complete)
-        wire.say(Kind.ANSWER, _encode(told), number)
+        wire.say(Kind.ANSWER, _encode(self._told(complete=complete)), number)
+
+    def _told(self, *, complete: bool) -> Told:
+        origin = self._world.settings.origin
+        return Told(origin, self._gateway.has_voice, complete, self._migrations)
 
     def _follow(self, wire: Wire, key: int, snapshot: Snapshot) -> None:
         self._follows.setdefault(key, set()).add(wire)
@@ -306,6 +314,8 @@ class Owner:
     async def _say(self, wire: Wire, kind: Kind, data: bytes) -> bytes:
         if kind is Kind.CALL:
             return await link.answer(self._world, data, lambda asked: self._note(wire, asked))
+        if kind is Kind.READ:
+            return await answer_read(self._world.log, data)
         if kind is Kind.SNAPSHOT:
             key = int.from_bytes(data)
             home = await self._world.home(key)

@@ -56,11 +56,11 @@ class Kind(IntEnum):
     KEEP = 17
     """Do not delete a file."""
     JOIN = 18
-    """The HELLO of a cluster. This kind and all later ones are for `net/cluster/`."""
+    """The HELLO of a cluster. This kind and all up to LEFT are for `net/cluster/`."""
     LOGGED = 19
     """The commits of one batch of the message log."""
     HEADS = 20
-    """The newest messages and the pins of channels."""
+    """The newest messages and the pins of channels. As a question: send those of some channels."""
     DIGEST = 21
     """Return the digest of the sessions that the asking worker has announced."""
     PRESENT = 22
@@ -71,6 +71,8 @@ class Kind(IntEnum):
     """A worker tells its member how it is."""
     LEFT = 25
     """A person has no connection to this worker any more."""
+    READ = 26
+    """Read the message log: the frame of `reads`."""
 
 
 _KINDS = {int(kind): kind for kind in Kind}

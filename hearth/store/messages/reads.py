@@ -1,7 +1,7 @@
 """Reads the message log on LMDB, also in a process beside the one that writes it."""
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from itertools import starmap
@@ -59,6 +59,12 @@ class LogReads:
 
     def _stored(self, keys: list[bytes]) -> list[bytes]:
         return self._tables.get_many(keys)
+
+    async def fetch(self, places: Sequence[tuple[int, int]]) -> list[bytes]:
+        return self.get_many(places)
+
+    async def load_heads(self, channel_ids: Collection[int]) -> None:
+        """Do nothing: this log has all channels."""
 
     def last_id(self, channel_id: int) -> int | None:
         with self._tables.env.begin() as txn:
@@ -183,10 +189,20 @@ class LogReads:
 
 
 class LogCopy(LogReads):
-    """`MessageLog` of a worker that only reads; the owner writes."""
+    """`MessageLog` of a worker that only reads; the owner writes.
 
-    def __init__(self, path: Path, map_size_bytes: int) -> None:
+    `found` is called on the event loop with each message that turns out to be damaged.
+    """
+
+    def __init__(
+        self,
+        path: Path,
+        map_size_bytes: int,
+        found: Callable[[tuple[int, int]], None] | None = None,
+    ) -> None:
         super().__init__(Tables(path, map_size_bytes, only_reads=True))
+        if found is not None:
+            self._tables.found = partial(self._loop.call_soon_threadsafe, found)
 
     def subscribe(self, committed: Committed) -> None:
         """Do nothing: this process writes no batches."""

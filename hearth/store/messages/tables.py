@@ -72,6 +72,8 @@ class Tables:
         self.path = path
         self.damaged: set[bytes] = set()
         """Keys of the messages that were found damaged since the start."""
+        self.found: Callable[[tuple[int, int]], object] = lambda place: None
+        """Called in any thread with the channel and the ID of each of these messages."""
         path.mkdir(mode=0o700, parents=True, exist_ok=True)
         try:
             self.env = env = lmdb.open(
@@ -212,6 +214,8 @@ class Tables:
             is_message = len(key) == message_key.size
             channel_id, id = message_key.unpack(key) if is_message else (key.hex(), "")
             logger.error("damaged message channel=%s id=%s reason=%s", channel_id, id, error)
+            if is_message:
+                self.found(message_key.unpack(key))
 
     # Everything else
 
