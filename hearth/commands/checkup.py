@@ -85,7 +85,7 @@ def check_addresses(config: Config, routes: Sequence[Route]) -> list[Finding]:
                 'Set udp = "0.0.0.0:PORT" in [voice], and addresses to the public address of this'
                 " machine."
                 if behind
-                else "To let others connect, set listen in [http] to 0.0.0.0:PORT.",
+                else "To let others connect, set listen in [http], or --listen, to 0.0.0.0:PORT.",
                 advice="" if behind else "listen",
             )
         ]
@@ -204,7 +204,8 @@ def check_clock(newest_ms: int | None, now_ms: int, kept: bool | None) -> list[F
                 "clock",
                 "warning",
                 "The system does not synchronise its clock.",
-                "6-digit codes and certificates depend on it. Run `timedatectl set-ntp true`.",
+                "Certificates and the codes of authenticator apps need the right time."
+                " Run `timedatectl set-ntp true`.",
             )
         ]
     said = "The system synchronises its clock." if kept else "The clock matches the stored data."
@@ -217,16 +218,16 @@ def check_certificate(config: Config, now_s: float) -> list[Finding]:
     outside = config.http.public_url
     if config.tls.certificate is None:
         if outside is not None and outside.startswith("https://"):
-            text = f"A proxy provides TLS for {outside}. Its certificate was not checked."
+            text = f"A proxy provides HTTPS for {outside}. Its certificate was not checked."
             return [Finding("certificate", "ok", text)]
         local = all(_is_local(_listened(each)) for each in config.http.listen)
         return [
             Finding(
                 "certificate",
                 "warning" if local else "trouble",
-                "There is no TLS. Browsers need it for microphones and notifications, except on"
+                "There is no HTTPS. Browsers need it for microphones and notifications, except on"
                 " localhost, and bots need it for voice.",
-                "Set a certificate in [tls], or use a proxy with TLS. See docs/install.md.",
+                "Set a certificate in [tls], or use a proxy with HTTPS. See docs/install.md.",
             )
         ]
     try:

@@ -14,7 +14,7 @@ def check_https(config: Config) -> list[Finding]:
     if config.tls.certificate is not None or (url is not None and url.startswith("https://")):
         return []
     text = "There is no HTTPS. Browsers offer notifications only on localhost."
-    todo = "Set names in [tls], or use a proxy with TLS. See docs/https.md."
+    todo = "Set names in [tls], or use a proxy with HTTPS. See docs/https.md."
     return [Finding("https", "warning", text, todo)]
 
 
@@ -26,7 +26,8 @@ def check_contact(contact: str | None) -> list[Finding]:
         Finding(
             "contact",
             "warning",
-            "There is no contact address. Apple refuses notifications to iPhones and Safari.",
+            "Push services get no address to contact you, so Apple refuses notifications"
+            " to iPhones and Safari.",
             "Set contact in [push] to your e-mail address, then restart Hearth.",
             advice="contact",
         )

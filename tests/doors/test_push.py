@@ -319,7 +319,7 @@ async def test_the_doctor_sends_a_test_and_explains_faults(tmp_path: Path) -> No
         found = await doctor()
         assert found["laptop (browser): the push service accepted the notification."] == "ok"
         assert found["old phone (browser): The device has unsubscribed."] == "trouble"
-        assert any("no contact address" in text for text in found)
+        assert any("no address to contact you" in text for text in found)
         _, _, pushed = service.posted.get_nowait()
         assert browser.read(pushed)["notification"]["title"] == "Notifications work"
 

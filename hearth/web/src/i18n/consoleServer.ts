@@ -36,7 +36,7 @@ export const consoleServer = texts("consoleServer", {
     backups: "Open backups",
     setUp: "Set up backups",
     renew: "Renew now",
-    certificate: "Open the certificate",
+    certificate: "Open certificate settings",
     updates: "Open updates",
     imports: "Open imports",
     checks: "Open checks",
