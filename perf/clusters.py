@@ -8,8 +8,9 @@ import tempfile
 from collections.abc import Awaitable, Callable, Generator
 from contextlib import AsyncExitStack, contextmanager
 from pathlib import Path
+from typing import Any
 
-from harness import ROOT, Failed, cpu_ns, descendants, median, say, spread
+from harness import ROOT, Failed, Load, cpu_ns, descendants, median, say, spread
 from rows import Figure, Scale, Values, row
 
 sys.path.insert(0, str(ROOT))
@@ -40,7 +41,10 @@ AT_ONCE = 16
 WORKERS = 4
 """Number of workers on the other two nodes, to measure the cost of further ones."""
 
-DEEDS = "post", "page", "login"
+READERS = 64
+"""Number of connections that read without a pause."""
+
+DEEDS = "post", "page", "channels", "login"
 
 Deed = Callable[[Client], Awaitable[object]]
 
@@ -94,9 +98,39 @@ class Costs:
     async def post(self, who: Client) -> None:
         await self.den.say(who, "word " * 20)
 
-    async def page(self, who: Client) -> None:
-        answer = await who.get(f"/channels/{self.den.channel}/messages?limit=50")
-        assert (answer.status, len(answer.body)) == (200, 50), answer.body
+    async def converse(self) -> None:
+        """Write a page of messages. A tenth each has a reply, a mention or a reaction."""
+        den, last = self.den, ""
+        for number in range(50):
+            who, text = self.people[number % 5], "word " * 20
+            more = {"message_reference": {"message_id": last}} if number % 10 == 3 else {}
+            text += f"<@{self.people[0].id}>" if number % 10 == 6 else ""
+            last = (await den.say(who, text, **more))["id"]
+            if number % 10 == 9:
+                path = f"/channels/{den.channel}/messages/{last}/reactions/🔥/@me"
+                assert (await who.call("PUT", path)).status == 204
+
+    def pids(self) -> tuple[int, int]:
+        """Return the processes of the owner and of the people's worker."""
+        assert self.nodes[1].process is not None
+        _, *started = descendants(self.nodes[1].process.pid)
+        return self.nodes[0].member(), next(pid for pid in started if pid != self.nodes[1].member())
+
+    def read_us(self, path: str) -> list[Values]:
+        """Return `cpu_us` of a read, while the worker gets as many as it can answer."""
+        node: Any = self.nodes[1]
+        node.name, pids = "node", self.pids()
+        requests = node.data.with_name("requests")
+        requests.write_text("".join(f"GET /api/v10{path} {who.token}\n" for who in self.people))
+        found: list[Values] = [[], []]
+        count = self.scale.of(5_000, 200)
+        with Load(node) as load:
+            for _ in range(1 + self.scale.rounds):
+                before = [*map(cpu_ns, pids)]
+                load.ask("run", requests=requests, conns=READERS, count=count)
+                for its, pid, was in zip(found, pids, before, strict=True):
+                    its.append((cpu_ns(pid) - was) / 1000 / count)
+        return [its[1:] for its in found]
 
     async def login(self, who: Client) -> None:
         await (await who.connect()).close()
@@ -108,10 +142,7 @@ class Costs:
             for _ in range(self.scale.of(times, 10)):
                 await deed(who)
 
-        assert self.nodes[1].process is not None
-        _, *started = descendants(self.nodes[1].process.pid)
-        door = next(pid for pid in started if pid != self.nodes[1].member())
-        pids = self.nodes[0].member(), door
+        pids = self.pids()
         found: list[Values] = [[], []]
         for _ in range(1 + self.scale.rounds):
             before = [*map(cpu_ns, pids)]
@@ -142,10 +173,15 @@ class Costs:
         return [(each - median(few)) / (2 * (WORKERS - 1)) for each in many]
 
     async def measure(self) -> dict[str, Values]:
-        found: dict[str, Values] = {}
+        den, found = self.den, dict[str, Values]()
         try:
-            for name, times in zip(DEEDS, (40, 40, 10), strict=True):
-                both = await self.heard(getattr(self, name), self.people, times, 1)
+            costs = {"post": await self.heard(self.post, self.people, 40, 1)}
+            await self.converse()
+            page = f"/channels/{den.channel}/messages?limit=50"
+            for name, path in (("page", page), ("channels", f"/guilds/{den.guild}/channels")):
+                costs[name] = await asyncio.to_thread(self.read_us, path)
+            costs["login"] = await self.heard(self.login, self.people, 10, 1)
+            for name, both in costs.items():
                 found[f"cluster.{name}.owner"], found[f"cluster.{name}.door"] = both
             return found | {"cluster.further": await self.further_us()}
         finally:

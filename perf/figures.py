@@ -207,6 +207,8 @@ NAMES = {
     "cluster.post.door": Name("cluster", "a message", "CPU of a worker", "µs"),
     "cluster.page.owner": Name("cluster", "a page of 50 messages", "CPU of the owner", "µs"),
     "cluster.page.door": Name("cluster", "a page of 50 messages", "CPU of a worker", "µs"),
+    "cluster.channels.owner": Name("cluster", "a list of channels", "CPU of the owner", "µs"),
+    "cluster.channels.door": Name("cluster", "a list of channels", "CPU of a worker", "µs"),
     "cluster.login.owner": Name("cluster", "a log-in and log-out", "CPU of the owner", "µs"),
     "cluster.login.door": Name("cluster", "a log-in and log-out", "CPU of a worker", "µs"),
     "cluster.further": Name(
