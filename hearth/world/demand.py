@@ -1,10 +1,7 @@
 """Decides when a worker has passed on so many reads of a home that a copy is cheaper."""
 
 READS = 8
-"""Number of reads of one home after which a worker loads a copy."""
-
-HOMES = 10_000
-"""Number of homes whose reads are counted. Beyond it, counting begins again."""
+"""Number of reads of one home between two sweeps after which a worker loads a copy."""
 
 
 class Demand:
@@ -15,9 +12,9 @@ class Demand:
 
     def note(self, key: int) -> bool:
         """Count a read; return whether the home should be copied now."""
-        reads = self._reads.pop(key, 0) + 1
-        if reads < READS:
-            if len(self._reads) >= HOMES:
-                self._reads.clear()
-            self._reads[key] = reads
+        self._reads[key] = reads = self._reads.get(key, 0) + 1
         return reads == READS
+
+    def forget(self) -> None:
+        """Count from zero again, so that rare reads never load a copy."""
+        self._reads.clear()

@@ -139,7 +139,8 @@ async def _read_anywhere(
                 raise
     reply = await _pass_on(link, operation, who, params, sent)
     # Only calls that succeed count, so that strangers cannot fill the memory.
-    if operation.scope.holds_guild and key not in world.homes and world.demand.note(key):
+    is_missing = operation.scope.holds_guild and link.is_level and key not in world.homes
+    if is_missing and world.demand.note(key):
         world.tasks.start(world.home(key), name="copy")
     return reply
 

@@ -322,6 +322,7 @@ class World:
             # A home that is loaded again goes on from here: for followers, numbers never go back.
             self._last_n = max(self._last_n, self.homes.pop(key).n)
         self.nowhere.tidy(now)
+        self.demand.forget()
         return len(idle)
 
     # Users and files, as replies and events show them

@@ -10,15 +10,19 @@ import msgspec
 import pytest
 
 from hearth.core.errors import MISSING_ACCESS, Refused
+from hearth.core.models.channels import Channel, ChannelType
+from hearth.core.models.guilds import Snapshot
+from hearth.core.models.private import Recipient
 from hearth.core.operations import OPERATIONS, Principal, Reply
 from hearth.core.wire import decode_query
+from hearth.net.workers.copies import STORED
 from hearth.store.messages.log import LmdbLog
 from hearth.store.messages.reads import LogCopy
 from hearth.store.messages.tables import message_key
 from hearth.world import demand
 from hearth.world.gate import call
-from hearth.world.world import World
-from tests.doors.followers import Follower, Followers, following, id_of
+from hearth.world.world import IDLE_S, World
+from tests.doors.followers import Follower, Followers, following, id_of, told
 from tests.doors.inside import ANN, BOB, DEN, TEXT, Inside
 from tests.harness import until
 
@@ -125,6 +129,9 @@ async def test_reads_of_members_bring_a_copy(group: Followers) -> None:
     for _ in range(2 * demand.READS):
         with pytest.raises(Refused):
             await read(world, who=999)
+    for _ in range(demand.READS - 1):
+        await read(world)
+    world.drop_idle(lambda key: False)  # Rare reads do not add up.
     for _ in range(demand.READS):
         assert DEN not in world.homes
         assert ran_in_owner(await read(world))
@@ -139,16 +146,72 @@ async def test_an_owner_of_another_version_runs_reads_itself(group: Followers) -
     assert ran_in_owner(await read(worker.world))
 
 
-@pytest.mark.parametrize("steps", range(0, 20, 2))
-async def test_a_read_outlasts_a_broken_wire(
-    group: Followers, worker: Follower, steps: int
-) -> None:
+async def test_a_read_outlasts_a_broken_wire(group: Followers, worker: Follower) -> None:
+    """The wire breaks at each question of a read in turn."""
     await group.say("one")
-    reading = asyncio.ensure_future(read(worker.world))
-    for _ in range(steps):
-        await asyncio.sleep(0)
-    worker.line._wire.cut()
-    assert [each["content"] for each in data(await reading)] == ["one"]
+    in_owner = []
+    for questions in (1, 2, 3):
+        wire, asked = worker.line._wire, worker.line._wire._number
+        reading = asyncio.ensure_future(read(worker.world))
+        while wire._number < asked + questions:
+            assert not reading.done()
+            await asyncio.sleep(0)
+        wire.cut()
+        assert [each["content"] for each in data(await reading)] == ["one"]
+        in_owner.append(ran_in_owner(await reading))
+        await worker.mend()
+        await worker.line.caught_up()
+    assert in_owner[1:] == [True, True]
+
+
+def test_each_part_of_a_snapshot_is_compared_with_a_new_owner() -> None:
+    in_memory = {"presences", "voice_states", "voice_channels", "stages", "calls", "joined", "n"}
+    in_other_ways = {"users", "threads", "archived"}
+    assert set(Snapshot.__struct_fields__) == {*STORED, *in_memory, *in_other_ways}
+
+
+async def test_a_copy_does_not_outlast_a_change_that_it_missed(
+    group: Followers, worker: Follower
+) -> None:
+    await worker.cut()
+    rule = {"name": "r", "event_type": 1, "trigger_type": 1, "actions": [{"type": 1}]}
+    rule["trigger_metadata"] = {"keyword_filter": ["x"]}
+    await group.inside.call("create_auto_moderation_rule", ANN, rule, guild_id=DEN)
+    await group.next_owner()
+    await worker.mend()
+    await worker.line.caught_up()
+    rules = await read(worker.world, "list_auto_moderation_rules", ANN, guild_id=DEN)
+    assert [each["name"] for each in data(rules)] == ["r"]
+
+
+async def test_a_copy_for_reads_stays_for_a_member_who_joins_later(group: Followers) -> None:
+    chat = Channel(id=5000, guild_id=None, type=ChannelType.GROUP_DM, name="g", owner_id=ANN)
+    ann, bob = (Recipient(channel_id=chat.id, user_id=i, joined_at_ms=1) for i in (ANN, BOB))
+    await group.world.save([chat, ann], home=chat.id)
+    worker = await group.follower()
+    client = await worker.connect(BOB)
+    for _ in range(demand.READS):
+        await read(worker.world, who=ANN, channel_id=chat.id)
+    await until(lambda: chat.id in worker.world.homes)
+    home = await group.world.home(chat.id)
+    async with home.busy.turn:
+        await group.world.commit(home, [bob], (), ())
+    await group.say("first", chat.id)
+    await told(client, "MESSAGE_CREATE")
+    group.inside.clock.seconds += IDLE_S + 1
+    worker.world.drop_idle(worker.gateway.uses)
+    await group.say("later", chat.id)
+    assert (await told(client, "MESSAGE_CREATE"))["content"] == "later"
+
+
+async def test_removed_pins_leave_the_list(group: Followers, worker: Follower) -> None:
+    do, ids = group.inside.call, [await group.say(each) for each in "abc"]
+    for id in ids:
+        await do("create_pin", ANN, channel_id=TEXT, message_id=id)
+    await do("delete_pin", ANN, channel_id=TEXT, message_id=ids[0])
+    await do("delete_message", ANN, channel_id=TEXT, message_id=ids[1])
+    pins = data(await read(worker.world, "deprecated_list_pins"))
+    assert [each["content"] for each in pins] == ["c"]
 
 
 async def test_the_owner_learns_of_damage_that_a_worker_finds(
@@ -167,3 +230,6 @@ async def test_the_owner_learns_of_damage_that_a_worker_finds(
     assert log.damaged() == []
     assert await copy.page(TEXT, 50, before=damaged + 1) == []
     await until(lambda: log.damaged() == [(TEXT, damaged)])
+    await group.next_owner()
+    await worker.mend()
+    await until(lambda: group.world.log.damaged() == [(TEXT, damaged)])

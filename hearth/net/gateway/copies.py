@@ -60,9 +60,12 @@ class PrivateCopies:
                 del self.users[key]
 
     def note(self, commit: Commit, moved: set[int]) -> None:
-        """Note the users who joined or left a followed channel."""
+        """Note the users who joined or left a channel. Requests alone may have loaded its copy."""
+        here = {i for i in moved if i in self._of_user}
+        if here and not self._world.alone and commit.home in self._world.homes:
+            self.users.setdefault(commit.home, set())
         if commit.home in self.users:
-            self.users[commit.home].update(i for i in moved if i in self._of_user)
+            self.users[commit.home] |= here
 
     def lost(self, commit: Commit) -> list[Session]:
         """Return the sessions that must identify again, because a copy missed a commit."""

@@ -18,8 +18,11 @@ from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
 
-_STORED = ("guild", "channels", "roles", "members", "emojis", "stickers", "sounds", "recipients")
-"""The parts of a snapshot that the owner had stored before it told anybody."""
+STORED = (
+    *("guild", "channels", "roles", "members", "recipients", "integrations", "automod_rules"),
+    *("emojis", "stickers", "sounds", "scheduled_events", "webhooks"),
+)
+"""The parts of a snapshot that the owner had stored before it told anybody, without threads."""
 
 BATCH = 100
 """Homes that are compared at once, and sessions that are announced at once."""
@@ -98,11 +101,15 @@ class Copies:
             return None
         held = [each for each in self._line.held_of(home.key) if 0 < each.n <= theirs.n]
         ours = _after(home.snapshot, held)
-        if any(getattr(ours, name) != getattr(theirs, name) for name in _STORED):
+        if any(getattr(ours, name) != getattr(theirs, name) for name in STORED):
             return None
         if _stored_threads(ours) != _stored_threads(theirs):
             return None
         home.snapshot.archived = theirs.archived  # Each owner loads its own.
+        home.snapshot.threads = {
+            id: replace(each, count=theirs.threads.get(id, each).count)
+            for id, each in home.snapshot.threads.items()
+        }
         return held[0].n - 1 if held else theirs.n
 
     def _go_on(self, home: Home, n: int | None) -> None:
@@ -118,7 +125,7 @@ class Copies:
 
 
 def _stored_threads(snapshot: Snapshot) -> dict[int, object]:
-    """Return the active threads without their counters, which the next message corrects."""
+    """Return the active threads without their counters, which are no reason to log in again."""
     return {id: (each.channel, each.members) for id, each in snapshot.threads.items()}
 
 

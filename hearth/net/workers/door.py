@@ -93,6 +93,7 @@ class Line:
         """Looks for the next owner, and compares all copies with it."""
         self._comparing: asyncio.Task[None] | None = None
         self._closing = False
+        self._damaged: list[tuple[int, int]] = []
         self.metrics: Callable[[], str] = str
         """Returns the metrics of this process."""
         self.revoke: Callable[[Commit], None] = lambda commit: None
@@ -169,9 +170,13 @@ class Line:
         self._wire.say(Kind.VANISHED, _encode((user_id, heard)))
 
     def damaged(self, place: tuple[int, int]) -> None:
-        """Let the owner read a damaged message, so that it reports the damage."""
-        if self.is_level:
-            self._wire.say(Kind.READ, _encode(Fetch([place])))
+        """Let this owner and each later one read a damaged message, so that they report it."""
+        self._damaged.append(place)
+        self._report([place])
+
+    def _report(self, damaged: list[tuple[int, int]]) -> None:
+        if damaged and self.is_level:
+            self._wire.say(Kind.READ, _encode(Fetch(damaged)))
 
     async def flush(self) -> None:
         """Let the owner write all read marks to SQL."""
@@ -419,6 +424,7 @@ class Line:
             else:
                 each()
         self._level.set()
+        self._report(self._damaged)
 
 
 def _is_once(body: Struct | None) -> bool:
