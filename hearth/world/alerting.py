@@ -9,8 +9,8 @@ class Alerting:
     """All alerts by key. The owner's memory has the truth, because SQL can be full or away."""
 
     def __init__(self) -> None:
-        self.logged: dict[str, Problem] = {}
-        """The problems that this process has written to its log."""
+        self.logged: dict[str, Problem | None] = {}
+        """The problems that this process has written to its log. None is the end of one."""
         self.waiting: dict[str, Problem | None] = {}
         """Changes that wait until the stored alerts are read. None clears an alert."""
         self.known: dict[str, Alert] = {}

@@ -85,6 +85,17 @@ async def test_an_alert_is_stored_logged_and_shown_once(
     assert await operate(house, "list_alerts") == {"alerts": []}
 
 
+async def test_the_end_of_an_alert_from_before_a_restart_is_logged(
+    house: House, caplog: pytest.LogCaptureFixture
+) -> None:
+    caplog.set_level("INFO")
+    await raise_alert(house.owner, *OVEN)
+    house.owner.alerts = Alerting()
+    for key in ("oven", "oven", "roof"):
+        await clear_alert(house.owner, key)
+    assert [line for line in caplog.messages if "cleared" in line] == ["alert cleared key=oven"]
+
+
 async def test_only_operators_get_alerts(house: House) -> None:
     await raise_alert(house.entry, *OVEN)
     assert await shown(house) == []

@@ -315,14 +315,17 @@ async def releases() -> AsyncIterator[str]:
 
 async def test_operators_hear_of_a_newer_version(tmp_path: Path, releases: str) -> None:
     server = Server(tmp_path / "data")
-    for version, line in (
-        ("9.0.0", "alert key=update: Hearth 9.0.0 is available."),
-        ("gone?token=secret", "url in [updates] answers with status 404"),
-        ("0.0.1", "alert cleared key=update"),
+    for version, line, keys in (
+        ("9.0.0", "alert key=update: Hearth 9.0.0 is available.", ["update"]),
+        ("gone?token=secret", "url in [updates] answers with status 404", ["update"]),
+        ("0.0.1", "alert cleared key=update", []),
     ):
         server.env["HEARTH_UPDATES_URL"] = f"{releases}/{version}"
         await asyncio.to_thread(server.start)
         await until(lambda line=line: line in server.log.read_text())
+        # The log line comes first. The list also waits until the alert is stored.
+        alerts = server.operate("list_alerts")["alerts"]
+        assert [each["key"] for each in alerts if each["key"] == "update"] == keys
         assert server.stop() == 0
     assert "secret" not in server.log.read_text()
 

@@ -75,15 +75,20 @@ async def raise_alert(world: World, key: str, text: str, remedy: str) -> None:
 
 async def clear_alert(world: World, key: str) -> None:
     """End the alert with this key, if there is one."""
-    if world.alerts.logged.pop(key, None) is not None:
-        logger.info("alert cleared key=%s", key)
+    if key in world.alerts.logged:
+        log_alert(world, key, None)
     await _send(world, AlertPut(key, None))
 
 
-def log_alert(world: World, key: str, problem: Problem) -> None:
-    """Write an alert to the log, unless this process has done so."""
-    if world.alerts.logged.get(key) != problem:
-        world.alerts.logged[key] = problem
+def log_alert(world: World, key: str, problem: Problem | None) -> None:
+    """Write an alert or its end to the log, unless this process has done so."""
+    logged = world.alerts.logged
+    if key in logged and logged[key] == problem:
+        return
+    logged[key] = problem
+    if problem is None:
+        logger.info("alert cleared key=%s", key)
+    else:
         logger.warning("alert key=%s: %s %s", key, problem.text, problem.remedy)
 
 
@@ -154,6 +159,8 @@ def _apply(world: World) -> bool:
         if new != old:
             alerts.note(new)
             differs = True
+            if problem is None:  # The alert may be older than this process.
+                log_alert(world, key, None)
     return differs
 
 
