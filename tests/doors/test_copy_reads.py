@@ -13,6 +13,7 @@ from hearth.core.errors import MISSING_ACCESS, Refused
 from hearth.core.models.channels import Channel, ChannelType
 from hearth.core.models.guilds import Snapshot
 from hearth.core.models.private import Recipient
+from hearth.core.models.threads import ThreadCount
 from hearth.core.operations import OPERATIONS, Principal, Reply
 from hearth.core.wire import decode_query
 from hearth.net.workers.copies import STORED
@@ -22,6 +23,7 @@ from hearth.store.messages.tables import message_key
 from hearth.world import demand
 from hearth.world.gate import call
 from hearth.world.world import IDLE_S, World
+from tests import postgres
 from tests.doors.followers import Follower, Followers, following, id_of, told
 from tests.doors.inside import ANN, BOB, DEN, TEXT, Inside
 from tests.harness import until
@@ -182,6 +184,38 @@ async def test_a_copy_does_not_outlast_a_change_that_it_missed(
     await worker.line.caught_up()
     rules = await read(worker.world, "list_auto_moderation_rules", ANN, guild_id=DEN)
     assert [each["name"] for each in data(rules)] == ["r"]
+
+
+async def test_a_copy_takes_the_counters_of_threads_from_a_new_owner(
+    group: Followers, worker: Follower
+) -> None:
+    do, first = group.inside.call, await group.say("one")
+    await do("create_thread_from_message", ANN, {"name": "t"}, channel_id=TEXT, message_id=first)
+    await read(worker.world)
+    copy = worker.world.homes[DEN]
+    await worker.cut()
+    await group.world.save([ThreadCount(thread_id=first, messages=7, sent=7)], home=DEN)
+    await group.next_owner()
+    await worker.mend()
+    await worker.line.caught_up()
+    assert worker.world.homes[DEN] is copy
+    page = await read(worker.world)
+    assert (ran_in_owner(page), data(page)[0]["thread"]["message_count"]) == (False, 7)
+
+
+async def test_the_owner_reads_for_a_worker_without_its_database(
+    group: Followers, worker: Follower
+) -> None:
+    await group.inside.call("ban_user_from_guild", ANN, {}, guild_id=DEN, user_id=BOB)
+    before = await read(worker.world, "list_guild_bans", ANN, guild_id=DEN)
+    database = await asyncio.to_thread(postgres.Server)
+    group.stack.callback(database.delete)
+    worker.world.directory = await postgres.open_directory(database.create())
+    group.stack.push_async_callback(worker.world.directory.close)
+    await asyncio.to_thread(database.stop, "immediate")
+    after = await read(worker.world, "list_guild_bans", ANN, guild_id=DEN)
+    assert (ran_in_owner(before), ran_in_owner(after)) == (False, True)
+    assert data(after) == data(before) != []
 
 
 async def test_a_copy_for_reads_stays_for_a_member_who_joins_later(group: Followers) -> None:
