@@ -114,10 +114,7 @@ def check_endpoint(config: Config) -> list[Finding]:
     """Check that bots accept the address of the voice gateway: JDA needs a host name."""
     host = _host_of(config.http.public_url)
     if host is None:
-        text = (
-            "Voice uses the host name that each client connects to. Bots built with JDA must"
-            " connect to a name, not to an IP address."
-        )
+        text = "Bots connect to voice at the host that they use for the API."
         return [Finding("endpoint", "ok", text)]
     if _address(host) is None or _at_home(host):
         return [Finding("endpoint", "ok", f"Bots connect to voice at {host}.")]

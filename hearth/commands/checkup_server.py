@@ -38,7 +38,7 @@ def consult(config: Config, operation: str) -> dict[str, Any] | None:
 
 def check_server(config: Config) -> list[Finding]:
     """Check that the server runs and answers. Otherwise, check that its files are whole."""
-    data = config.server.data.absolute()
+    data = config.server.data.resolve()
     try:
         report = consult(config, "report_health")
     except NoAnswer as error:
@@ -46,7 +46,10 @@ def check_server(config: Config) -> list[Finding]:
         todo = "If you have installed another version, restart Hearth. Otherwise, look at its log."
         return [Finding("server", "trouble", text, todo)]
     if report is not None:
-        return [Finding("server", "ok", f"Hearth {report['version']} runs on {data}.")]
+        text = f"Hearth {report['version']} runs on {data}."
+        if config.source.file is not None:
+            text += f" These checks use the settings in {config.source.file.absolute()}."
+        return [Finding("server", "ok", text)]
     if config.cluster.address is None:
         require_whole(data, elsewhere=config.storage.metadata is not None)
     text = f"No server is running with the data in {data}, so some checks are incomplete."

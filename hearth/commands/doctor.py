@@ -57,7 +57,7 @@ def doctor(
         _report([each for _, each in found], as_json, named)
     else:
         looks = sum(each.state == "warning" for _, each in found)
-        last = f" {some(looks, 'finding')} to look at." if looks else ""
+        last = f' Check the {some(looks, "line")} marked "look".' if looks else ""
         _report([each._replace(subject=name) for name, each in found], as_json, last=last)
 
 

@@ -219,6 +219,11 @@ class Crew:
         # A node of an earlier version had only one process.
         for place in {*range(len(self._places))} - {each.place for each in old.values()}:
             self._start(place)
+        kept = len(old.keys() & self._running.keys())
+        if kept and not _must_stop():
+            logger.error("workers not replaced reason=%d of their successors did not start", kept)
+        elif not kept:
+            logger.info("workers replaced count=%d", len(self._sockets))
 
     def _start(self, place: int) -> list[str] | None:
         """Start a worker; return what it said, or None if it ended at its start."""

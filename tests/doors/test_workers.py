@@ -230,6 +230,7 @@ async def test_an_upgrade_replaces_every_worker_and_loses_no_session(den: Den) -
         told = [d["content"] for _, name, d in heard if name == "MESSAGE_CREATE"]
         assert told == [str(number) for number in range(count + 1)]
     assert [each.result() for each in knocking] == [0] * len(knocking)
+    await until(lambda: f"workers replaced count={WORKERS}" in den.server.log.read_text())
 
 
 @pytest.mark.soak

@@ -23,7 +23,8 @@ This page lists all operations of Hearth. The code is its source, so it is compl
 
 Names, paths and fields are those of Discord's [API
 reference](https://docs.discord.com/developers/reference). If you send a parameter that Hearth does
-not support yet, the error names it.
+not support yet, the error names it. [Log-ins](sign-in.md#for-other-clients) and other additions
+have their fields in `/api/docs` of a running server.
 
 Each request is checked in this order:
 
