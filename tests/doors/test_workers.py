@@ -124,13 +124,19 @@ async def den(server: Server) -> AsyncIterator[Den]:
         await client.close()
 
 
+def elsewhere(server: Server, pid: int, sessions: list[Gateway]) -> list[Gateway]:
+    """Return the sessions that are connected to other workers than this one."""
+    ports = {each: each.socket.get_extra_info("sockname")[1] for each in sessions}
+    return [each for each in sessions if not connections(server, ports[each])[pid]]
+
+
 async def test_a_killed_worker_takes_only_its_own_sessions(den: Den) -> None:
     sessions = await crowd(den, 12)
     _, victim, _ = workers(den.server)
+    left = elsewhere(den.server, victim, sessions)
     os.kill(victim, signal.SIGKILL)
-    await until(lambda: any(each.socket.closed for each in sessions))
+    await until(lambda: all(each.socket.closed for each in sessions if each not in left))
     await until(lambda: len(workers(den.server)) == WORKERS and victim not in workers(den.server))
-    left = [each for each in sessions if not each.socket.closed]
     assert left
     await den.say(den.ann, "after")
     for each in left:
@@ -143,12 +149,12 @@ async def test_sessions_survive_the_end_of_the_owner(den: Den) -> None:
     sessions = await crowd(den, 12)
     await den.say(den.ann, "before")
     owner, *_ = workers(den.server)
+    left = elsewhere(den.server, owner, sessions)
     os.kill(owner, signal.SIGKILL)
     await until(lambda: owner not in workers(den.server) and len(workers(den.server)) == WORKERS)
     await den.ann.close()
     den.ann.gateway = den.ann.session = None
     await den.say(den.ann, "after")
-    left = [each for each in sessions if not each.socket.closed]
     assert left
     for each in left:
         told = [(await each.event("MESSAGE_CREATE"))["content"] for _ in range(2)]
