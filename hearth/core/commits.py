@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Sequence
 from functools import cache
-from typing import Any, get_args
+from typing import Any, cast, get_args
 
 import msgspec
 from msgspec import Struct
@@ -233,7 +233,7 @@ class Commit(Struct, gc=False):
     delete: Sequence[Noun] = ()
     tell: Sequence[Event] = ()
     is_presence: bool = False
-    """Whether the commit only shows somebody as online or offline. It follows from the others.
+    """Whether the commit only shows people as online or offline. It follows from the others.
 
     If thousands of people log in, nearly all commits are of this kind.
     """
@@ -241,8 +241,7 @@ class Commit(Struct, gc=False):
     def __post_init__(self) -> None:
         save, delete = self.save, self.delete
         if save or delete:
-            is_single = len(save) + len(delete) == 1
-            self.is_presence = is_single and type((save or delete)[0]) is Presence
+            self.is_presence = {*map(type, save), *map(type, delete)} == {Presence}
 
     @property
     def moves_sight(self) -> bool:
@@ -307,11 +306,12 @@ def with_left_threads(
 
 def apply(before: Snapshot, commit: Commit) -> Snapshot:
     """Return the snapshot after `commit`. Small tables are copied, large ones change in place."""
-    if commit.is_presence and commit.save and isinstance(shown := commit.save[0], Presence):
-        if (member := before.members.get(shown.user_id)) is not None:
-            # Equal IDs share one object, which saves 32 bytes for each person online.
-            force_setattr(shown, "user_id", member.user_id)
-        before.presences[shown.user_id] = shown
+    if commit.is_presence and not commit.delete:
+        for shown in cast("Sequence[Presence]", commit.save):
+            if (member := before.members.get(shown.user_id)) is not None:
+                # Equal IDs share one object, which saves 32 bytes for each person online.
+                force_setattr(shown, "user_id", member.user_id)
+            before.presences[shown.user_id] = shown
         before.n = commit.n
         return before
     after: dict[str, Any] = {"n": commit.n}

@@ -23,8 +23,8 @@ from hearth.actions.notifications.saved import remind
 from hearth.actions.operator.departures import finish_deletions
 from hearth.actions.operator.exports import finish_exports, tidy_exports
 from hearth.actions.people.ended_sessions import trim_ended
-from hearth.actions.people.gateway import end_stays
 from hearth.actions.people.mentions import trim_mentions
+from hearth.actions.people.presences import end_stays
 from hearth.actions.people.sessions import USES_S, write_uses
 from hearth.actions.threads.archiving import keep_archiving
 from hearth.actions.webhooks import crossposts

@@ -158,10 +158,14 @@ class Home:
         if rebuild and snapshot.guild is not None:
             self.views = tables(snapshot)
 
-    def shows(self, saved: object) -> bool:
-        """Return whether an object is a presence that the snapshot has already."""
+    def shown_of(self, saved: Sequence[object]) -> set[int]:
+        """Return the users of those presences in `saved` that the snapshot has already."""
         known = {} if self.snapshot is None else self.snapshot.presences
-        return type(saved) is Presence and known.get(saved.user_id) == saved
+        return {
+            each.user_id
+            for each in saved
+            if type(each) is Presence and known.get(each.user_id) == each
+        }
 
     def member_json(self, member: Member) -> Raw:
         """Return a member as JSON for lists of all members, rendered once and kept."""

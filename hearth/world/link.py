@@ -74,11 +74,13 @@ def pack_count(name: str, who: Principal, params: dict[str, int | str]) -> bytes
 
 
 async def answer(
-    world: World, frame: bytes, note: Callable[[Asked], None] = lambda asked: None
+    world: World,
+    frame: bytes,
+    note: Callable[[Asked, Struct | None], None] = lambda asked, body: None,
 ) -> bytes:
     """Run a packed call in the process that owns the home; return the packed reply or refusal.
 
-    `note` is called before the operation, and can refuse the call.
+    `note` gets the decoded body before the operation, and can refuse the call.
     """
     asked = _decode_asked(frame)
     operation = OPERATIONS.get(asked.name) or UNSUPPORTED.get(asked.name)
@@ -87,7 +89,7 @@ async def answer(
     body = _decoded(asked.body, operation.body)
     query = _decoded(asked.query, operation.query)
     try:
-        note(asked)
+        note(asked, body)
         if asked.only_count:
             reply = Reply(None, await count(world, operation, asked.who, asked.params))
         else:

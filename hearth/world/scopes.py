@@ -175,6 +175,18 @@ class Between(Scope):
         await self.world.commit(self.home, save, delete, tell)
 
 
+class AsServer(Scope):
+    """For the server itself. It has no home."""
+
+    @classmethod
+    async def place(cls, world: World, who: Principal, params: Params) -> int:
+        return 0
+
+    def admit(self) -> None:
+        if self.who.kind != "system":
+            raise Refused(UNAUTHORIZED)
+
+
 class OfUser(Scope):
     """For the server itself. The home is that of the user `user_id`."""
 

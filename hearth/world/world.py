@@ -23,6 +23,7 @@ from hearth.core.models.guilds import Guild
 from hearth.core.models.maintenance import Task
 from hearth.core.models.messages import Message
 from hearth.core.models.notifying import Decision
+from hearth.core.models.presence import MOST_TOGETHER, PresenceChange
 from hearth.core.models.users import ReadState, User
 from hearth.core.ports.backup_schedule import BackupSchedule
 from hearth.core.ports.backups import Backups
@@ -51,6 +52,7 @@ from hearth.core.ports.ways import Way
 from hearth.core.search import Search
 from hearth.core.visibility import Views
 from hearth.core.voice_nodes import VoiceNodes
+from hearth.edge.batches import Batches
 from hearth.edge.tasks import Tasks
 from hearth.world.activity import Activity
 from hearth.world.alerting import Alerting
@@ -191,6 +193,9 @@ class World:
         self.webhooks = Webhooks(directory, tasks)
         self.threads = ArchivedThreads(directory, tasks, clock, self.publish)
         self.activity = Activity(clock)
+        self.presence_changes = Batches[PresenceChange](
+            tasks, "presences", MOST_TOGETHER, in_turn=True
+        )
         self.calls = Calls()
         self.demand = Demand()
         self.claiming = Claiming()
@@ -533,8 +538,9 @@ class World:
                 home.n = commit.n
                 if not is_presence:
                     home.doubt()
-                elif follows and commit.save and home.shows(commit.save[0]):
-                    commit.tell = ()  # A new owner has learned what the sessions here know.
+                elif follows and (known := home.shown_of(commit.save)):
+                    # A new owner has learned what the sessions here know.
+                    commit.tell = [each for each in commit.tell if each.user_id not in known]
                 before = home.views
                 if commit.delete and any(isinstance(noun, Guild) for noun in commit.delete):
                     # Calls that wait for the lock find no guild any more.

@@ -7,7 +7,7 @@ import msgspec
 import pytest
 
 from hearth.actions.guilds.invites import MOST_INVITES
-from hearth.actions.people.gateway import end_stays
+from hearth.actions.people.presences import end_stays
 from hearth.core.errors import (
     BANNED,
     MAX_INVITES,

@@ -433,7 +433,7 @@ async def test_a_login_reads_everything_about_a_user_together(world: SqlDirector
             personal=await world.personal(user_id),
             watchers=await world.watchers(user_id),
         )
-        assert await world.audience(user_id) == (found.guild_ids, found.watchers)
+        assert await world.audiences([user_id]) == {user_id: (found.guild_ids, found.watchers)}
     assert await world.caller(worlds.token.hash) == Caller(ANN, mfa=True, flags=0)
     assert await world.caller(b"x") is None
     bot = replace(worlds.token, hash=b"bot", user_id=BOT)

@@ -1247,6 +1247,7 @@ INTERNAL = {
     "judge_newcomers",
     "time_out_caught",
     "set_session_presence",
+    "set_session_presences",
     "show_mentions",
     "show_presence",
     "show_saved",

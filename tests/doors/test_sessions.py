@@ -208,7 +208,7 @@ async def test_commands_sent_with_identify_run_after_it(inside: Inside) -> None:
 async def test_successive_statuses_keep_their_order(inside: Inside) -> None:
     ann, bob = await inside.connect("token11"), await inside.connect("token12")
     ann.take()
-    gate = Gate(inside, "audience")
+    gate = Gate(inside, "audiences")
     bob.say((3, {"status": "idle"}))
     await gate.reached.wait()
     bob.say((3, {"status": "dnd"}))

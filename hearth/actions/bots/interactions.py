@@ -26,7 +26,7 @@ from hearth.actions.messages.in_threads import require_unlocked
 from hearth.actions.messages.messages import require_turn
 from hearth.actions.messages.reach import require_reachable
 from hearth.actions.messages.reading import message_of
-from hearth.actions.people.gateway import presence_of
+from hearth.actions.people.presences import presence_of
 from hearth.core.components.uses import Use, check_submission, check_use
 from hearth.core.errors import (
     MISSING_ACCESS,

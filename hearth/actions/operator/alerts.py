@@ -6,32 +6,20 @@ from contextlib import suppress
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.core.errors import UNAUTHORIZED, Refused
+from hearth.core.errors import Refused
 from hearth.core.events.operators import ServerAlertsUpdate
 from hearth.core.letters import one_line
 from hearth.core.models.operators import Alert, AlertObject, Problem, alert_object
-from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.ports.failures import StorageFull
 from hearth.world.gate import call
-from hearth.world.scopes import AsOperator, OfUser, Params, Scope
+from hearth.world.scopes import AsOperator, AsServer, OfUser
 from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
 
 MOST_CHARACTERS = 1000
 """Maximum length of an alert's text, and of its remedy."""
-
-
-class AsServer(Scope):
-    """For the server itself. It has no home."""
-
-    @classmethod
-    async def place(cls, world: World, who: Principal, params: Params) -> int:
-        return 0
-
-    def admit(self) -> None:
-        if self.who.kind != "system":
-            raise Refused(UNAUTHORIZED)
 
 
 class AlertNamed(Struct):

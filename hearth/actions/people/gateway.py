@@ -1,4 +1,4 @@
-"""Commands and facts of the gateway: its address, presences, and members of guilds."""
+"""Commands and facts of the gateway: its address, and members of guilds."""
 
 from contextlib import suppress
 from typing import Annotated, Any
@@ -7,21 +7,15 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.actions.guilds.members import members_named
 from hearth.core.errors import Refused
-from hearth.core.events.guilds import GuildMemberRemove
-from hearth.core.events.presence import PresenceUpdate
-from hearth.core.events.social import FriendPresence, SessionsReplace
 from hearth.core.limits import Rate
 from hearth.core.models.gateway import GatewayBotObject, GatewayObject, SessionStartLimit
 from hearth.core.models.messages import MessageObject, MessagesQuery
-from hearth.core.models.presence import Presence, PresencePut, Shown, merge, session_object
 from hearth.core.models.sounds import SoundObject, sound_object
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import OPERATIONS, operation
 from hearth.core.permissions import P
-from hearth.core.ports.failures import Unavailable
 from hearth.core.wire import Snowflake
 from hearth.world.gate import call
-from hearth.world.scopes import AsBot, InGuild, OfUser, Open, Scope, SignedIn
-from hearth.world.world import World
+from hearth.world.scopes import AsBot, InGuild, Open
 
 MOST_ASKED = 100
 """Maximum members in a search by name or ID."""
@@ -234,151 +228,3 @@ async def request_last_messages(here: InGuild, body: RequestLastMessages) -> Las
             reply = await call(here.world, page, here.who, params, query=MessagesQuery(limit=1))
             messages += reply.value
     return LastMessages(guild_id=str(here.guild.id), messages=messages)
-
-
-@operation(op=3, rate=Rate(120, per=60), commits=True)
-async def update_presence(here: SignedIn, body: PresencePut) -> None:
-    """Set the presence of one of the caller's sessions."""
-    if not body.afk:
-        here.world.activity.note(here.who.user_id)
-    await _show(here, here.who.user_id, body)
-
-
-@operation(commits=True)
-async def set_session_presence(here: OfUser, body: PresencePut | None) -> None:
-    """Set the presence of a session that begins or ends, without a rate limit.
-
-    With the parameter `quiet`, nobody is told: the presence is the same as before a restart.
-    """
-    await _show(here, int(here.params["user_id"]), body)
-
-
-@operation(commits=True)
-async def show_presence(here: OfUser) -> None:
-    """Show a user's presence to a guild that the user has just joined."""
-    user_id = int(here.params["user_id"])
-    presence = merge(user_id, here.home.presences)
-    await _announce(here, int(here.params["guild_id"]), Announced(user_id, presence))
-
-
-async def _show(here: Scope, user_id: int, body: PresencePut | None) -> None:
-    """Merge the presences of a user's sessions, and tell the guilds if the result changes.
-
-    The lock of the user's home keeps the order of changes the same in all guilds.
-    """
-    session_id, client = str(here.params["session_id"]), str(here.params["client"])
-    home = here.home
-    here.world.activity.visitors.add(user_id)
-    before = merge(user_id, home.presences)
-    others = tuple(shown for shown in home.presences if shown.session_id != session_id)
-    home.presences = others if body is None else (*others, Shown(session_id, client, body))
-    after = merge(user_id, home.presences)
-    gone = not home.presences
-    if max(len(others), len(home.presences)) > 1 or (others and body is None):
-        # A user's only session knows its own presence.
-        sessions = [session_object(shown) for shown in home.presences]
-        here.tell([SessionsReplace(user_id, sessions)])
-    if after == before and not gone:
-        return
-    announced = Announced(user_id, after, "quiet" in here.params, gone)
-    guild_ids, friends = await _audience(here.world, user_id)
-    for guild_id in guild_ids:
-        await _announce(here, guild_id, announced)
-    if friends and not announced.quiet and after != before:
-        here.tell([FriendPresence(each, user_id, after) for each in friends])
-
-
-async def _audience(world: World, user_id: int) -> tuple[list[int], list[int]]:
-    """Return the guilds and the users that see a user's presence."""
-    try:
-        return await world.directory.audience(user_id)
-    except Unavailable:
-        # Guilds that are not in memory have no presences.
-        homes = world.homes.items()
-        return [
-            key
-            for key, home in homes
-            if home.snapshot and home.snapshot.guild and user_id in home.snapshot.members
-        ], []
-
-
-@operation()
-async def find_presence(here: OfUser) -> Presence | None:
-    """Return a user's presence as others see it."""
-    return merge(int(here.params["user_id"]), here.home.presences)
-
-
-async def presence_of(world: World, user_id: int) -> Presence | None:
-    """Return a user's presence, from the process that has the user's home."""
-    if world.placement.link(user_id) is None:
-        home = world.homes.get(user_id)
-        return None if home is None else merge(user_id, home.presences)
-    operation = OPERATIONS["find_presence"]
-    return (await call(world, operation, SYSTEM, {"user_id": user_id})).value
-
-
-class Announced(Struct):
-    """A user's presence on its way to a guild; None means offline or invisible.
-
-    `gone` is whether the user has no session left.
-    """
-
-    user_id: int
-    presence: Presence | None
-    quiet: bool = False
-    gone: bool = False
-
-
-async def _announce(here: Scope, guild_id: int, announced: Announced) -> None:
-    operation = OPERATIONS["announce_presence"]
-    with suppress(Refused):  # The guild may have been deleted.
-        await call(here.world, operation, SYSTEM, {"guild_id": guild_id}, announced)
-
-
-@operation()
-async def announce_presence(here: InGuild, body: Announced) -> None:
-    """Store a member's presence in the guild's snapshot, and tell its sessions."""
-    old = here.snapshot.presences.get(body.user_id)
-    member = here.snapshot.members.get(body.user_id)
-    if body.gone and member is not None and member.temporary:
-        params = {"guild_id": here.guild.id, "user_id": body.user_id}
-        leave = call(here.world, OPERATIONS["end_temporary_stay"], SYSTEM, params)
-        here.world.tasks.start(leave, name="end-temporary-stay")
-    if body.user_id not in here.snapshot.members or body.presence == old:
-        return
-    tell = [] if body.quiet else [PresenceUpdate(body.user_id, body.presence)]
-    if body.presence is not None:
-        here.tell(tell, save=[body.presence])
-    elif old is not None:
-        here.tell(tell, delete=[old])
-
-
-@operation()
-async def is_connected(here: OfUser) -> bool:
-    """Return whether a user has a session, with or without a connection."""
-    return bool(here.home.presences)
-
-
-async def end_stays(world: World) -> None:
-    """Remove temporary members who did not return after a restart."""
-    for member in await world.directory.passing_members():
-        at: dict[str, int | str] = {"guild_id": member.guild_id, "user_id": member.user_id}
-        with suppress(Refused):  # The guild may be deleted, or the disk full.
-            await call(world, OPERATIONS["end_temporary_stay"], SYSTEM, at)
-
-
-@operation(commits=True)
-async def end_temporary_stay(here: InGuild) -> None:
-    """Remove a temporary member whose last session has ended.
-
-    Members with a role stay, and so do the owner and members who have returned meanwhile.
-    """
-    member = here.snapshot.members.get(int(here.params["user_id"]))
-    if member is None or not member.temporary or member.roles:
-        return
-    if member.user_id == here.guild.owner_id:
-        return
-    at: dict[str, int | str] = {"user_id": member.user_id}
-    if (await call(here.world, OPERATIONS["is_connected"], SYSTEM, at)).value:
-        return
-    await here.commit(delete=[member], tell=[GuildMemberRemove(member)])

@@ -8,7 +8,7 @@ from collections import Counter
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from hearth.actions.people.gateway import presence_of
+from hearth.actions.people.presences import presence_of
 from hearth.actions.people.settings import friend_sources
 from hearth.core.account_errors import (
     BOTS_ASK_NOBODY,
@@ -141,12 +141,13 @@ async def _befriend(here: Between, mine: Relationship, theirs: Relationship | No
     now = world.wall_ms()
     mine = replace(mine, type=FRIEND, since_ms=now)
     theirs = Relationship(user_id=user_id, other_id=me, type=FRIEND, since_ms=now)
-    tell: list[Event] = [_added(world, mine), _added(world, theirs, notify=True)]
+    tell = [_added(world, mine), _added(world, theirs, notify=True)]
+    await here.commit(save=[mine, theirs], tell=tell)
+    # Changes of a presence reach the friend from now on. Earlier ones are in the result.
     for seer, seen in ((me, user_id), (user_id, me)):
         presence = await presence_of(world, seen)
         if presence is not None:
-            tell.append(FriendPresence(seer, seen, presence))
-    await here.commit(save=[mine, theirs], tell=tell)
+            here.tell([FriendPresence(seer, seen, presence)])
 
 
 async def _block(

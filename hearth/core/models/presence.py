@@ -137,6 +137,36 @@ class Shown(Struct, frozen=True, gc=False):
     put: PresencePut
 
 
+class SessionPresence(Struct, frozen=True, gc=False, array_like=True):
+    """The new presence of a session, on its way to the owner. No `put` means its end."""
+
+    user_id: int
+    session_id: str
+    client: str
+    put: PresencePut | None
+    quiet: bool = False
+    """Whether nobody is told, because the presence is the same as before a restart."""
+
+
+class SessionPresences(Struct):
+    """Presences of several sessions, in the order of their changes."""
+
+    sessions: list[SessionPresence]
+
+
+class PresenceChange(Struct, frozen=True, gc=False):
+    """A user's presence on its way to guilds and friends; None means offline or invisible."""
+
+    user_id: int
+    presence: Presence | None
+    quiet: bool = False
+    gone: bool = False
+    """Whether the user has no session left."""
+    for_friends: bool = False
+    only_in: int = 0
+    """The guild that gets the presence, or 0 for all guilds of the user."""
+
+
 class ClientInfo(Struct, gc=False, kw_only=True):
     """The client of a session: desktop, mobile or web."""
 
@@ -163,6 +193,10 @@ def session_object(shown: Shown) -> SessionObject:
         activities=put.shown,
         client_info=ClientInfo(client=shown.client),
     )
+
+
+MOST_TOGETHER = 128
+"""Maximum changes of presences in one call or commit."""
 
 
 def merge(user_id: int, sessions: Iterable[Shown]) -> Presence | None:

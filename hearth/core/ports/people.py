@@ -28,8 +28,8 @@ class People(Protocol):
         """
         ...
 
-    async def audience(self, user_id: int) -> tuple[list[int], list[int]]:
-        """Return who sees a user's presence: the IDs of guilds, and of users as in `watchers`."""
+    async def audiences(self, user_ids: Iterable[int]) -> dict[int, tuple[list[int], list[int]]]:
+        """Return who sees each user's presence: IDs of guilds, and of users as in `watchers`."""
         ...
 
     async def user_named(self, username: str) -> User | None:

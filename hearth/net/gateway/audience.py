@@ -29,6 +29,11 @@ def in_shard(guild_id: int, shard: tuple[int, int] | None) -> bool:
     return shard is None or (guild_id >> 22) % shard[1] == shard[0]
 
 
+def gets_presences(guild: GuildSessions) -> bool:
+    """Return whether a session may get all presences of a guild. In a large one, only bots do."""
+    return len(guild.known.members) <= LARGE or any(each.bots for each in guild.cohorts.values())
+
+
 class Audience:
     """Finds the sessions of an event: by guild, channel or user, by intent and by permission.
 

@@ -4,15 +4,18 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
+from functools import partial
 
 from hearth.actions.bots.refusals import note_refused
 from hearth.actions.messages.private import listed
+from hearth.actions.people.presences import send_presences
 from hearth.actions.people.users import entering_user
 from hearth.core.errors import Refused
 from hearth.core.events.base import ALL_INTENTS, ALWAYS, CONTENT, EVERYTHING
 from hearth.core.models.entering import Entering
-from hearth.core.models.presence import PresencePut
-from hearth.core.operations import OPERATIONS, SYSTEM, Principal, Reply
+from hearth.core.models.presence import MOST_TOGETHER, PresencePut, SessionPresence
+from hearth.core.operations import OPERATIONS, Principal
+from hearth.edge.batches import Batches
 from hearth.net.gateway import conversation, mine, ready, refusals, trace
 from hearth.net.gateway.audience import in_shard
 from hearth.net.gateway.codec import PLAIN, ZLIB, ZLIB_STREAM, Coding, Payload, ZstdStream, control
@@ -82,6 +85,8 @@ class Gateway:
         """Brings a session here if another process has it, for the hash of its token."""
         self._sweeping: list[Connection | Session] = []
         self._share = 0
+        self._announcing = Batches[SessionPresence](world.tasks, "announce", MOST_TOGETHER)
+        self._send_presences = partial(send_presences, world)
 
     # The end of sessions
 
@@ -159,20 +164,13 @@ class Gateway:
 
     def announce(
         self, session: Session, presence: PresencePut | None, *, quiet: bool = False
-    ) -> asyncio.Task[Reply]:
+    ) -> asyncio.Task[None]:
         """Show a session's presence to others; None means that the session is gone.
 
         The changes take effect in the order of these calls. `quiet` changes tell nobody.
         """
-        params: dict[str, int | str] = {
-            "user_id": session.user_id,
-            "session_id": session.id,
-            "client": session.client,
-        }
-        if quiet:
-            params["quiet"] = 1
-        work = call(self.world, OPERATIONS["set_session_presence"], SYSTEM, params, presence)
-        return self.world.tasks.start(work, name=f"presence-{session.user_id}")
+        change = SessionPresence(session.user_id, session.id, session.client, presence, quiet)
+        return self._announcing.add(change, self._send_presences)
 
     # Upkeep
 
@@ -507,7 +505,7 @@ class Connection(Framed):
             await announced
         await mine.greet_operator(world, found)
 
-    def _attach(self, session: Session) -> asyncio.Task[Reply]:
+    def _attach(self, session: Session) -> asyncio.Task[None]:
         """Write the session's events here; return the task that shows its presence to others."""
         gateway = self.gateway
         bot = not session.wants_all

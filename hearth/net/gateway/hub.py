@@ -27,7 +27,7 @@ from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.visibility import Views, gained_order, lost_order
 from hearth.net.gateway import ready, scheduled_events
 from hearth.net.gateway.arrivals import Arrivals
-from hearth.net.gateway.audience import Audience, in_shard
+from hearth.net.gateway.audience import Audience, gets_presences, in_shard
 from hearth.net.gateway.cohorts import GuildSessions
 from hearth.net.gateway.copies import PrivateCopies
 from hearth.net.gateway.pump import Pump
@@ -191,6 +191,8 @@ class Hub:
         elif guild is None:
             self.copies.tell_waiting(home, commit.n)
         events = commit.tell
+        if commit.is_presence and guild is not None and not gets_presences(guild):
+            events = ()
         if (commit.save or commit.delete) and not commit.is_presence:
             if home is not None and guild is not None:
                 if home.snapshot is not None:

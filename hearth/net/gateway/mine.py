@@ -14,7 +14,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.people.acks import unread
-from hearth.actions.people.gateway import presence_of
+from hearth.actions.people.presences import presence_of
 from hearth.actions.people.settings import settings_in, shown_notification_settings
 from hearth.core.errors import Refused
 from hearth.core.events.social import friend_presence

@@ -238,7 +238,7 @@ class Line:
         frame = link.pack_call(name, who, params, body, query, reason, uploads)
         operation = OPERATIONS.get(name)
         again = operation is None or operation.method in ("", "GET") or _is_once(body)
-        is_presence = name == "set_session_presence"
+        is_presence = name in ("set_session_presences", "set_session_presence")
         try:
             gather_s = GATHER_S if is_presence else 0.0
             answer = await self._ask(Kind.CALL, frame, again=again, gather_s=gather_s)

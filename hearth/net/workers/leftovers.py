@@ -51,7 +51,7 @@ class Leftovers:
         for user_id, left in by_user.items():
             friends: Sequence[int] = ()
             with suppress(Unavailable):
-                _, friends = await self._world.directory.audience(user_id)
+                _, friends = (await self._world.directory.audiences([user_id]))[user_id]
             if self._remove(left):
                 offline = [FriendPresence(each, user_id, None) for each in friends]
                 tell_here(self._world, self._world.nowhere, offline)

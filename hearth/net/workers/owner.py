@@ -4,6 +4,7 @@ import asyncio
 import logging
 from collections.abc import Callable, Iterable
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from weakref import WeakSet
 
@@ -14,6 +15,7 @@ from hearth.actions.messages.consumers.unread import catch_up
 from hearth.core.commits import Commit, pack
 from hearth.core.errors import UNAUTHORIZED, Refused
 from hearth.core.models.guilds import Snapshot
+from hearth.core.models.presence import SessionPresences
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal
 from hearth.edge.metrics import merged
 from hearth.net.gateway.connection import ABSENT_S, Gateway
@@ -313,7 +315,7 @@ class Owner:
 
     async def _say(self, wire: Wire, kind: Kind, data: bytes) -> bytes:
         if kind is Kind.CALL:
-            return await link.answer(self._world, data, lambda asked: self._note(wire, asked))
+            return await link.answer(self._world, data, partial(self._note, wire))
         if kind is Kind.READ:
             return await answer_read(self._world.log, data)
         if kind is Kind.SNAPSHOT:
@@ -358,7 +360,7 @@ class Owner:
         # The newest worker is the successor of the one that ends, if it has one.
         return [each for each in reversed(self._wires) if each not in self._leaving]
 
-    def _note(self, wire: Wire, asked: link.Asked) -> None:
+    def _note(self, wire: Wire, asked: link.Asked, body: Struct | None) -> None:
         """Note what the owner must know of a call from another worker. Can refuse the call."""
         who = asked.who
         if who.token in self._world.tokens.revoked:
@@ -368,6 +370,9 @@ class Owner:
         operation = OPERATIONS.get(asked.name)
         if who.user_id and (operation is None or operation.method):
             self._count(who)
+        elif isinstance(body, SessionPresences):
+            for each in body.sessions:
+                self._place(each.session_id, None if each.put is None else (each.user_id, wire))
         elif asked.name == "set_session_presence":
             session_id, user_id = str(asked.params["session_id"]), int(asked.params["user_id"])
             self._place(session_id, None if asked.body is None else (user_id, wire))

@@ -85,15 +85,6 @@ def _kinds(parts: list[str], connection: Connection, user_ids: list[int]) -> dic
 _found = partial(_kinds, _FOUND)
 
 
-def _audiences(
-    connection: Connection, user_ids: list[int]
-) -> dict[int, tuple[list[int], list[int]]]:
-    return {
-        user_id: (kinds.get(_GUILDS, []), watchers(connection, user_id) if _TIES in kinds else [])
-        for user_id, kinds in _kinds(_AUDIENCE, connection, user_ids).items()
-    }
-
-
 class EnteringQueries(Queries):
     """Reads for log-ins."""
 
@@ -137,5 +128,14 @@ class EnteringQueries(Queries):
 
         return await self._database.read(read)
 
-    async def audience(self, user_id: int) -> tuple[list[int], list[int]]:
-        return await self._database.read_for(_audiences, user_id) or ([], [])
+    async def audiences(self, user_ids: Iterable[int]) -> dict[int, tuple[list[int], list[int]]]:
+        wanted = list(user_ids)
+
+        def read(connection: Connection) -> dict[int, tuple[list[int], list[int]]]:
+            found = {i: Kinds() for i in wanted} | _kinds(_AUDIENCE, connection, wanted)
+            return {
+                i: (kinds.get(_GUILDS, []), watchers(connection, i) if _TIES in kinds else [])
+                for i, kinds in found.items()
+            }
+
+        return await self._database.read(read)
