@@ -389,6 +389,14 @@ async def test_a_message_counts_once(world: SqlDirectory) -> None:
     assert await world.mention_counts(ANN, [ANN, ROLE, GUILD]) == {CHANNEL: 1}
 
 
+async def test_only_direct_mentions_count_in_muted_channels(world: SqlDirectory) -> None:
+    rows = mentions(CHANNEL, (501, GUILD), (502, ROLE)) + mentions(CATEGORY, (1, GUILD))
+    await world.commit(rows, [])
+    targets = [ANN, ROLE, GUILD]
+    assert await world.mention_counts(ANN, targets, [CHANNEL]) == {CHANNEL: 1, CATEGORY: 1}
+    assert await world.mention_counts(ANN, targets, [CATEGORY]) == {CHANNEL: 2}
+
+
 async def test_mentions_before_joining_do_not_count(world: SqlDirectory) -> None:
     joined_ms = EPOCH_MS + 1_000
     first = first_id(joined_ms)
@@ -448,7 +456,14 @@ async def test_logins_at_one_moment_each_get_their_own(world: SqlDirectory, stra
     await world.commit([replace(worlds.token, hash=b"bot", user_id=BOT)], [])
     users = [ANN, *range(7000, 7000 + strangers), BOB, BOT, ANN]
     hashes = [worlds.token.hash, *(b"%d" % each for each in range(strangers)), b"bot", b"bot"]
-    for read, keys in ((world.entering, users), (world.audience, users), (world.caller, hashes)):
+    await world.commit(mentions(CHANNEL, (502, ROLE), (503, GUILD), (504, BOB)), [])
+    readers = [(i, [i, *more]) for i in users for more in ([], [GUILD], [ROLE, GUILD])]
+    assert await world.audiences(users) == {i: (await world.audiences([i]))[i] for i in users}
+
+    def unread(reader):
+        return world.mention_counts(*reader)
+
+    for read, keys in ((world.entering, users), (unread, readers), (world.caller, hashes)):
         alone = [await read(key) for key in keys]
         cancelled, *tasks = [asyncio.create_task(read(key)) for key in (keys[0], *keys)]
         asyncio.get_running_loop().call_soon(cancelled.cancel)

@@ -8,6 +8,7 @@ import asyncio
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
+from sys import intern
 
 from msgspec import Struct
 
@@ -32,6 +33,8 @@ from hearth.core.ports.failures import Unavailable
 from hearth.world.gate import call
 from hearth.world.scopes import AsServer, InGuild, OfUser, Scope, SignedIn
 from hearth.world.world import World
+
+_PLAIN = PresencePut()
 
 
 @operation(op=3, rate=Rate(120, per=60))
@@ -104,7 +107,9 @@ def _merged(world: World, session: SessionPresence) -> PresenceChange | None:
     world.activity.visitors.add(user_id)
     before = merge(user_id, home.presences)
     others = tuple([each for each in home.presences if each.session_id != session.session_id])
-    own = () if put is None else (Shown(session.session_id, session.client, put),)
+    # Most sessions have equal parts. Sharing them saves 130 bytes for each.
+    client, put = intern(session.client), _PLAIN if put == _PLAIN else put
+    own = () if put is None else (Shown(session.session_id, client, put),)
     home.presences = (*others, *own)
     if others:  # A user's only session knows its own presence.
         shown = [session_object(each) for each in home.presences]

@@ -403,13 +403,14 @@ class Connection(Framed):
         return await obey(self.gateway.hub, session, command, endpoint)
 
     async def _log_in(self, wish: Identify) -> None:
-        authenticate = self.gateway.world.tokens.authenticate
+        tokens = self.gateway.world.tokens
         await self.gateway.logins.gather()
-        who = await authenticate(wish.token)
+        who = await tokens.authenticate(wish.token)
         if who is not None:
             async with self.gateway.logins.place(who.user_id):
                 # The token may have been revoked during the wait.
-                who = await authenticate(wish.token)
+                if not tokens.knows(who):
+                    who = await tokens.authenticate(wish.token)
                 if who is not None and not self.transport.is_closing():
                     await self._identify(wish, who)
         if who is None:

@@ -4,11 +4,11 @@
 monotonic seconds. (Discord topics "Gateway" and "Opcodes and status codes".)
 """
 
-from contextlib import suppress
 from typing import Annotated, Any
 
 import msgspec
 from msgspec import Meta, Struct
+from msgspec.structs import fields
 
 from hearth.core.events.base import KNOWN_INTENTS
 from hearth.core.models.presence import PresencePut, read_presence
@@ -150,15 +150,22 @@ _seq = msgspec.json.Decoder(int | None)
 MAX_SAVED = (1 << 31) - 1
 """Maximum of numbers that are saved with a session. Larger ones could not be written."""
 
-_NEEDED: dict[str, Any] = {"token": str, "shard": tuple[int, int], "intents": int}
-"""Fields of IDENTIFY that decide what the session receives. An invalid value is refused."""
 
-_DETAILS: dict[str, Any] = {
-    "properties": dict[str, Any],
-    "compress": bool,
-    "large_threshold": Annotated[int, Meta(ge=0, le=MAX_SAVED)],
-    "capabilities": int,
-}
+class _Said(Struct, frozen=True):
+    """The fields of IDENTIFY. The first three decide what the session receives."""
+
+    token: str
+    shard: tuple[int, int] | None = None
+    intents: int | None = None
+    properties: dict[str, Any] = {}
+    compress: bool = False
+    large_threshold: Annotated[int, Meta(ge=0, le=MAX_SAVED)] = 50
+    capabilities: int = 0
+    presence: Any = None
+
+
+_said = msgspec.json.Decoder(_Said)
+_DETAILS = {each.name: each.type for each in fields(_Said)[3:]}
 """Fields of IDENTIFY that describe the client. An invalid value counts as left out."""
 
 
@@ -167,21 +174,30 @@ def read_identify(d: bytes) -> Identify:
 
     Null means the default for each optional field, because many libraries write all fields.
     """
-    said = {name: raw for name, raw in _fields.decode(d).items() if bytes(raw) != b"null"}
-    found: dict[str, Any] = {}
-    for name, kind in _NEEDED.items():
-        if name in said:
-            found[name] = msgspec.json.decode(said[name], type=kind)
-    for name, kind in _DETAILS.items():
-        if name in said:
-            with suppress(*_UNREADABLE):
-                found[name] = msgspec.json.decode(said[name], type=kind)
-    if "presence" in said:
-        with suppress(*_UNREADABLE):
-            found["presence"] = read_presence(msgspec.json.decode(said["presence"]))
-    if "token" not in found:
-        raise msgspec.ValidationError("IDENTIFY has no token")
-    return Identify(**found)
+    try:
+        said = _said.decode(d)
+    except _UNREADABLE:
+        said = _said.decode(_without_invalid_details(d))
+    return Identify(
+        said.token,
+        said.properties,
+        said.compress,
+        said.large_threshold,
+        said.shard,
+        read_presence(said.presence),
+        said.intents,
+        said.capabilities,
+    )
+
+
+def _without_invalid_details(d: bytes) -> bytes:
+    said = _fields.decode(d)
+    for name in said.keys() & _DETAILS.keys():
+        try:
+            msgspec.json.decode(said[name], type=_DETAILS[name])
+        except _UNREADABLE:
+            del said[name]
+    return msgspec.json.encode(said)
 
 
 _UNREADABLE = (msgspec.DecodeError, UnicodeDecodeError, RecursionError)

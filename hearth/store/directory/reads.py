@@ -68,6 +68,42 @@ _OVER = (
 )
 
 
+Reader = tuple[int, frozenset[int]]
+"""A user, and the targets of the mentions that count for this user."""
+
+
+def _unread(
+    connection: Connection, readers: list[Reader]
+) -> dict[Reader, dict[int, tuple[int, int]]]:
+    """Return the unread mentions of each reader by channel: all, and those of the user alone."""
+    rows = [(i, user_id, each) for i, (user_id, of) in enumerate(readers) for each in of]
+    if not rows:
+        return {}
+    reader, user_ids, targets = zip(*rows, strict=True)
+    wanted, parameters = connection.table(reader=reader, user_id=user_ids, target_id=targets)
+    # SQLite keeps the order of a cross join. `<< 22` makes the smallest ID of the millisecond in
+    # which the user joined (core/ids.py).
+    source = (
+        f"FROM {wanted} w CROSS JOIN mentions n"
+        " JOIN channels c ON c.id = n.channel_id"
+        " LEFT JOIN members m ON m.guild_id = c.guild_id AND m.user_id = w.user_id"
+        " LEFT JOIN recipients p ON p.channel_id = c.id AND p.user_id = w.user_id"
+        " LEFT JOIN read_states r ON r.channel_id = n.channel_id AND r.user_id = w.user_id"
+        " WHERE n.target_id = w.target_id"
+        " AND (m.user_id IS NOT NULL OR p.user_id IS NOT NULL)"
+        " AND n.message_id > coalesce(r.last_message_id, 0)"
+        " AND n.message_id >= (coalesce(m.joined_at_ms, p.joined_at_ms) - ?) << 22"
+        f"{_NOT_BLOCKED.replace('?', 'w.user_id')} GROUP BY w.reader, n.channel_id"
+    )
+    # A message that mentions a user both directly and by a role counts once.
+    counts = ["count(DISTINCT n.message_id)", "count(CASE WHEN n.target_id = w.user_id THEN 1 END)"]
+    found: dict[Reader, dict[int, tuple[int, int]]] = {}
+    columns = ["w.reader", "n.channel_id", *counts]
+    for i, channel_id, every, direct in connection.bulk(columns, source, [*parameters, EPOCH_MS]):
+        found.setdefault(readers[i], {})[channel_id] = every, direct
+    return found
+
+
 class ReadQueries(Queries):
     """Reads of read states and mentions, and the clean-up of old mentions."""
 
@@ -88,34 +124,12 @@ class ReadQueries(Queries):
     async def mention_counts(
         self, user_id: int, targets: Iterable[int], muted: Iterable[int] = ()
     ) -> dict[int, int]:
-        wanted, quiet = list(targets), list(muted)
-
-        def read(connection: Connection) -> dict[int, int]:
-            condition, parameter = connection.among("n.target_id", wanted)
-            is_quiet, quiet_parameter = connection.among("n.channel_id", quiet)
-            # A message that mentions a user both directly and by a role counts once. `<< 22` makes
-            # the smallest ID of the millisecond in which the user joined (core/ids.py).
-            source = (
-                "FROM mentions n"
-                " JOIN channels c ON c.id = n.channel_id"
-                " LEFT JOIN members m ON m.guild_id = c.guild_id AND m.user_id = ?"
-                " LEFT JOIN recipients p ON p.channel_id = c.id AND p.user_id = ?"
-                " LEFT JOIN read_states r ON r.channel_id = n.channel_id AND r.user_id = ?"
-                f" WHERE {condition}"
-                " AND (m.user_id IS NOT NULL OR p.user_id IS NOT NULL)"
-                " AND n.message_id > coalesce(r.last_message_id, 0)"
-                " AND n.message_id >= (coalesce(m.joined_at_ms, p.joined_at_ms) - ?) << 22"
-                f" AND (n.target_id = ? OR NOT {is_quiet})"
-                f"{_NOT_BLOCKED} GROUP BY n.channel_id"
-            )
-            parameters = (
-                *(user_id, user_id, user_id, parameter, EPOCH_MS),
-                *(user_id, quiet_parameter, user_id),
-            )
-            columns = ["n.channel_id", "count(DISTINCT n.message_id)"]
-            return {row[0]: row[1] for row in connection.bulk(columns, source, parameters)}
-
-        return await self._database.read(read)
+        found = await self._database.read_for(_unread, (user_id, frozenset(targets)))
+        if not found:
+            return {}
+        quiet = set(muted)
+        counts = {i: direct if i in quiet else every for i, (every, direct) in found.items()}
+        return {i: count for i, count in counts.items() if count}
 
     async def recent_mentions(
         self,

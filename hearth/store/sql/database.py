@@ -70,6 +70,10 @@ class Connection(Protocol):
         """Return the condition that `column` is one of `values`, and its parameter."""
         ...
 
+    def table(self, **columns: Sequence[int]) -> tuple[str, list[Value]]:
+        """Return a subquery with these columns of equal length, and its parameters."""
+        ...
+
     def in_hex(self, column: str) -> str:
         """Return the expression for a column of bytes as hexadecimal text."""
         ...

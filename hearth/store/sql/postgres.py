@@ -75,7 +75,12 @@ class PostgresConnection:
 
     def among(self, column: str, values: Iterable[int]) -> tuple[str, Value]:
         """Return the condition that `column` is one of `values`, and its parameter."""
-        return f"{column} = ANY (?::bigint[])", f"{{{','.join(map(str, values))}}}"
+        return f"{column} = ANY (?::bigint[])", _array(values)
+
+    def table(self, **columns: Sequence[int]) -> tuple[str, list[Value]]:
+        """Return a subquery with these columns of equal length, and its parameters."""
+        chosen = ", ".join(f"unnest(?::bigint[]) AS {name}" for name in columns)
+        return f"(SELECT {chosen})", [_array(each) for each in columns.values()]
 
     def in_hex(self, column: str) -> str:
         """Return the expression for a column of bytes as hexadecimal text."""
@@ -317,3 +322,7 @@ def numbered(sql: str) -> bytes:
     return "".join(
         part if part.startswith("'") else re.sub(r"\?(\d*)", mark, part) for part in parts
     ).encode()
+
+
+def _array(values: Iterable[int]) -> str:
+    return f"{{{','.join(map(str, values))}}}"

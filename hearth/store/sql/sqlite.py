@@ -82,6 +82,13 @@ class SqliteConnection:
         parameter = msgspec.json.encode(list(values)).decode()
         return f"{column} IN (SELECT value FROM json_each(?))", parameter  # noqa: S608
 
+    def table(self, **columns: Sequence[int]) -> tuple[str, list[Value]]:
+        """Return a subquery with these columns of equal length, and its parameters."""
+        chosen = (f"json_extract(value, '$[{i}]') AS {name}" for i, name in enumerate(columns))
+        rows = msgspec.json.encode([*zip(*columns.values(), strict=True)]).decode()
+        # Without a limit, SQLite would parse the JSON again for each row that is joined to it.
+        return f"(SELECT {', '.join(chosen)} FROM json_each(?) LIMIT -1)", [rows]  # noqa: S608
+
     def in_hex(self, column: str) -> str:
         """Return the expression for a column of bytes as hexadecimal text."""
         return f"hex({column})"
