@@ -48,7 +48,7 @@ async def made(house: House) -> None:
     """Wait until no export is being created."""
     await asyncio.sleep(0)
     while any(task.get_name() == "export" for task in asyncio.all_tasks()):  # noqa: ASYNC110
-        await asyncio.sleep(0)
+        await asyncio.sleep(0.001)
     house.told()
 
 

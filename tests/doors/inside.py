@@ -238,15 +238,16 @@ class Inside:
 
     async def settle(self) -> None:
         """Wait until all tasks are idle."""
-        calm = 0
+        calm = turns = 0
         while calm < 3:
             work = [
                 task
                 for task in asyncio.all_tasks()
                 if task is not asyncio.current_task() and task.get_name() not in WAITING
             ]
-            calm = 0 if work else calm + 1
-            await asyncio.sleep(0)
+            calm, turns = 0 if work else calm + 1, turns + 1
+            # An event loop that never rests can keep the database's threads waiting for seconds.
+            await asyncio.sleep(0.001 if work and turns % 20 == 0 else 0)
 
     async def person(self, user_id: int, *, bot: bool = False, flags: int = 0) -> str:
         """Create a user with a given token. A bot gets an application with `flags`."""
@@ -327,19 +328,24 @@ def token_of(user_id: int) -> Token:
 
 
 class Gate:
-    """Delay calls of a method of `directory`, or only the first one, until the gate is opened."""
+    """Delay calls of a method of `directory`, or only the first one, until the gate is opened.
 
-    def __init__(self, inside: Inside, name: str, *, first: bool = False) -> None:
+    The answers wait. With `before`, the calls wait before they run.
+    """
+
+    def __init__(
+        self, inside: Inside, name: str, *, first: bool = False, before: bool = False
+    ) -> None:
         self.reached = asyncio.Event()
         self._open = asyncio.Event()
         real = getattr(inside.directory, name)
 
         async def held(*args: Any) -> Any:
-            value = await real(*args)
+            value = None if before else await real(*args)
             if not first or not self.reached.is_set():
                 self.reached.set()
                 await self._open.wait()
-            return value
+            return await real(*args) if before else value
 
         setattr(inside.directory, name, held)
         self.open = self._open.set
