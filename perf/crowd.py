@@ -44,9 +44,24 @@ def pss_bytes(pid: int) -> int:
 
 @row(*NAMES)
 def crowd(scale: Scale) -> list[Figure]:
-    """Let everybody log in at once, then send one message to all of them."""
     people = scale.of(PEOPLE, 600)
     made = seed.make(harness.BUILD / "world" / "crowd", people)
+    rounds = [_round(made, people) for _ in range(scale.rounds)]
+    took_s, login_ms, memory_mb, message_s = map(list, zip(*rounds, strict=True))
+    median, spread = harness.median, harness.spread
+    return [
+        Figure("crowd", spread(took_s, 0), "≤ 60", median(took_s) <= 60, {"login_ms": login_ms}),
+        Figure("crowd.memory", spread(memory_mb, 0), "< 1000", median(memory_mb) < 1000),
+        Figure("crowd.message", spread(message_s, 1), "≤ 2", median(message_s) <= 2),
+    ]
+
+
+def _round(made: seed.World, people: int) -> tuple[float, float, float, float]:
+    """Let everybody log in at a new server, then send messages to all of them.
+
+    Return the seconds until all are in, the CPU milliseconds of a log-in, the megabytes of memory,
+    and the seconds of a message.
+    """
     hosts = [f"127.0.0.{number}" for number in range(1, WORKERS + 1)]
     share = people // WORKERS
     with ExitStack() as stack:
@@ -68,12 +83,7 @@ def crowd(scale: Scale) -> list[Figure]:
             memory = pss_bytes(server.pid)
             say(f"  memory {memory / 1e6:.0f} MB, without sessions {idle / 1e6:.0f} MB")
             times = [_message(loads, made, share) for _ in range(3)]
-    typical = harness.median(times)
-    return [
-        Figure("crowd", f"{took_s:.0f}", "≤ 60", took_s <= 60, {"login_ms": login_ms}),
-        Figure("crowd.memory", f"{memory / 1e6:.0f}", "< 1000", memory < 1e9),
-        Figure("crowd.message", harness.spread(times, 1), "≤ 2", typical <= 2),
-    ]
+    return took_s, login_ms, memory / 1e6, harness.median(times)
 
 
 def _message(loads: list[Load], made: seed.World, share: int) -> float:
