@@ -222,7 +222,7 @@ async def test_statuses_of_two_sessions_are_sent_in_order(inside: Inside) -> Non
     ann, desk = await inside.connect("token11"), await inside.connect("token12")
     phone = await inside.connect("token12")
     ann.take()
-    gate = Gate(inside, "audience", first=True)
+    gate = Gate(inside, "audiences", first=True)
     desk.say((3, {"status": "dnd"}))
     await gate.reached.wait()
     phone.say((3, {"status": "idle"}))

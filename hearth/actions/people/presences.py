@@ -183,7 +183,8 @@ async def announce_presence(here: InGuild, body: Announced) -> None:
             newest[user_id] = each.presence
             if not each.quiet:
                 tell.append(PresenceUpdate(user_id, each.presence))
-    save = [each for each in newest.values() if each is not None]
+    # Copies drop the events of a saved presence that they have already: see `World.receive`.
+    save = [each for i, each in newest.items() if each is not None and each != stored.get(i)]
     delete = [stored[i] for i, each in newest.items() if each is None and i in stored]
     if tell or save or delete:
         here.tell(tell, save=save, delete=delete)

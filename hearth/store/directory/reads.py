@@ -100,7 +100,7 @@ def _unread(
     found: dict[Reader, dict[int, tuple[int, int]]] = {}
     columns = ["w.reader", "n.channel_id", *counts]
     for i, channel_id, every, direct in connection.bulk(columns, source, [*parameters, EPOCH_MS]):
-        found.setdefault(readers[i], {})[channel_id] = every, direct
+        found.setdefault(readers[int(i)], {})[channel_id] = every, direct
     return found
 
 
