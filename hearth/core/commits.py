@@ -233,7 +233,7 @@ class Commit(Struct, gc=False):
     delete: Sequence[Noun] = ()
     tell: Sequence[Event] = ()
     is_presence: bool = False
-    """Whether the commit only shows people as online or offline. It follows from the others.
+    """Whether the commit only shows people as online or offline. `__post_init__` sets it.
 
     If thousands of people log in, nearly all commits are of this kind.
     """

@@ -221,7 +221,7 @@ class Crew:
             self._start(place)
         kept = len(old.keys() & self._running.keys())
         if kept and not _must_stop():
-            logger.error("workers not replaced reason=%d of their successors did not start", kept)
+            logger.error("workers not replaced kept=%d reason=no successor started", kept)
         elif not kept:
             logger.info("workers replaced count=%d", len(self._sockets))
 

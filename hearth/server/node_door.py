@@ -91,7 +91,7 @@ async def _connect(config: Config, worker: Worker, waits: Callable[[str], None])
     assert cluster.address is not None
     assert cluster.key is not None
     name, address = name_of(cluster), address_of(cluster.address)
-    # An owner must know all of these. `send_presences` also works with one that takes no batches.
+    # An owner must know all of these. `Announcer` also works with one that takes no batches.
     inner = (each.name for each in OPERATIONS.values() if not each.path)
     calls = tuple(name for name in inner if name != "set_session_presences")
     me = Joining(

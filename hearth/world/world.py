@@ -23,7 +23,6 @@ from hearth.core.models.guilds import Guild
 from hearth.core.models.maintenance import Task
 from hearth.core.models.messages import Message
 from hearth.core.models.notifying import Decision
-from hearth.core.models.presence import MOST_TOGETHER, PresenceChange
 from hearth.core.models.users import ReadState, User
 from hearth.core.ports.backup_schedule import BackupSchedule
 from hearth.core.ports.backups import Backups
@@ -52,7 +51,6 @@ from hearth.core.ports.ways import Way
 from hearth.core.search import Search
 from hearth.core.visibility import Views
 from hearth.core.voice_nodes import VoiceNodes
-from hearth.edge.batches import Batches
 from hearth.edge.tasks import Tasks
 from hearth.world.activity import Activity
 from hearth.world.alerting import Alerting
@@ -71,6 +69,7 @@ from hearth.world.interactions import Interactions
 from hearth.world.mailing import Mailing
 from hearth.world.read_marks import ReadMarks
 from hearth.world.settings import Settings
+from hearth.world.spreading import Spreading
 from hearth.world.ties import Ties
 from hearth.world.tokens import Tokens
 from hearth.world.users import Users
@@ -193,9 +192,7 @@ class World:
         self.webhooks = Webhooks(directory, tasks)
         self.threads = ArchivedThreads(directory, tasks, clock, self.publish)
         self.activity = Activity(clock)
-        self.presence_changes = Batches[PresenceChange](
-            tasks, "presences", MOST_TOGETHER, in_turn=True
-        )
+        self.spreading = Spreading(tasks)
         self.calls = Calls()
         self.demand = Demand()
         self.claiming = Claiming()

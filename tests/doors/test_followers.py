@@ -253,7 +253,7 @@ async def test_digests_repair_lost_announcements(
     assert "presences compared" not in caplog.text
     # The owner believes the opposite of the worker: that Ann is there, and Bob is gone.
     ann.session.present = False
-    await worker.gateway.announce(bob.session, None)
+    await worker.gateway.announce(bob.session, gone=True)
     await repair(worker.gateway, worker.line)
     await until(lambda: [*group.world.homes[DEN].snapshot.presences] == [BOB])
     await repair(worker.gateway, worker.line)

@@ -1,14 +1,12 @@
 """Presences, timeouts and stored data of gateway sessions."""
 
 import asyncio
-import hashlib
 import logging
 from contextlib import AsyncExitStack
 from typing import Any
 
 import pytest
 
-from hearth.core.models.users import Token
 from hearth.core.operations import OPERATOR
 from hearth.core.permissions import P
 from hearth.net.gateway import connection as connection_module
@@ -28,8 +26,10 @@ from tests.doors.inside import (
     NEXT,
     TEXT,
     Client,
+    Gate,
     Inside,
     sweep,
+    token_of,
     told_status,
 )
 from tests.harness import WAIT_S, until
@@ -378,14 +378,14 @@ def identifying(inside: Inside, *user_ids: int) -> list[Client]:
 
 async def test_log_ins_wait_while_the_presences_of_earlier_ones_are_due(inside: Inside) -> None:
     inside.gateway.logins = Logins(1, hold_s=3600)
-    async with inside.world.user_home(BOB).busy.turn:
-        identifying(inside, BOB)
-        await until(lambda: inside.gateway.sessions)
-        ann, cat = identifying(inside, ANN, CAT)
-        await inside.call("update_guild", ANN, {"name": "Later"}, guild_id=DEN)
-        revoked = Token(hash=hashlib.sha256(b"token13").digest(), user_id=CAT, created_at_ms=0)
-        await inside.world.save([], delete=[revoked])
-        assert len(inside.gateway.sessions) == 1
+    gate = Gate(inside, "audiences")
+    identifying(inside, BOB)
+    await gate.reached.wait()
+    ann, cat = identifying(inside, ANN, CAT)
+    await until(lambda: CAT in inside.gateway.logins._users)
+    await inside.world.save([], delete=[token_of(CAT)])
+    assert len(inside.gateway.sessions) == 1
+    gate.open()
     await inside.settle()
     assert ann.names()[0] == "READY"
     assert (cat.names(), cat.code) == ([], 4004)
@@ -394,11 +394,13 @@ async def test_log_ins_wait_while_the_presences_of_earlier_ones_are_due(inside: 
 @pytest.mark.parametrize(("most", "hold_s"), [(2, 3600), (1, 0.01)], ids=["one each", "timeout"])
 async def test_one_user_cannot_stop_other_log_ins(inside: Inside, most: int, hold_s: float) -> None:
     inside.gateway.logins = Logins(most, hold_s)
-    async with inside.world.user_home(BOB).busy.turn, asyncio.timeout(WAIT_S):
+    gate = Gate(inside, "audiences")
+    async with asyncio.timeout(WAIT_S):
         identifying(inside, BOB, BOB, BOB)
         await until(lambda: len(inside.gateway.sessions) == 3)
         (ann,) = identifying(inside, ANN)
         await until(lambda: ann.connection.session)
+    gate.open()
     await inside.settle()
 
 

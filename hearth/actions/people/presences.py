@@ -5,12 +5,14 @@ of changes the same in all guilds (decision 0124).
 """
 
 import asyncio
+import logging
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from sys import intern
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from hearth.core.errors import Refused
 from hearth.core.events.base import Event
@@ -19,6 +21,7 @@ from hearth.core.events.presence import PresenceUpdate
 from hearth.core.events.social import FriendPresence, SessionsReplace
 from hearth.core.limits import Rate
 from hearth.core.models.presence import (
+    NO_ACTIVITIES,
     Presence,
     PresenceChange,
     PresencePut,
@@ -34,6 +37,8 @@ from hearth.world.gate import call
 from hearth.world.scopes import AsServer, InGuild, OfUser, Scope, SignedIn
 from hearth.world.world import World
 
+logger = logging.getLogger(__name__)
+
 _PLAIN = PresencePut()
 
 
@@ -42,7 +47,7 @@ async def update_presence(here: SignedIn, body: PresencePut) -> None:
     """Set the presence of one of the caller's sessions."""
     if not body.afk:
         here.world.activity.note(here.who.user_id)
-    await _set(here.world, [_of_call(here, here.who.user_id, body)])
+    await _set(here.world, [replace(_of_call(here, here.who.user_id, body), was_seen=True)])
 
 
 @operation()
@@ -58,27 +63,6 @@ async def set_session_presence(here: OfUser, body: PresencePut | None) -> None:
 async def set_session_presences(here: AsServer, body: SessionPresences) -> None:
     """Set the presences of several sessions that begin or end, in the given order."""
     await _set(here.world, body.sessions)
-
-
-async def send_presences(world: World, sessions: list[SessionPresence]) -> None:
-    """Give the presences of this process's sessions to the owner, and wait until they are shown."""
-    try:
-        await call(
-            world, OPERATIONS["set_session_presences"], SYSTEM, {}, SessionPresences(sessions)
-        )
-    except Refused:  # An owner of an earlier version takes one at a time.
-        await asyncio.gather(*(_send_one(world, each) for each in sessions))
-
-
-async def _send_one(world: World, session: SessionPresence) -> None:
-    params: dict[str, int | str] = {
-        "user_id": session.user_id,
-        "session_id": session.session_id,
-        "client": session.client,
-    }
-    if session.quiet:
-        params["quiet"] = 1
-    await call(world, OPERATIONS["set_session_presence"], SYSTEM, params, session.put)
 
 
 @operation()
@@ -110,21 +94,24 @@ def _merged(world: World, session: SessionPresence) -> PresenceChange | None:
     # Most sessions have equal parts. Sharing them saves 130 bytes for each.
     client, put = intern(session.client), _PLAIN if put == _PLAIN else put
     own = () if put is None else (Shown(session.session_id, client, put),)
+    is_unknown = len(others) == len(home.presences)
     home.presences = (*others, *own)
     if others:  # A user's only session knows its own presence.
         shown = [session_object(each) for each in home.presences]
         world.publish(home, tell=[SessionsReplace(user_id, shown)])
     after, gone = merge(user_id, home.presences), not home.presences
-    if after == before and not gone:
+    was_seen = session.was_seen and is_unknown and after is None
+    is_news = after != before or was_seen
+    if not is_news and not gone:
         return None
-    is_news = after != before and not session.quiet
-    return PresenceChange(user_id, after, quiet=session.quiet, gone=gone, for_friends=is_news)
+    quiet = session.quiet
+    return PresenceChange(user_id, after, quiet, gone, is_news and not quiet, was_seen)
 
 
 async def _queue(world: World, changes: Sequence[PresenceChange]) -> None:
-    """Let the changes follow all earlier ones, and wait until they are shown."""
+    """Let the changes follow all earlier ones, and wait until guilds in memory have them."""
     spread = partial(_spread, world)
-    if tasks := {world.presence_changes.add(each, spread) for each in changes}:
+    if tasks := {world.spreading.queue.add(each, spread) for each in changes}:
         await asyncio.wait(tasks)
 
 
@@ -135,14 +122,40 @@ async def _spread(world: World, changes: list[PresenceChange]) -> None:
     for each in changes:
         for guild_id in (each.only_in,) if each.only_in else audiences[each.user_id][0]:
             by_guild.setdefault(guild_id, []).append(each)
-    announce = OPERATIONS["announce_presence"]
-    for guild_id, its in by_guild.items():
-        with suppress(Refused):  # The guild may have been deleted.
-            await call(world, announce, SYSTEM, {"guild_id": guild_id}, Announced(its))
-    for each in changes:
         if each.for_friends and (friends := audiences[each.user_id][1]):
-            told = [FriendPresence(friend, each.user_id, each.presence) for friend in friends]
-            world.publish(world.user_home(each.user_id), tell=told)
+            home = world.user_home(each.user_id)
+            # An outdated presence can be older than a friendship. The next change follows anyway.
+            if each.presence == merge(each.user_id, home.presences):
+                told = [FriendPresence(friend, each.user_id, each.presence) for friend in friends]
+                world.publish(home, tell=told)
+    waiting = world.spreading.waiting
+    for guild_id, its in by_guild.items():
+        is_new = guild_id not in waiting
+        waiting.setdefault(guild_id, []).extend(its)
+        if guild_id in world.homes:
+            await _announce(world, guild_id)
+        elif is_new:  # The queue must not wait: log-ins read no commands meanwhile.
+            world.spreading.loads.add(guild_id, partial(_load, world))
+
+
+async def _load(world: World, guild_ids: list[int]) -> None:
+    for guild_id in guild_ids:
+        await _announce(world, guild_id)
+
+
+async def _announce(world: World, guild_id: int) -> None:
+    """Give a guild the changes that wait for it. A failure does not concern other guilds."""
+    announce = OPERATIONS["announce_presence"]
+    try:
+        try:
+            await world.home(guild_id)
+        finally:
+            changes = world.spreading.waiting.pop(guild_id, [])
+        await call(world, announce, SYSTEM, {"guild_id": guild_id}, Announced(changes))
+    except Refused:
+        pass  # The guild was deleted, or the database is away.
+    except Exception:
+        logger.exception("presences not shown guild=%d", guild_id)
 
 
 async def _audiences(world: World, user_ids: set[int]) -> Mapping[int, tuple[list[int], list[int]]]:
@@ -170,6 +183,7 @@ async def announce_presence(here: InGuild, body: Announced) -> None:
     """Store presences of members in the guild's snapshot, and tell its sessions."""
     members, stored = here.snapshot.members, here.snapshot.presences
     newest: dict[int, Presence | None] = {}
+    former: dict[int, Presence] = {}
     tell: list[Event] = []
     for each in body.changes:
         user_id, member = each.user_id, members.get(each.user_id)
@@ -179,13 +193,18 @@ async def announce_presence(here: InGuild, body: Announced) -> None:
             params = {"guild_id": here.guild.id, "user_id": user_id}
             leave = call(here.world, OPERATIONS["end_temporary_stay"], SYSTEM, params)
             here.world.tasks.start(leave, name="end-temporary-stay")
-        if each.presence != newest.get(user_id, stored.get(user_id)):
+        old = newest.get(user_id, stored.get(user_id))
+        if old is None and each.was_seen:
+            old = Presence(user_id=user_id, status="online", activities=NO_ACTIVITIES, clients={})
+        if each.presence != old:
             newest[user_id] = each.presence
+            if old is not None:
+                former[user_id] = old
             if not each.quiet:
                 tell.append(PresenceUpdate(user_id, each.presence))
     # Copies drop the events of a saved presence that they have already: see `World.receive`.
     save = [each for i, each in newest.items() if each is not None and each != stored.get(i)]
-    delete = [stored[i] for i, each in newest.items() if each is None and i in stored]
+    delete = [each for i, each in former.items() if newest[i] is None]
     if tell or save or delete:
         here.tell(tell, save=save, delete=delete)
 

@@ -143,7 +143,7 @@ async def _befriend(here: Between, mine: Relationship, theirs: Relationship | No
     theirs = Relationship(user_id=user_id, other_id=me, type=FRIEND, since_ms=now)
     tell = [_added(world, mine), _added(world, theirs, notify=True)]
     await here.commit(save=[mine, theirs], tell=tell)
-    # Changes of a presence reach the friend from now on. Earlier ones are in the result.
+    # The presences are read after the commit, because only later changes reach the new friend.
     for seer, seen in ((me, user_id), (user_id, me)):
         presence = await presence_of(world, seen)
         if presence is not None:

@@ -79,6 +79,11 @@ class PresencePut(Struct, kw_only=True):
         """The session's activities."""
         return self.activities or ([self.game] if self.game else [])
 
+    @property
+    def is_visible(self) -> bool:
+        """Whether others see the session as online."""
+        return self.status in _ORDER
+
 
 def read_presence(said: Any) -> PresencePut | None:
     """Return the presence in a client's decoded JSON, or None if `said` is no object.
@@ -146,6 +151,8 @@ class SessionPresence(Struct, frozen=True, gc=False, array_like=True):
     put: PresencePut | None
     quiet: bool = False
     """Whether nobody is told, because the presence is the same as before a restart."""
+    was_seen: bool = False
+    """Whether others may have seen the session so far. A new owner does not know that."""
 
 
 class SessionPresences(Struct):
@@ -163,6 +170,8 @@ class PresenceChange(Struct, frozen=True, gc=False):
     gone: bool = False
     """Whether the user has no session left."""
     for_friends: bool = False
+    was_seen: bool = False
+    """Whether clients may know a presence from a former owner, which this change ends."""
     only_in: int = 0
     """The guild that gets the presence, or 0 for all guilds of the user."""
 

@@ -35,5 +35,5 @@ async def repair(gateway: Gateway, line: NodeLine) -> None:
 
 async def _present(gateway: Gateway) -> list[str]:
     present = [each.id for each in gateway.sessions.values() if each.present]
-    await asyncio.sleep(0)  # Announcements are tasks. Those that have begun are sent first.
+    await asyncio.sleep(0)  # Announcements are tasks. Those that have begun get their turn.
     return present

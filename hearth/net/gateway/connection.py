@@ -4,19 +4,16 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
-from functools import partial
 
 from hearth.actions.bots.refusals import note_refused
 from hearth.actions.messages.private import listed
-from hearth.actions.people.presences import send_presences
 from hearth.actions.people.users import entering_user
 from hearth.core.errors import Refused
 from hearth.core.events.base import ALL_INTENTS, ALWAYS, CONTENT, EVERYTHING
 from hearth.core.models.entering import Entering
-from hearth.core.models.presence import MOST_TOGETHER, PresencePut, SessionPresence
 from hearth.core.operations import OPERATIONS, Principal
-from hearth.edge.batches import Batches
 from hearth.net.gateway import conversation, mine, ready, refusals, trace
+from hearth.net.gateway.announcing import Announcer
 from hearth.net.gateway.audience import in_shard
 from hearth.net.gateway.codec import PLAIN, ZLIB, ZLIB_STREAM, Coding, Payload, ZstdStream, control
 from hearth.net.gateway.commands import obey
@@ -66,6 +63,7 @@ class Gateway:
         self.sessions = self.hub.sessions
         self.events = self.hub.events
         self.uses = self.hub.uses
+        self.announce = Announcer(world).announce
         self.max_messages = 0
         """Maximum messages of one connection per window."""
         self.max_connections = 0
@@ -85,8 +83,6 @@ class Gateway:
         """Brings a session here if another process has it, for the hash of its token."""
         self._sweeping: list[Connection | Session] = []
         self._share = 0
-        self._announcing = Batches[SessionPresence](world.tasks, "announce", MOST_TOGETHER)
-        self._send_presences = partial(send_presences, world)
 
     # The end of sessions
 
@@ -116,7 +112,7 @@ class Gateway:
         self.hub.voices.leave(session)
         self.hub.voices.forget(session)
         self.hub.end(session)
-        self.announce(session, None)
+        self.announce(session, gone=True)
 
     def release(self, session: Session) -> list[int]:
         """End a session that continues in another process. Return its user's places in voice."""
@@ -162,16 +158,6 @@ class Gateway:
             return ""
         return connection.url.partition("://")[2].removesuffix("/gateway") + "/voice"
 
-    def announce(
-        self, session: Session, presence: PresencePut | None, *, quiet: bool = False
-    ) -> asyncio.Task[None]:
-        """Show a session's presence to others; None means that the session is gone.
-
-        The changes take effect in the order of these calls. `quiet` changes tell nobody.
-        """
-        change = SessionPresence(session.user_id, session.id, session.client, presence, quiet)
-        return self._announcing.add(change, self._send_presences)
-
     # Upkeep
 
     def sweep(self) -> None:
@@ -181,9 +167,9 @@ class Gateway:
             if now - session.since > DETACHED_S:
                 self.drop(session)
             elif session.present and now - session.since > ABSENT_S:
-                session.present = False
                 self.hub.voices.leave(session)
-                self.announce(session, None)
+                self.announce(session, gone=True)
+                session.present = False
                 # A dead connection closes at the latest this long after its last heartbeat.
                 heard = session.since - conversation.PATIENCE_S
                 self.world.activity.lose(session.user_id, heard)
@@ -520,7 +506,7 @@ class Connection(Framed):
         gateway.world.activity.enter(session.user_id)
         gateway.hub.detached.pop(session, None)
         session.present = True
-        return gateway.announce(session, session.presence)
+        return gateway.announce(session)
 
     async def _resume(self, wish: Resume) -> None:
         gateway, hub = self.gateway, self.gateway.hub

@@ -247,7 +247,7 @@ async def restore(gateway: Gateway, path: Path, shelf: Shelf | None = None) -> N
         if one.present:
             # If the session does not return, its user goes offline, and others are told.
             session.present = True
-            gateway.announce(session, session.presence, quiet=True)
+            gateway.announce(session, quiet=True)
     for kept in data.voice:
         there = [
             state.user_id

@@ -143,5 +143,5 @@ async def announce(gateway: Gateway, session_ids: Sequence[str]) -> None:
     for start in range(0, len(session_ids), BATCH):
         batch = map(gateway.sessions.get, session_ids[start : start + BATCH])
         present = [each for each in batch if each is not None and each.present]
-        if told := [gateway.announce(each, each.presence) for each in present]:
+        if told := [gateway.announce(each) for each in present]:
             await asyncio.wait(told)
