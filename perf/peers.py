@@ -40,7 +40,8 @@ def hearth(data: Path, **more: str) -> Server:
 
 def crowd(data: Path, hosts: list[str], workers: int) -> Server:
     """Start Hearth with several workers on several addresses and all cores."""
-    (data / "sessions").unlink(missing_ok=True)
+    for saved in data.glob("sessions*"):  # Each worker of an earlier round has left one.
+        saved.unlink()
     port = free_port()
     listen = [word for host in hosts for word in ("--listen", f"{host}:{port}")]
     command = [str(Path(sys.executable).parent / "hearth"), "serve", "--data", str(data), *listen]
