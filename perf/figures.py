@@ -49,6 +49,12 @@ NAMES = {
     ),
     "stall.memory": Name("fan-out", "a client that never reads", "extra memory", "KiB"),
     "acks": Name("posting", "1,000 messages/s in 100 channels", "confirmation p99", "ms"),
+    "acks.bare": Name(
+        "posting", "a bare durable server under the same load", "confirmation p99", "ms"
+    ),
+    "acks.ratio": Name(
+        "posting", "1,000 messages/s in 100 channels", "confirmation p99 / bare durable server", "×"
+    ),
     "acks.pages": Name(
         "posting", "the same, while 4 connections read history", "confirmation p99", "ms"
     ),

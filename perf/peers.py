@@ -70,6 +70,13 @@ def plain(frame: Path) -> Server:
     return Server("plain", [sys.executable, program, str(port), str(frame)], port)
 
 
+def durable(frame: Path, sessions_per_channel: int) -> Server:
+    port, log = free_port(), BUILD / "durable"
+    shutil.rmtree(log, ignore_errors=True)
+    words = [PERF / "durable_protocol.py", port, frame, log, sessions_per_channel]
+    return Server("durable", [sys.executable, *map(str, words)], port)
+
+
 def empty() -> Server:
     port = free_port()
     return Server("empty", [sys.executable, str(PERF / "empty_server.py"), str(port)], port)

@@ -35,10 +35,11 @@ class Room:
         self.before, self.after = frame[:at], frame[at + MARK_BYTES :]
         self.live: set[asyncio.Transport] = set()
 
-    def fan_out(self, mark: bytes) -> None:
+    def post(self, request: bytes, mark: bytes, author: asyncio.Transport) -> None:
         frame = self.before + mark + self.after
         for transport in self.live:
             transport.write(frame)
+        author.write(ANSWER)
 
 
 class Client(asyncio.Protocol):
@@ -61,18 +62,16 @@ class Client(asyncio.Protocol):
         elif b"Upgrade:" in data:
             self.state = "upgraded"
             self.transport.write(UPGRADE + framed(HELLO))
+        elif (at := data.find(b"~", data.find(b"\r\n\r\n"))) >= 0:
+            self.room.post(data, data[at : at + MARK_BYTES], self.transport)
         else:
-            at = data.find(b"~", data.find(b"\r\n\r\n"))
-            if at >= 0:
-                self.room.fan_out(data[at : at + MARK_BYTES])
             self.transport.write(ANSWER)
 
     def connection_lost(self, exc: Exception | None) -> None:
         self.room.live.discard(self.transport)
 
 
-async def main(port: int, frame: bytes) -> None:
-    room = Room(frame)
+async def serve(port: int, room: Room) -> None:
     loop = asyncio.get_running_loop()
     server = await loop.create_server(lambda: Client(room), "127.0.0.1", port, backlog=4096)
     gc.freeze()
@@ -81,4 +80,4 @@ async def main(port: int, frame: bytes) -> None:
 
 
 if __name__ == "__main__":
-    uvloop.run(main(int(sys.argv[1]), Path(sys.argv[2]).read_bytes()))
+    uvloop.run(serve(int(sys.argv[1]), Room(Path(sys.argv[2]).read_bytes())))

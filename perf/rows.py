@@ -450,41 +450,39 @@ def log(scale: Scale) -> list[Figure]:
 # ---- many channels ----
 
 
-@row("acks", "acks.pages")
+@row("acks", "acks.bare", "acks.ratio", "acks.pages")
 def acks(scale: Scale) -> list[Figure]:
-    channels, seconds = 100, scale.of(60, 3)
-    made = world(channels * 10, channels, private=True)
-    out: dict[str, Values] = {"acks": [], "pages": [], "pages_read": []}
-    with loaded(peers.hearth, made.data) as (_, load):
-        load.open(channels * 10, made.tokens)
-        run: dict[str, Any] = {"requests": made.posts, "conns": 64, "expect": 10, "size": 400}
-        load.run(count=channels * 50, **run)
-        for i, order in enumerate(harness.rounds(scale.rounds, ["acks", "pages"])):
+    channels, listeners, seconds = 100, 10, scale.of(60, 3)
+    made, frame = world(channels * listeners, channels, private=True), harness.BUILD / "frame"
+    run: dict[str, Any] = {"requests": made.posts, "conns": 64, "expect": listeners, "size": 400}
+    out: dict[str, Values] = {"acks": [], "bare": [], "pages": []}
+    pages_read: Values = []
+    with ExitStack() as stack:
+        _, hearth = stack.enter_context(loaded(peers.hearth, made.data))
+        hearth.open(channels * listeners, made.tokens)
+        hearth.run(count=channels * 50, capture=frame, **run)
+        _, bare = stack.enter_context(loaded(peers.durable, frame, listeners))
+        bare.open(channels * listeners, made.tokens)
+        bare.run(count=channels * 50, **run)
+        for i, order in enumerate(harness.rounds(scale.rounds, list(out))):
             for kind in order:
+                name, load = ("bare", bare) if kind == "bare" else ("hearth", hearth)
                 more: dict[str, Any] = (
                     {"side": made.gets, "side_conns": 4} if kind == "pages" else {}
                 )
                 answer = load.run(rate=1000, seconds=seconds, **run, **more)
-                no_gaps("hearth", answer)
+                no_gaps(name, answer)
                 out[kind].append(answer["ack"]["p99"])
                 if more:
-                    out["pages_read"].append(answer["side"]["count"] / seconds)
-            say(f"  round {i + 1}: {out['acks'][-1]:.1f} ms, with pages {out['pages'][-1]:.1f} ms")
-    pages = f"{spread(out['pages'], 1)}; {median(out['pages_read']):.0f} pages a second beside it"
+                    pages_read.append(answer["side"]["count"] / seconds)
+            say(f"  round {i + 1}: " + ", ".join(f"{k} {v[-1]:.1f} ms" for k, v in out.items()))
+    pages = f"{spread(out['pages'], 1)}; {median(pages_read):.0f} pages a second beside it"
+    detail = out | {"pages_read": pages_read}
     return [
-        Figure(
-            "acks",
-            spread(out["acks"], 1),
-            "< 10",
-            median(out["acks"]) < 10,
-            out,
-        ),
-        Figure(
-            "acks.pages",
-            pages,
-            "< 25",
-            median(out["pages"]) < 25,
-        ),
+        Figure("acks", spread(out["acks"], 1), "< 10", median(out["acks"]) < 10, detail),
+        Figure("acks.bare", spread(out["bare"], 1), "", None),
+        Figure("acks.ratio", spread(ratios(out["acks"], out["bare"]), 1), "", None),
+        Figure("acks.pages", pages, "< 25", median(out["pages"]) < 25),
     ]
 
 
