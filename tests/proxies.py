@@ -9,13 +9,14 @@ import socket
 import ssl
 import subprocess
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from pathlib import Path
 
 import aiohttp
 import pytest
 
 from tests.command import hearth
-from tests.harness import Server, own_port
+from tests.harness import Server, own_port, until
 from tests.pebble import CACHE
 
 Recipe = Callable[[Path, Sequence[Server], int, str, str], list[str]]
@@ -124,6 +125,7 @@ class Proxy:
 
     def __init__(self, recipe: Recipe, folder: Path, *servers: Server, port: int = 0) -> None:
         self.server = servers[0]
+        self._sockets: list[socket.socket] = []
         self.port = port or own_port()
         done = hearth("admin", "--data", folder / "certificates", "cert", "--json")
         made = json.loads(done.stdout)
@@ -151,9 +153,20 @@ class Proxy:
     def http(self, address: str = "127.0.0.1") -> aiohttp.ClientSession:
         """Return an HTTP client that uses a given local address."""
         connector = aiohttp.TCPConnector(
-            ssl=self.trust, local_addr=(address, 0), family=socket.AF_INET
+            ssl=self.trust, local_addr=(address, 0), family=socket.AF_INET, socket_factory=self._new
         )
         return aiohttp.ClientSession(connector=connector)
+
+    def _new(self, _: object) -> socket.socket:
+        self._sockets.append(socket.socket())
+        return self._sockets[-1]
+
+    async def hang_up(self) -> None:
+        """End the connections of closed clients. The end of TLS could outlast the event loop."""
+        for each in self._sockets:
+            with suppress(OSError):
+                each.shutdown(socket.SHUT_RDWR)
+        await until(lambda: all(each.fileno() < 0 for each in self._sockets))
 
     def stop(self) -> None:
         """Stop the proxy."""

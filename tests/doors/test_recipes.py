@@ -45,6 +45,7 @@ async def http(proxy: Proxy) -> AsyncIterator[aiohttp.ClientSession]:
     """Return an HTTP client."""
     async with proxy.http() as session:
         yield session
+    await proxy.hang_up()
 
 
 async def connect(proxy: Proxy, op: int, wish: dict[str, Any], url: str) -> Gateway:
@@ -141,6 +142,7 @@ async def test_the_server_gets_the_real_client_address(recipe: Recipe, tmp_path:
     # If the server trusted the client's header, each of these addresses would be new.
     assert 429 in await together(**{"X-Forwarded-For": "198.51.100.%d"})
     assert await log_in("127.0.0.3", "cat", PASSWORD) == 200
+    await proxy.hang_up()
     proxy.stop()
     assert server.stop() == 0
 

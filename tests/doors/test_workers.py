@@ -239,13 +239,34 @@ async def test_an_upgrade_replaces_every_worker_and_loses_no_session(den: Den) -
     await until(lambda: f"workers replaced count={WORKERS}" in den.server.log.read_text())
 
 
+def started_with(settings: Path) -> Server:
+    """Start two workers as a program of their own, which SIGHUP can start again."""
+    settings.touch()
+    server = Server(settings.with_name("data"), HEARTH_SERVER_WORKERS="2")
+    server.prefix, server.words = ("env",), ("--config", str(settings))
+    return server.start()
+
+
+async def test_the_workers_stay_if_the_new_version_cannot_start(tmp_path: Path) -> None:
+    settings = tmp_path / "config.toml"
+    server = started_with(settings)
+    assert server.process is not None
+    before = workers(server)
+    settings.write_text("[server]\nwrokers = 2\n")
+    server.process.send_signal(signal.SIGHUP)
+    await until(lambda: "workers not replaced" in server.log.read_text())
+    assert "wrokers" in server.log.read_text().partition("workers not replaced")[2]
+    ann = server.person("ann")
+    assert (await ann.get("/users/@me")).status == 200
+    await ann.close()
+    assert workers(server) == before
+    assert server.stop() == 0
+
+
 @pytest.mark.soak
 async def test_a_server_stops_while_it_tries_a_new_version(tmp_path: Path) -> None:
     settings = tmp_path / "config.toml"
-    settings.touch()
-    server = Server(tmp_path / "data", HEARTH_SERVER_WORKERS="2")
-    server.prefix, server.words = ("env",), ("--config", str(settings))
-    server.start()
+    server = started_with(settings)
     assert server.process is not None
     settings.unlink()
     os.mkfifo(settings)
