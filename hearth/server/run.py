@@ -158,7 +158,7 @@ async def serve(
             )
             await owner.open(worker.others if member is None else 0)
         # Other workers have saved sessions too if the whole server stopped.
-        await restore_sessions(config, gateway)
+        await restore_sessions(config, gateway, None if owner is None else owner.find)
         await move_pictures(world)
         whole = Whole(
             count, at_once(refusal), at_once(metrics.text) if owner is None else owner.report

@@ -96,8 +96,7 @@ async def save_sessions(config: Config, gateway: Gateway, worker: int) -> None:
         await saved.save(gateway, saved.path(config.server.data, worker), shelf)
 
 
-async def restore_sessions(config: Config, gateway: Gateway) -> None:
-    """Restore the sessions that all workers have saved."""
+async def restore_sessions(config: Config, gateway: Gateway, find: saved.Find | None) -> None:
+    """Restore the sessions that all workers have saved. `find` asks the workers that run."""
     async with open_shelf(config.storage.counters, gateway.world.settings.key) as shelf:
-        for path in saved.paths(config.server.data):
-            await saved.restore(gateway, path, shelf)
+        await saved.restore(gateway, saved.paths(config.server.data), shelf, find)

@@ -248,7 +248,7 @@ async def test_subscriptions_survive_a_restart(tmp_path: Path) -> None:
     await saved.save(inside.gateway, tmp_path / "sessions")
     await inside.stop()
     anew = Inside(inside.directory, 1)
-    await saved.restore(anew.gateway, tmp_path / "sessions")
+    await saved.restore(anew.gateway, [tmp_path / "sessions"])
     await anew.settle()
     again = Watcher(anew, await anew.resume(f"token{BOB}", session_id, seq))
     d = await again.next()

@@ -34,7 +34,7 @@ async def restart(inside: Inside, path: Path) -> Inside:
     await inside.stop()
     anew = Inside(inside.directory, 1)
     anew.clock.seconds = inside.clock.seconds + 5
-    await saved.restore(anew.gateway, path)
+    await saved.restore(anew.gateway, [path])
     await anew.settle()
     return anew
 
@@ -99,7 +99,7 @@ async def test_leaving_a_guild_during_the_restart_ends_a_session(tmp_path: Path)
     await inside.stop()
     anew = Inside(inside.directory, 1)
     anew.clock.seconds = inside.clock.seconds + 5
-    await saved.restore(anew.gateway, path)
+    await saved.restore(anew.gateway, [path])
     assert [session.user_id for session in anew.gateway.sessions.values()] == [ANN]
     await anew.close()
 
@@ -122,7 +122,7 @@ def written(**more: Any) -> bytes:
 async def test_a_file_of_the_first_version_can_be_read(inside: Inside, tmp_path: Path) -> None:
     path = tmp_path / "sessions"
     path.write_bytes(written())
-    await saved.restore(inside.gateway, path)
+    await saved.restore(inside.gateway, [path])
     (session,) = inside.gateway.sessions.values()
     assert [(event.payload if isinstance(event, Deferred) else event).t for event in session.events]
     assert (session.base, session.sent, session.last) == (0, 2, 3)
@@ -146,10 +146,10 @@ async def test_an_unusable_file_is_deleted(
     path = tmp_path / "sessions"
     path.write_bytes(content)
     with caplog.at_level(logging.CRITICAL):
-        await saved.restore(inside.gateway, path)
+        await saved.restore(inside.gateway, [path])
     assert inside.gateway.sessions == {}
     assert not path.exists()
-    await saved.restore(inside.gateway, path)
+    await saved.restore(inside.gateway, [path])
 
 
 async def test_shared_events_are_saved_once_in_a_private_file(

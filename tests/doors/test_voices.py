@@ -8,7 +8,7 @@ from hearth.core.models.channels import Channel, Overwrite
 from hearth.core.models.members import Member
 from hearth.core.operations import OPERATOR
 from hearth.core.permissions import P
-from hearth.net.gateway.saved import restore, save
+from hearth.net.gateway.saved import path, paths, restore, save
 from tests.doors.inside import ANN, BOB, BOT, CAT, DEN, EVERY_INTENT, NEXT, Client, Inside, sweep
 
 TALK, BACK = DEN + 5, DEN + 6
@@ -203,7 +203,7 @@ async def test_voice_states_survive_a_normal_restart(den: Inside, tmp_path: Path
     await save(den.gateway, tmp_path / "sessions")
     await den.stop()
     later = Inside(den.directory, 1)
-    await restore(later.gateway, tmp_path / "sessions")
+    await restore(later.gateway, [tmp_path / "sessions"])
     states = later.world.homes[DEN].snapshot.voice_states  # type: ignore[union-attr]
     assert set(states) == {BOB}
     back = await later.resume(f"token{BOB}", session, seq)
@@ -213,6 +213,29 @@ async def test_voice_states_survive_a_normal_restart(den: Inside, tmp_path: Path
     assert server["guild_id"] == str(DEN)
     other = await later.resume(f"token{CAT}", names[CAT], seqs[CAT])
     assert voice(other) == [(str(ANN), None)]
+    await later.stop()
+
+
+async def test_nobody_leaves_voice_if_several_workers_have_saved_sessions(
+    den: Inside, tmp_path: Path
+) -> None:
+    ann, bob = [await den.connect(f"token{who}") for who in (ANN, BOB)]
+    for client in (ann, bob):
+        join(client, TALK)
+    await den.settle()
+    for client in (ann, bob):
+        client.take()
+    sessions, seq = (ann.session, bob.session), ann.seq
+    await den.gateway.close()
+    for worker, session in enumerate(sessions):
+        den.gateway.sessions.clear()
+        den.gateway.sessions[session.id] = session
+        await save(den.gateway, path(tmp_path, worker))
+    await den.stop()
+    later = Inside(den.directory, 1)
+    await restore(later.gateway, paths(tmp_path))
+    assert set(later.world.homes[DEN].snapshot.voice_states) == {ANN, BOB}
+    assert voice(await later.resume(f"token{ANN}", sessions[0].id, seq)) == []
     await later.stop()
 
 

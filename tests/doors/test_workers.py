@@ -4,13 +4,14 @@ import asyncio
 import os
 import signal
 from collections.abc import AsyncIterator, Iterator
-from contextlib import suppress
+from contextlib import AsyncExitStack, suppress
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from hearth.server.run import LATE_S
+from tests.callers import Caller, calling, hear
 from tests.doors.conftest import Den
 from tests.harness import Client, Gateway, Server, until
 
@@ -142,6 +143,27 @@ async def test_a_killed_worker_takes_only_its_own_sessions(den: Den) -> None:
     for each in left:
         assert (await each.event("MESSAGE_CREATE"))["content"] == "after"
     assert await crowd(den, 6)
+
+
+async def test_a_call_goes_on_while_the_owner_is_replaced(den: Den) -> None:
+    """The next owner must ask the other workers whether the callers' sessions still exist."""
+    made = await den.ann.post(f"/guilds/{den.guild}/channels", {"name": "talk", "type": 2})
+    await den.ann.close()
+    owner = workers(den.server)[0]
+    async with AsyncExitStack() as stack:
+        callers: list[Caller] = []
+        while len(callers) < 2:
+            person = den.member("cat")
+            call = calling(den.guild, int(made.body["id"]), person)
+            callers.extend(await stack.enter_async_context(call))
+            await until(lambda: callers[-1].bot.state)
+            if not elsewhere(den.server, owner, [person.gateway]):
+                callers.pop()
+        await hear(callers, "127.0.0.1")
+        before = [each.bot for each in callers]
+        os.kill(owner, signal.SIGTERM)
+        await until(lambda: not any(each.bot in before for each in callers))
+        await hear(callers, "127.0.0.1")
 
 
 async def test_sessions_survive_the_end_of_the_owner(den: Den) -> None:

@@ -10,7 +10,7 @@ whether the sessions are valid: a replica could bring back a value that was used
 import asyncio
 import logging
 import os
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -33,6 +33,12 @@ from hearth.net.gateway.session import DETACHED_S, ONLINE, Session
 from hearth.world.gate import call
 
 logger = logging.getLogger(__name__)
+
+Find = Callable[[str], Awaitable[bytes]]
+"""Gets the ID of a session. Returns nothing unless another worker has the session."""
+
+FIND_S = 2.0
+"""Time for the other workers to answer that, in seconds. The whole server waits meanwhile."""
 
 
 class SavedSession(Struct, array_like=True):
@@ -191,8 +197,8 @@ def path(data: Path, worker: int) -> Path:
 
 
 def paths(data: Path) -> list[Path]:
-    """Return the files of all workers that have saved sessions."""
-    return [found for found in data.glob("sessions*") if found.suffix != ".new"]
+    """Return the files of all workers that have saved sessions, the owner's first."""
+    return sorted(found for found in data.glob("sessions*") if found.suffix != ".new")
 
 
 def _read_once(path: Path) -> bytes | None:
@@ -216,20 +222,46 @@ async def _content(path: Path, shelf: Shelf | None) -> bytes | None:
         return None
 
 
-async def restore(gateway: Gateway, path: Path, shelf: Shelf | None = None) -> None:
-    """Restore the sessions as sessions without a connection, and remove the file."""
+async def restore(
+    gateway: Gateway, files: Iterable[Path], shelf: Shelf | None = None, find: Find | None = None
+) -> None:
+    """Restore sessions without a connection, then voice states, and remove the files.
+
+    People stay in voice if their session is restored, or if `find` says that it goes on elsewhere.
+    """
+    voice: dict[int, KeptVoice] = {}
+    for file in files:
+        if (data := await _saved(gateway, file, shelf)) is not None:
+            await _restore_sessions(gateway, data)
+            logger.info("restored sessions=%d", len(gateway.sessions))
+            # Each worker has saved the voice states of its homes, and the owner those of all.
+            voice = {kept.home_id: kept for kept in data.voice} | voice
+    states = [state for kept in voice.values() for state in kept.states]
+    there = await _running(gateway, {state.session for state in states}, find)
+    for kept in voice.values():
+        staying = [each.user_id for each in kept.states if each.session in there]
+        with suppress(Refused):  # A home that is gone.
+            at: dict[str, int | str] = {"home_id": kept.home_id}
+            returned = Returned(kept, staying)
+            await call(gateway.world, OPERATIONS["restore_voice"], SYSTEM, at, returned)
+
+
+async def _saved(gateway: Gateway, path: Path, shelf: Shelf | None) -> Saved | None:
+    """Return the content of a file once, unless it is unreadable or too old."""
     raw = await _content(path, shelf)
     if raw is None:
-        return
+        return None
     try:
         data = msgspec.msgpack.decode(raw, type=Saved)
     except msgspec.DecodeError:
         logger.warning("saved sessions are unreadable and were dropped")
-        return
+        return None
+    age = gateway.world.clock.wall() - data.wall
+    return data if data.format == FORMAT and 0 <= age < DETACHED_S else None
+
+
+async def _restore_sessions(gateway: Gateway, data: Saved) -> None:
     world = gateway.world
-    age = world.clock.wall() - data.wall
-    if data.format != FORMAT or not 0 <= age < DETACHED_S:
-        return
     payloads = [
         Payload.of(t, _opened(world.settings.key, d) if t == WITH_TOKEN else d)
         for t, d in data.payloads
@@ -248,14 +280,18 @@ async def restore(gateway: Gateway, path: Path, shelf: Shelf | None = None) -> N
             # If the session does not return, its user goes offline, and others are told.
             session.present = True
             gateway.announce(session, quiet=True)
-    for kept in data.voice:
-        there = [
-            state.user_id
-            for state in kept.states
-            if (session := gateway.sessions.get(state.session)) is not None
-            and session.user_id == state.user_id
-        ]
-        with suppress(Refused):  # A home that is gone.
-            at: dict[str, int | str] = {"home_id": kept.home_id}
-            await call(world, OPERATIONS["restore_voice"], SYSTEM, at, Returned(kept, there))
-    logger.info("restored sessions=%d", len(gateway.sessions))
+
+
+async def _running(gateway: Gateway, session_ids: set[str], find: Find | None) -> set[str]:
+    """Return those of the sessions that this process or another one has."""
+    found = session_ids & gateway.sessions.keys()
+
+    async def look(find: Find, session_id: str) -> None:
+        with suppress(TimeoutError):
+            async with asyncio.timeout(FIND_S):
+                if await find(session_id):
+                    found.add(session_id)
+
+    if find is not None:
+        await asyncio.gather(*[look(find, each) for each in session_ids - found])
+    return found
