@@ -113,7 +113,7 @@ async def test_a_copy_loses_a_presence_that_a_new_owner_had_for_a_moment(group: 
     assert shown(worker.world) == {}
 
 
-@pytest.mark.parametrize("way", ["invisible", "leaves", "was invisible"])
+@pytest.mark.parametrize("way", ["invisible", "leaves", "was invisible", "stays invisible"])
 async def test_a_new_owner_tells_of_people_who_went_before_it_began(
     group: Followers, way: str
 ) -> None:
@@ -124,7 +124,8 @@ async def test_a_new_owner_tells_of_people_who_went_before_it_began(
     cat = Client(worker.gateway)
     cat.say((2, {"token": f"token{CAT}", "properties": {}}))
     await told(cat, "READY")
-    if way == "was invisible":
+    was_invisible = way in ("was invisible", "stays invisible")
+    if was_invisible:
         bob.say((3, {"status": "invisible"}))
     await until(lambda: bob.pipe.reading and cat.pipe.reading)
     await worker.mend()
@@ -133,14 +134,14 @@ async def test_a_new_owner_tells_of_people_who_went_before_it_began(
     worker.member.tell(View(None, group.epoch))
     await group.next_owner()
     await until(lambda: not worker.line.is_level)
-    if way == "invisible":
-        bob.say((3, {"status": "invisible"}))
+    if way in ("invisible", "stays invisible"):
+        bob.say((3, {"status": "invisible", "afk": True}))
     else:
         bob.goodbye(1000)
     await worker.mend()
     await until(lambda: DEN in group.world.homes and ANN in shown(group.world))
     await worker.mend()
-    expected = [] if way == "was invisible" else ["offline"]
+    expected = [] if was_invisible else ["offline"]
     assert (told_status(ann, BOB), told_status(cat, BOB)) == (expected, expected)
     assert shown(worker.world) == {ANN: "online"}
 

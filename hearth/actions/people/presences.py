@@ -47,7 +47,9 @@ async def update_presence(here: SignedIn, body: PresencePut) -> None:
     """Set the presence of one of the caller's sessions."""
     if not body.afk:
         here.world.activity.note(here.who.user_id)
-    await _set(here.world, [replace(_of_call(here, here.who.user_id, body), was_seen=True)])
+    # A new owner does not know yet whether others have seen the session.
+    was_seen = "unseen" not in here.params
+    await _set(here.world, [replace(_of_call(here, here.who.user_id, body), was_seen=was_seen)])
 
 
 @operation()

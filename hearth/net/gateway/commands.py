@@ -95,6 +95,8 @@ async def obey(hub: Hub, session: Session, command: Command, endpoint: str) -> b
     )
     params: dict[str, int | str] = {"session_id": session.id, "client": session.client}
     if isinstance(body, PresencePut):
+        if not session.presence.is_visible:
+            params["unseen"] = 1
         session.presence = body
         await _ask(hub, session, operation, who, params, body)
         return True
