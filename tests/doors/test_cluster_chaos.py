@@ -20,6 +20,9 @@ from tests.s3_server import S3Server
 SEEDS = 200
 """Number of random failures in `make soak`."""
 
+PAUSE_S = 5.0
+"""Longest pause of text in these runs. Those of `make test` share the machine, and can be slow."""
+
 RUN_S = 120.0
 """Timeout for one run, in seconds."""
 
@@ -49,16 +52,19 @@ class Plan(NamedTuple):
 
 @pytest.fixture(scope="module")
 def crowd(tmp_path_factory: pytest.TempPathFactory, s3: S3Server) -> Iterator[Crowd]:
-    """Start three nodes that can be cut off."""
-    if not apart.is_possible():
-        pytest.skip("this system allows no network namespaces")
-    with three_nodes(tmp_path_factory.mktemp("chaos"), s3, apart=True) as nodes:
+    """Start three nodes. They can be cut off if this system has network namespaces."""
+    with three_nodes(tmp_path_factory.mktemp("chaos"), s3, apart=apart.is_possible()) as nodes:
         yield Crowd(nodes)
 
 
-async def run(crowd: Crowd, plan: Plan) -> tuple[float, str]:
-    """Check all messages around a failure. Return the pause of text, and a report."""
+async def run(crowd: Crowd, plan: Plan) -> tuple[float, int, str]:
+    """Check all messages around a failure.
+
+    Return the pause of text, the number of sessions that other nodes lost, and a report.
+    """
     nodes, traffic = crowd.nodes, None
+    if plan.outage == "cut" and nodes[0].machine is None:
+        pytest.skip("this system allows no network namespaces")
     try:
         async with asyncio.timeout(RUN_S):
             await whole(nodes)
@@ -71,13 +77,19 @@ async def run(crowd: Crowd, plan: Plan) -> tuple[float, str]:
     except TimeoutError as error:
         raise AssertionError(f"no end of {plan!r}\n{traffic}") from error
     here = traffic.lost([node])
-    lost = f"sessions_lost_there={here} elsewhere={traffic.lost(nodes) - here}"
-    return traffic.pause_s(node), f"{node.data.name} messages={len(traffic.posts)} {lost}"
+    report = f"{node.data.name} messages={len(traffic.posts)} sessions_lost_there={here}"
+    return traffic.pause_s(node), traffic.lost(nodes) - here, report
 
 
 @pytest.mark.timeout(300)
-@pytest.mark.parametrize("outage", [pytest.param("cut", marks=pytest.mark.soak), "kill"])
-async def test_a_failure_loses_and_doubles_no_message(crowd: Crowd, outage: Outage) -> None:
+@pytest.mark.parametrize("seed", [7, 6, 4], ids=lambda seed: f"{seed} {Plan.draw(seed)}")
+async def test_a_failure_loses_and_doubles_no_message(crowd: Crowd, seed: int) -> None:
+    await run(crowd, Plan.draw(seed))
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("outage", ["cut", "kill"])
+async def test_the_other_nodes_go_on_without_the_owner(crowd: Crowd, outage: Outage) -> None:
     await run(crowd, Plan(outage, 0, 0, 0))
 
 
@@ -91,9 +103,11 @@ async def test_random_failures(crowd: Crowd, capsys: pytest.CaptureFixture[str])
     for seed in chosen or range(SEEDS):
         plan = Plan.draw(seed)
         try:
-            pause_s, report = await run(crowd, plan)
+            pause_s, lost, report = await run(crowd, plan)
             pauses.setdefault(str(plan), []).append(pause_s)
-            report = f"pause_s={pause_s:.1f} {report}"
+            report = f"pause_s={pause_s:.1f} {report} elsewhere={lost}"
+            if pause_s > PAUSE_S or lost:
+                failed.append(seed)
         except Exception:  # noqa: BLE001
             failed.append(seed)
             report = f"FAILED\n{traceback.format_exc()}"
