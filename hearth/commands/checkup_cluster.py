@@ -8,6 +8,7 @@ import msgspec
 
 from hearth.commands.checkup import Finding
 from hearth.config import Config
+from hearth.core.cluster.health import OUTDATED
 from hearth.core.cluster.status import STATUS_SOCKET, Seen, Status
 
 CLOCK_S = 2.0
@@ -168,6 +169,8 @@ def _unable(status: Status) -> list[Finding]:
         serves = status.address == status.owner
         text = f"This node cannot {'store messages' if serves else 'take over'}: {status.fault}."
         todo = "Free space on its disk." if "full" in status.fault else "Look at its log."
+        if status.fault == OUTDATED.reason:
+            todo = "Install the version of the other nodes on this machine."
         found.append(Finding("health", "trouble" if serves else "warning", text, todo))
     for each in status.nodes:
         should = each.work is None or "jobs" in each.work.roles

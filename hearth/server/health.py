@@ -1,18 +1,24 @@
 """Watches whether this node of a cluster can serve people. If not, another node takes over."""
 
 import asyncio
+import logging
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from hearth.core.cluster.health import AWAY_S, LOOK_S, Fault, Health
+from hearth.core.cluster.health import AWAY_S, LOOK_S, OUTDATED, Fault, Health
+from hearth.core.ports.failures import Unavailable
 from hearth.net.cluster.node import LocalNode, now
 from hearth.net.cluster.ownership import Ownership
 from hearth.store.free_space import free_bytes
+from hearth.store.sql.migrate import migrations
+from hearth.store.sql.postgres_places import PostgresPlaces
 
 if TYPE_CHECKING:
     from hearth.store.cassandra.following import Follower
     from hearth.store.messages.log import LmdbLog
+
+logger = logging.getLogger(__name__)
 
 ROOM = 1.25
 """Free space of a node that may take over, as a part of the reserve. The owner needs only the
@@ -20,6 +26,9 @@ reserve, so that two nodes with little space do not replace each other all the t
 
 SILENT_S = 3.0
 """Seconds without an answer of the database after which a node cannot serve people."""
+
+VERSION_S = 1.0
+"""Time between two looks at the migrations of the database."""
 
 
 class Watch:
@@ -36,12 +45,29 @@ class Watch:
         """The messages, once this node serves."""
         self.follower: Follower | None = None
         """The copy of the messages while another node serves."""
+        self.newer: list[str] = []
+        """The migrations that the database has, and this version lacks."""
+        self._known = {each.name for each in migrations()}
 
     @property
     def reason(self) -> str:
         """Return why this node cannot serve people, or an empty text."""
         fault = self._health.fault
         return "" if fault is None else fault.reason
+
+    async def compare_version(self, places: PostgresPlaces) -> None:
+        """Set `newer`. Raises `Unavailable`."""
+        self.newer = await places.newer_migrations(self._known)
+
+    async def follow_version(self, places: PostgresPlaces) -> None:
+        """Keep `newer` current until cancelled."""
+        while True:
+            await asyncio.sleep(VERSION_S)
+            was_current = not self.newer
+            with suppress(Unavailable):
+                await self.compare_version(places)
+            if was_current and self.newer:
+                logger.warning("this node cannot take over; update it reason=%s", OUTDATED.reason)
 
     async def run(self, node: LocalNode, ownership: Ownership, slot: int) -> str:
         """Return the reason once this node owns the slot, and another one should take it.
@@ -68,6 +94,8 @@ class Watch:
     def _fault(self, ownership: Ownership) -> Fault | None:
         """Return what keeps this node from serving people at the moment."""
         log, follower = self.log, self.follower
+        if self.newer:
+            return OUTDATED
         if log is not None:
             if reason := log.refusal():
                 return Fault(reason)

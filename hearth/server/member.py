@@ -8,7 +8,7 @@ import asyncio
 import logging
 import os
 import socket
-from collections.abc import Coroutine
+from collections.abc import Coroutine, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -244,7 +244,7 @@ class Member:
         """
         assert self._node is not None
         assert self._node.gossip is not None
-        if self._too_late and not self._prepared:
+        if self.watch.newer or (self._too_late and not self._prepared):
             return False
         if not self.watch.willing or (self._follower is not None and self._follower.is_loading):
             return False
@@ -279,7 +279,9 @@ class Member:
         places = self._places = await self._open_places(storage.metadata)
         try:
             check_clock(await ahead_of(places))
-            if not again:
+            await self.watch.compare_version(places)
+            if not again:  # Running workers keep their clients until this node is updated.
+                check_version(self.watch.newer)
                 await check_engines(self._config, await self._identity(places))
             # A takeover would be too late to refuse a foreign directory.
             if not await self._prepare() and not has_data(self._data):
@@ -297,6 +299,7 @@ class Member:
             await ownership.open()
             self._watching = [
                 tasks.start(self._leave_if_worse(), name="health"),
+                tasks.start(self.watch.follow_version(places), name="version"),
                 tasks.start(self._prepare_later(), name="identity"),
                 tasks.start(every(LOOK_S, self._guide), name="guide"),
             ]
@@ -461,6 +464,15 @@ def address_of(text: str) -> Address:
     """Return an address such as `10.0.0.1:7000` or `[fd00::1]:7000`."""
     host, _, port = text.rpartition(":")
     return Address(host.removeprefix("[").removesuffix("]"), int(port))
+
+
+def check_version(newer: Sequence[str]) -> None:
+    """Raise `Unusable` if the database has migrations that this version lacks."""
+    if newer:
+        raise Unusable(
+            f"The database was changed by a newer version of Hearth ({', '.join(newer)})."
+            " Install the version of the other nodes on this machine."
+        )
 
 
 def check_clock(ahead_s: float) -> None:

@@ -6,6 +6,7 @@ import signal
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
+from functools import partial
 from itertools import count
 from pathlib import Path
 from typing import Any, Self
@@ -17,7 +18,7 @@ from hearth.commands.stored_settings import with_console
 from hearth.config import load
 from hearth.core.cluster.nodes import Address
 from hearth.store.sql.postgres_places import PostgresPlaces
-from tests import apart
+from tests import apart, postgres
 from tests.command import hearth
 from tests.components import button, row
 from tests.doors.maintenance import change, task
@@ -292,12 +293,58 @@ async def test_machines_without_the_key_or_a_name_cannot_join(
 async def test_a_node_with_a_wrong_storage_server_cannot_join(
     started: list[Node], nodes: list[Node], tmp_path: Path, setting: str, advice: str
 ) -> None:
-    env = started[3].env | {"HEARTH_CLUSTER_KEY": KEY, "HEARTH_CLUSTER_NAME": "node4"}
-    env[f"HEARTH_STORAGE_{setting}"] += "x"
-    words = "serve", "--data", tmp_path / "data", "--listen", "127.0.0.1:0"
-    done = await asyncio.to_thread(hearth, *words, **env)
+    name = f"HEARTH_STORAGE_{setting}"
+    wrong = {name: f"{started[3].env[name]}x"}
+    assert advice in await asyncio.to_thread(start_refused, started[3], tmp_path, **wrong)
+
+
+async def test_a_node_with_a_wrong_clock_cannot_join(fourth: Node, nodes: list[Node]) -> None:
+    prefix = fourth.prefix
+    early = "import time; wall = time.time; time.time = lambda: wall() + 120"
+    fourth.prefix = *prefix[:-1], f"{early}\n{prefix[-1]}"
+    try:
+        with pytest.raises(RuntimeError, match="no ready line"):
+            await asyncio.to_thread(fourth.start)
+    finally:
+        fourth.prefix = prefix
+    assert fourth.stop() == 1
+    assert "is 120 s ahead of the clock of the database" in fourth.log.read_text()
+
+
+def start_refused(node: Node, folder: Path, **env: str) -> str:
+    """Return the error of a new node with the settings of another one."""
+    env = node.env | {"HEARTH_CLUSTER_KEY": KEY, "HEARTH_CLUSTER_NAME": "node4"} | env
+    done = hearth("serve", "--data", folder / "data", "--listen", "127.0.0.1:0", **env)
     assert done.returncode == 1
-    assert advice in done.stderr
+    return done.stderr
+
+
+async def test_an_earlier_version_neither_joins_nor_takes_over(
+    started: list[Node], nodes: list[Node], tmp_path: Path
+) -> None:
+    """A row of a later migration makes all nodes outdated. A rollback would delete the row."""
+    first, database = await owner(nodes), nodes[0].env["HEARTH_STORAGE_METADATA"].split("/")[-1]
+    others = [each for each in nodes if each is not first]
+    logged = [len(each.log.read_text()) for each in others]
+
+    def logs() -> list[str]:
+        return [each.log.read_text()[at:] for each, at in zip(others, logged, strict=True)]
+
+    run = partial(postgres.server().run, database=database)
+    run("INSERT INTO _sqlite_migrations VALUES (9999, 'hearth', '9999_later', '')")
+    try:
+        await until(lambda: all("cannot take over; update it" in each for each in logs()))
+        await asyncio.to_thread(first.stop)
+        await until(lambda: all("node=none" in each for each in logs()))
+        said = await asyncio.to_thread(start_refused, started[3], tmp_path)
+        assert "newer version of Hearth (9999_later). Install the version" in said
+        words = "cluster", "--data", others[0].data
+        shown = await asyncio.to_thread(hearth, *words, **others[0].env)
+        assert "cannot take over: a newer version of Hearth" in shown.stdout
+        assert not any("is the owner now" in each for each in logs())
+    finally:
+        run("DELETE FROM _sqlite_migrations WHERE id = 9999")
+    await owner(others)
 
 
 async def test_operators_see_the_nodes(nodes: list[Node]) -> None:

@@ -24,6 +24,7 @@ class Fault(Struct, frozen=True):
 
 STARTS = Fault("the node starts")
 HANGS = Fault("the event loop does not answer")
+OUTDATED = Fault("a newer version of Hearth has changed the database")
 
 
 class Health:

@@ -75,6 +75,11 @@ def migrate(
     return [migration.name for migration in pending]
 
 
+def newer(connection: Connection, known: Set[str]) -> list[str]:
+    """Return the names of the applied migrations that are not `known`. This only reads."""
+    return sorted(_names(connection) - known)
+
+
 def rebuild(
     connection: Connection,
     words: Mapping[str, str],
@@ -122,6 +127,10 @@ def _applied(connection: Connection) -> set[str]:
         f"CREATE UNIQUE INDEX IF NOT EXISTS idx_{_TABLE}_migration_set_name"
         f" ON {_TABLE} (migration_set, name)"
     )
+    return _names(connection)
+
+
+def _names(connection: Connection) -> set[str]:
     # Other sets belong to other programs.
     rows = connection.all(f"SELECT name FROM {_TABLE} WHERE migration_set = ?", (_SET,))  # noqa: S608
     return {str(row[0]) for row in rows}

@@ -5,6 +5,7 @@
 """
 
 import asyncio
+from collections.abc import Set
 
 import msgspec
 
@@ -13,6 +14,7 @@ from hearth.core.cluster.nodes import Address
 from hearth.core.cluster.places import Place
 from hearth.core.ports.failures import Unavailable
 from hearth.store.sql.database import Connection, Database
+from hearth.store.sql.migrate import newer
 from hearth.store.sql.postgres import Postgres
 from hearth.store.sql.postgres_claim import END_CLAIM, Owned
 from hearth.store.sql.postgres_line import RETRY_S
@@ -206,6 +208,15 @@ class PostgresPlaces:
 
         def read(connection: Connection) -> bool:
             return bool(connection.all("SELECT 1 WHERE to_regclass('hearth_server') IS NOT NULL"))
+
+        return await self._database.read(read)
+
+    async def newer_migrations(self, known: Set[str]) -> list[str]:
+        """Return the names of the changes that a newer version has made to the metadata."""
+
+        def read(connection: Connection) -> list[str]:
+            exists = connection.one("SELECT 1 WHERE to_regclass('_sqlite_migrations') IS NOT NULL")
+            return newer(connection, known) if exists else []
 
         return await self._database.read(read)
 
