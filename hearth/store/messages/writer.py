@@ -52,6 +52,7 @@ _REST, _REST_S = 1.5, 0.005
 
 The event loop gets the processor meanwhile, and the next transaction has more entries, which costs
 less for each. No rest follows a single entry, or a transaction that ends with a patient one.
+The shorter of the last two durations counts, so that one slow flush does not cause a long rest too.
 """
 
 _LINGER_S = 0.025
@@ -167,6 +168,7 @@ class Writer:
     def _write(self) -> None:
         queue = self._queue
         tell = self._loop.call_soon_threadsafe
+        taken_s = 0.0
         while self._running:
             try:
                 # While the disk is full, nothing is queued: the thread itself must look for space.
@@ -187,8 +189,9 @@ class Writer:
             elif batch:
                 begun = time.monotonic()
                 tell(self._finish, batch, self._commit(batch))
+                before_s, taken_s = taken_s, time.monotonic() - begun
                 if len(batch) > 1 and not batch[-1][1].patient:
-                    self.hurried.wait(min((time.monotonic() - begun) * _REST, _REST_S))
+                    self.hurried.wait(min(min(before_s, taken_s) * _REST, _REST_S))
                     self.hurried.clear()
             if (job := self._job) is not None:
                 self._job = None

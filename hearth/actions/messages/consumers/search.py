@@ -46,6 +46,9 @@ BULK, MOST_BULK = 500, 4_000
 Larger changes write fewer bytes for each message.
 """
 
+BUSY = 200
+"""Messages of one round that make a bulk too. Flushes of the index would delay further posts."""
+
 FAILED_S = 5.0
 TIDY_S = 3600.0
 
@@ -164,8 +167,9 @@ async def _next_changes(world: World, after: int) -> _Changes:
         async for some in in_groups(world, rows):
             await _add(world, changes, some)
         imported += (new := _imported(rows) if world.calls.in_use else 0)
-        changes.bulk = imported >= BULK
-        if not (changes.bulk and changes.more and new and imported < MOST_BULK):
+        if not (BULK <= imported < MOST_BULK and changes.more and new):
+            is_busy = len(changes.documents) >= BUSY and world.calls.in_use
+            changes.bulk = imported >= BULK or is_busy
             return changes
         rows.clear()
         await world.calls.share()
