@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import math
 import struct
 import threading
 import time
@@ -168,7 +169,7 @@ class Writer:
     def _write(self) -> None:
         queue = self._queue
         tell = self._loop.call_soon_threadsafe
-        taken_s = 0.0
+        taken_s = math.inf
         while self._running:
             try:
                 # While the disk is full, nothing is queued: the thread itself must look for space.
