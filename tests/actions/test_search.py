@@ -3,6 +3,7 @@
 import asyncio
 import random
 from collections.abc import AsyncIterator
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -14,11 +15,14 @@ from hearth.core.models.channels import Channel, ChannelType
 from hearth.core.models.users import User
 from hearth.core.permissions import P
 from hearth.core.words import words
+from hearth.store import search_bulk
 from hearth.store.search_fts import FtsSearch
+from hearth.world import calls
 from hearth.world.upkeep import check
 from tests.actions.house import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, House, overwrite
 from tests.actions.test_attachments import sent
 from tests.actions.undoing import expire
+from tests.contract.test_search_bulk import writers
 
 
 @pytest.fixture
@@ -400,6 +404,24 @@ async def test_a_rebuilt_index_finds_the_same_messages(
     assert await found(alone, content="word") == [late, *ids[:0:-1]]
     assert await found(alone, pinned="true") == [ids[2]]
     assert await check(alone.owner) == []
+
+
+async def test_another_process_indexes_a_busy_chat(
+    alone: House, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    monkeypatch.setattr(search, "BUSY", 5)
+    monkeypatch.setattr(calls, "RATE_S", 0)
+    monkeypatch.setattr(calls, "IN_USE_PER_S", 0)
+    monkeypatch.setattr(search_bulk, "PATIENCE_S", 100)  # Other tests leave little spare time.
+    assert alone.owner.search is not None
+    await alone.owner.search.close()
+    alone.owner.search = await FtsSearch.open(tmp_path / "search.db")
+    await search.catch_up(alone.owner)
+    ids = []
+    for count, processes in ((4, 0), (5, 1), (1, 1)):
+        ids += [await say(alone, ANN, "word") for _ in range(count)]
+        assert await found(alone, content="word") == ids[::-1]
+        assert len(writers(tmp_path)) == processes
 
 
 async def test_new_messages_are_found_while_the_index_is_renewed(

@@ -6,12 +6,16 @@ import random
 import shutil
 import signal
 from collections.abc import AsyncIterator, Iterator
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
 import aiohttp
 import pytest
 
+from hearth.store.cassandra import opening
+from hearth.store.cassandra.address import parsed
+from hearth.store.cassandra.line import Line
 from tests import cassandra
 from tests.command import hearth
 from tests.conformance.cable import Cable
@@ -248,6 +252,14 @@ async def test_messages_move_there_and_back(tmp_path: Path) -> None:
     assert (await contents(ann, channel))[-4:] == before
     await ann.close()
     server.stop()
+
+
+def test_an_old_version_is_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(opening, "OLDEST", 99)
+    with closing(Line(parsed(cassandra.emptied()))) as line:
+        [(text, todo)] = opening.faults(line)
+    assert text.endswith("and Hearth needs 99.0.")
+    assert "change messages in section [storage]" in todo
 
 
 def test_a_keyspace_that_cannot_be_used_stops_the_start(server: Server, tmp_path: Path) -> None:

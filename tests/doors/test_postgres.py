@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from hearth.store.sql import postgres_claim, postgres_line
 from tests import postgres
 from tests.command import hearth
 from tests.harness import Client, Server, own_port, until, until_yes
@@ -173,6 +174,17 @@ def refusal(data: Path, url: str | None) -> str:
     assert "secret" not in done.stderr
     assert "Traceback" not in done.stderr
     return done.stderr
+
+
+def test_an_old_version_is_a_fault(
+    database: postgres.Server, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(postgres_claim, "OLDEST", 99)
+    parameters = postgres_line.parsed(database.create(), "test")
+    with postgres_line.connect(parameters) as wire:
+        [(text, todo)] = postgres_claim.faults(wire, parameters)
+    assert text.endswith("and Hearth needs 99 or later.")
+    assert "change metadata in section [storage]" in todo
 
 
 def test_a_database_that_cannot_be_used_stops_the_start(
