@@ -92,6 +92,24 @@ class Posted(Struct, gc=False):
     done: asyncio.Future[None]
 
 
+def _wake(results: Sequence[tuple[Entry, Exception | None]]) -> None:
+    """Give each poster who still waits the outcome of its entry."""
+    for entry, error in results:
+        note = entry.note
+        assert isinstance(note, Posted)
+        if note.done.done():
+            continue
+        if error is None:
+            note.done.set_result(None)
+        elif isinstance(error, _EXPECTED) and entry.kind is not Kind.CREATE:
+            note.done.set_exception(error)
+        elif isinstance(error, StorageFull):
+            note.done.set_exception(error.refused())
+        else:
+            logger.error("log failed channel=%d id=%d", entry.channel_id, entry.id, exc_info=error)
+            note.done.set_exception(Refused(STORAGE_FULL))
+
+
 Receiver = Callable[[Home | None, Views | None, Commit], None]
 """Called for each commit with its home, the home's views before the commit, and the commit."""
 
@@ -463,27 +481,23 @@ class World:
         return done
 
     def logged(self, results: Sequence[tuple[Entry, Exception | None]]) -> None:
-        """Publish the events of a batch that the log has written, and wake those who posted it."""
+        """Publish the events of a batch that the log has written, and wake those who posted it.
+
+        The posters of several entries are woken first, so that their answers do not wait for the
+        deliveries of the whole batch. They run only after all events are in the sessions' queues.
+        """
         self.storing -= sum([not entry.patient for entry, _ in results])
         for begin in self.logging_hooks:
             begin(results)
+        if is_batch := len(results) > 1:
+            _wake(results)
         for entry, error in results:
             note = entry.note
             assert isinstance(note, Posted)
             if error is None and note.tell:
                 self.publish(note.home, tell=note.tell)
-            if note.done.done():
-                continue
-            if error is None:
-                note.done.set_result(None)
-            elif isinstance(error, _EXPECTED) and entry.kind is not Kind.CREATE:
-                note.done.set_exception(error)
-            elif isinstance(error, StorageFull):
-                note.done.set_exception(error.refused())
-            else:
-                logger.error("log failed channel=%d id=%d", entry.channel_id, entry.id,
-                             exc_info=error)  # fmt: skip
-                note.done.set_exception(Refused(STORAGE_FULL))
+        if not is_batch:
+            _wake(results)
         for hook in self.logged_hooks:
             hook()
 

@@ -421,3 +421,22 @@ async def test_log_ins_of_a_crowd_begin_together(
         await asyncio.gather(*waiting)
         await until(lambda: ann.connection.session)
     await inside.settle()
+
+
+# Answers and events
+
+
+async def test_the_answers_of_a_batch_go_before_its_events(inside: Inside) -> None:
+    bob = await inside.connect("token12")
+    bob.take()
+
+    async def post(content: str) -> int:
+        """Return how many bytes the reader has when the answer is ready."""
+        await inside.call("create_message", ANN, {"content": content}, channel_id=TEXT)
+        return len(bob.pipe.written)
+
+    assert await post("alone") > 0
+    bob.take()
+    assert await asyncio.gather(*map(post, "abc")) == [0, 0, 0]
+    await inside.settle()
+    assert [d["content"] for _, d in bob.take()] == ["a", "b", "c"]
