@@ -17,7 +17,7 @@ from rows import Figure, Scale, row
 sys.path.insert(0, str(ROOT))
 
 from tests.doors.conftest import Den
-from tests.doors.test_workers import WORKERS, crowd, workers
+from tests.doors.test_workers import WORKERS, crowd, owner_of
 from tests.harness import Server, until_yes
 
 GOAL_S = 2
@@ -38,7 +38,7 @@ async def _pause_s(den: Den) -> float:
 
     sessions = await crowd(den, SESSIONS)
     began = time.monotonic()
-    os.kill(workers(den.server)[0], signal.SIGKILL)
+    os.kill(owner_of(den.server), signal.SIGKILL)
     await until_yes(posts)
     left = [each for each in sessions if not each.socket.closed]
     assert left

@@ -52,6 +52,9 @@ from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
 
+VOICE_S = 5.0
+"""Time for a new owner to learn the voice states that go on, and for callers to join again."""
+
 
 async def serve_door(config: Config, worker: Worker) -> None:
     """Serve clients until SIGTERM, or until the launcher ends."""
@@ -86,19 +89,10 @@ async def serve_door(config: Config, worker: Worker) -> None:
 
 
 class Door:
-    """The gateway and the HTTP API of a worker. Sessions move to it by its `number`.
-
-    Voice states of a former owner stay for `voice_s`.
-    """
+    """The gateway and the HTTP API of a worker. Sessions move to it by its `number`."""
 
     def __init__(
-        self,
-        config: Config,
-        worker: Worker,
-        world: World,
-        line: Line,
-        number: int,
-        voice_s: float = 0.0,
+        self, config: Config, worker: Worker, world: World, line: Line, number: int
     ) -> None:
         metrics = self.metrics = Metrics()
         gateway = self.gateway = Gateway(world, scale=config.limits.scale)
@@ -114,7 +108,7 @@ class Door:
         self.rest, self.http = doors(config, world, gateway, metrics, whole, worker)
         count_worker(metrics, world, gateway, self.http)
         self.http.media = hand_over(config.server.data / MEDIA_SOCKET)
-        copies = Copies(world, gateway, line, voice_s)
+        copies = Copies(world, gateway, line, VOICE_S)
 
         async def again() -> None:
             for hook in self.hooks:

@@ -37,9 +37,6 @@ from hearth.world.bus import MemoryBus
 
 logger = logging.getLogger(__name__)
 
-VOICE_S = 5.0
-"""Time for a new owner to learn the voice states that go on."""
-
 
 async def serve_node_door(
     config: Config, worker: Worker, waits: Callable[[str], None], ready: Callable[[str], None]
@@ -56,7 +53,7 @@ async def serve_node_door(
         world = await open_world(stack, config, line, cast(MessageLog, line.log))
         config = live_settings(world).config
         # Workers of different nodes have the same numbers, so moves need another one.
-        door = Door(config, worker, world, line, secrets.randbits(62), VOICE_S)
+        door = Door(config, worker, world, line, secrets.randbits(62))
         gateway = door.gateway
         gateway.person_left = line.leave
         roles = Roles(door.rest, config.cluster.roles, line.apart)

@@ -30,10 +30,17 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 
 
 def workers(server: Server) -> list[int]:
-    """Return the processes of the workers. The first one is the owner."""
+    """Return the processes of the workers, the oldest first."""
     assert server.process is not None
     pid = server.process.pid
     return [int(each) for each in Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
+
+
+def owner_of(server: Server) -> int:
+    """Return the worker that holds the lock of the data."""
+    lock = str((server.data / "lock").resolve())
+    (owner,) = [pid for pid in workers(server) if lock in _links(pid)]
+    return owner
 
 
 def connections(server: Server, client_port: int = 0) -> dict[int, int]:
@@ -133,7 +140,7 @@ def elsewhere(server: Server, pid: int, sessions: list[Gateway]) -> list[Gateway
 
 async def test_a_killed_worker_takes_only_its_own_sessions(den: Den) -> None:
     sessions = await crowd(den, 12)
-    _, victim, _ = workers(den.server)
+    victim = min({*workers(den.server)} - {owner_of(den.server)})
     left = elsewhere(den.server, victim, sessions)
     os.kill(victim, signal.SIGKILL)
     await until(lambda: all(each.socket.closed for each in sessions if each not in left))
@@ -149,7 +156,7 @@ async def test_a_call_goes_on_while_the_owner_is_replaced(den: Den) -> None:
     """The next owner must ask the other workers whether the callers' sessions still exist."""
     made = await den.ann.post(f"/guilds/{den.guild}/channels", {"name": "talk", "type": 2})
     await den.ann.close()
-    owner = workers(den.server)[0]
+    owner = owner_of(den.server)
     async with AsyncExitStack() as stack:
         callers: list[Caller] = []
         while len(callers) < 2:
@@ -170,7 +177,7 @@ async def test_sessions_survive_the_end_of_the_owner(den: Den) -> None:
     """Another owner takes over. Sessions of the other workers continue without a gap."""
     sessions = await crowd(den, 12)
     await den.say(den.ann, "before")
-    owner, *_ = workers(den.server)
+    owner = owner_of(den.server)
     left = elsewhere(den.server, owner, sessions)
     os.kill(owner, signal.SIGKILL)
     await until(lambda: owner not in workers(den.server) and len(workers(den.server)) == WORKERS)

@@ -12,7 +12,7 @@ import aiohttp
 import pytest
 
 from tests.doors.conftest import Den
-from tests.doors.test_workers import WORKERS, workers
+from tests.doors.test_workers import WORKERS, owner_of, workers
 from tests.harness import Client, Gateway, Server, until
 
 CLIENTS = 8
@@ -121,7 +121,7 @@ class Chaos:
             self.server.process.send_signal(signal.SIGHUP)
             await until(lambda: not {*workers(self.server)} & {*now})
             return deed
-        owner, *others = sorted(now, key=lambda pid: pid != self.owner())
+        owner, *others = sorted(now, key=lambda pid: pid != owner_of(self.server))
         victims = {
             "kill owner": [owner],
             "kill worker": [self.random.choice(others)],
@@ -136,20 +136,6 @@ class Chaos:
             os.kill(pid, signal.SIGKILL if "kill" in deed else signal.SIGTERM)
         await until(lambda: not {*workers(self.server)} & {*victims})
         return deed
-
-    def owner(self) -> int:
-        """Return the process that holds the lock of the data: it listens for the others."""
-        path = str(self.server.data / "workers.sock")
-        rows = [line.split() for line in Path("/proc/net/unix").read_text().splitlines()]
-        inodes = {row[6] for row in rows if row[-1] == path and row[3] == "00010000"}
-        for pid in workers(self.server):
-            for each in Path(f"/proc/{pid}/fd").iterdir():
-                try:
-                    if os.readlink(each)[8:-1] in inodes:
-                        return pid
-                except OSError:
-                    continue
-        raise AssertionError("no owner")
 
 
 async def run(server: Server, seed: int, deeds: list[str], rounds: int) -> int:

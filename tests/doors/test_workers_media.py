@@ -7,7 +7,7 @@ import pytest
 from tests.doors.conftest import Den
 from tests.doors.test_voice_gateway import browse, talk_over
 from tests.doors.test_voice_processes import browser_hears
-from tests.doors.test_workers import WORKERS, connections, workers
+from tests.doors.test_workers import WORKERS, connections, owner_of
 from tests.harness import Server, until
 from tests.sfu.peer import TestPeer
 
@@ -32,7 +32,7 @@ async def dial(server: Server, browser: TestPeer) -> bool:
     """Connect to the media server by TCP; return whether another worker than the owner accepted."""
     await browser.by_tcp("127.0.0.1", server.port)
     await until(lambda: held_by(server, browser))
-    if held_by(server, browser) != workers(server)[0]:
+    if held_by(server, browser) != owner_of(server):
         return True
     assert browser.stream is not None
     browser.stream.abort()
@@ -61,7 +61,7 @@ async def test_media_over_tcp_reaches_the_owner_through_another_worker(den: Den)
                     break
             except TimeoutError:
                 continue
-        assert held_by(server, browser) == workers(server)[0]
+        assert held_by(server, browser) == owner_of(server)
         assert browser.stream is not None
         browser.stream.abort()
         # The browser continues over UDP.

@@ -1,0 +1,50 @@
+"""Calls in the web client on a server with several workers."""
+
+import os
+import signal
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from shutil import copytree
+
+import pytest
+from playwright.async_api import Browser, expect
+
+from tests.doors.test_workers import owner_of
+from tests.e2e.people import CHROMIUM, WITHIN_MS
+from tests.e2e.test_voice import Speaker
+from tests.harness import Client, Server
+
+pytestmark = [
+    pytest.mark.soak,
+    pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
+]
+
+
+@pytest.fixture
+def server(tmp_path: Path, den: Path) -> Iterator[Server]:
+    """Six workers, so that nearly always a caller's session is not in the owner."""
+    running = Server(Path(copytree(den, tmp_path / "data")), HEARTH_SERVER_WORKERS="6").start()
+    yield running
+    assert running.stop() == 0
+    assert "Traceback" not in running.log.read_text()
+
+
+@pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGTERM], ids=["crash", "restart"])
+async def test_people_return_to_their_call_after_the_end_of_the_owner(
+    server: Server, browser: Browser, clients: Callable[[str], Client], number: int
+) -> None:
+    guild = (await clients("ann").get("/users/@me/guilds")).body[0]["id"]
+    await clients("ann").post(f"/guilds/{guild}/channels", {"name": "Kitchen", "type": 2})
+    ann = await Speaker.come(browser, server, "ann", 440)
+    bob = await Speaker.come(browser, server, "bob", 880)
+    await ann.join("Kitchen")
+    await bob.join("Kitchen")
+    await ann.hears(880)
+    before = {each: await each.connections() for each in (ann, bob)}
+    os.kill(owner_of(server), number)
+    for each, count in before.items():
+        await each.until(f"connections.length > {count}")
+        await each.is_in()
+    await ann.hears(880)
+    await bob.hears(440)
+    await expect(ann.voice("Kitchen", "bob")).to_be_visible(timeout=WITHIN_MS)
