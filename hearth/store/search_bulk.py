@@ -35,8 +35,11 @@ logger = logging.getLogger(__name__)
 PATIENCE_S = 5.0
 """Time after which a change is taken away from the process. The machine has no spare time then."""
 
-SHUNNED_S = 300.0
-"""Time for which no process is started after one has failed."""
+SHUNNED_S, LONGEST_SHUNNED_S = 300.0, 3600.0
+"""Time for which no process is started after one has failed. Each further failure doubles it.
+
+A failure delays the index and flushes the whole disk, so a full machine must seldom try again.
+"""
 
 UNUSED_S = 30.0
 """Time without changes after which the process gets no more. It ends after twice this time."""
@@ -79,6 +82,8 @@ class BulkWriter:
         self._is_flushing = False
         """Whether the process still works on the files after a commit."""
         self._used_at = self._shunned_until = 0.0
+        self._shunned_s = 0.0
+        """Length of the last pause, or 0 if the process has finished a change since."""
 
     async def put(self, change: Change) -> bool:
         """Commit a change. If this returns False, the caller must write the change itself."""
@@ -109,7 +114,8 @@ class BulkWriter:
     async def settle(self) -> None:
         """Wait until others may write. End a process that has had nothing to do for a while."""
         if self._is_flushing:
-            await self._heard()
+            if await self._heard():
+                self._shunned_s = 0.0
             self._is_flushing = False
         if time.monotonic() > self._used_at + UNUSED_S:
             await self.close()
@@ -161,7 +167,8 @@ class BulkWriter:
 
     def _shun(self, error: Exception) -> None:
         logger.info("search index is written by the server reason=%s", type(error).__name__)
-        self._shunned_until = time.monotonic() + SHUNNED_S
+        self._shunned_s = min(2 * self._shunned_s or SHUNNED_S, LONGEST_SHUNNED_S)
+        self._shunned_until = time.monotonic() + self._shunned_s
 
 
 # The other process

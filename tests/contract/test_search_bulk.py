@@ -76,6 +76,31 @@ async def test_the_server_writes_what_the_process_does_not(
     assert (await found(index, "old"), writers(tmp_path)) == ([2, 1], [])
 
 
+async def test_each_failure_doubles_the_time_without_a_process(
+    index: FtsSearch, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
+    ahead_s = 0.0
+    clock = SimpleNamespace(monotonic=lambda: time.monotonic() + ahead_s)
+    monkeypatch.setattr(search_bulk, "time", clock)
+    monkeypatch.setattr(search_bulk, "flush_disk", lambda _: None)  # Other tests write much.
+
+    async def has_process(after_s: float, *, patience_s: float = 100) -> bool:
+        nonlocal ahead_s
+        ahead_s += after_s
+        monkeypatch.setattr(search_bulk, "PATIENCE_S", patience_s)
+        await index.put(said("old", 1), [], Progress(1, True), bulk=True)
+        await index.put([], [], Progress(1, True))
+        return bool(writers(tmp_path))
+
+    first_s = search_bulk.SHUNNED_S
+    assert not await has_process(0, patience_s=0)
+    assert not await has_process(first_s, patience_s=0)
+    assert not await has_process(first_s)
+    assert await has_process(first_s)
+    assert not await has_process(first_s, patience_s=0)
+    assert await has_process(first_s)
+
+
 async def test_a_pause_of_the_machine_does_not_end_the_process(
     index: FtsSearch, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
