@@ -18,6 +18,7 @@ from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.net.cluster.digests import repair
 from hearth.net.cluster.guide import View
 from hearth.net.gateway import audience
+from hearth.net.workers import door
 from hearth.world import link
 from hearth.world.gate import call
 from hearth.world.world import World
@@ -113,9 +114,11 @@ async def test_a_copy_loses_a_presence_that_a_new_owner_had_for_a_moment(group: 
     assert shown(worker.world) == {}
 
 
-@pytest.mark.parametrize("way", ["invisible", "leaves", "was invisible", "stays invisible"])
+@pytest.mark.parametrize(
+    "way", ["invisible", "refused once", "leaves", "was invisible", "stays invisible"]
+)
 async def test_a_new_owner_tells_of_people_who_went_before_it_began(
-    group: Followers, way: str
+    group: Followers, way: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for one, other in ((BOB, CAT), (CAT, BOB)):
         await group.inside.call("create_relationship", one, {}, user_id=other)
@@ -134,7 +137,12 @@ async def test_a_new_owner_tells_of_people_who_went_before_it_began(
     worker.member.tell(View(None, group.epoch))
     await group.next_owner()
     await until(lambda: not worker.line.is_level)
-    if way in ("invisible", "stays invisible"):
+    if way == "refused once":
+        with monkeypatch.context() as impatient:
+            impatient.setattr(door, "PATIENCE_S", 0.01)
+            bob.say((3, {"status": "invisible"}))
+            await until(lambda: bob.pipe.reading)
+    if way in ("invisible", "refused once", "stays invisible"):
         bob.say((3, {"status": "invisible", "afk": True}))
     else:
         bob.goodbye(1000)

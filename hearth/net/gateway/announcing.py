@@ -44,7 +44,7 @@ class Announcer:
 
         Other sessions share the returned task, so never cancel it.
         """
-        was_seen = gone and session.present and session.presence.is_visible
+        was_seen = gone and session.present and session.may_be_seen
         return self._batches.add(_Due(session, gone, quiet, was_seen), self._send)
 
     async def _send(self, due: list[_Due]) -> None:

@@ -95,10 +95,11 @@ async def obey(hub: Hub, session: Session, command: Command, endpoint: str) -> b
     )
     params: dict[str, int | str] = {"session_id": session.id, "client": session.client}
     if isinstance(body, PresencePut):
-        if not session.presence.is_visible:
+        if not session.may_be_seen:
             params["unseen"] = 1
-        session.presence = body
-        await _ask(hub, session, operation, who, params, body)
+        session.hiding, session.presence = session.may_be_seen, body
+        if await _ask(hub, session, operation, who, params, body):
+            session.hiding = False
         return True
     if isinstance(body, CallConnect):
         params["channel_id"] = body.channel_id
@@ -144,8 +145,11 @@ async def _ask(
     who: Principal,
     params: dict[str, int | str],
     body: Struct,
-) -> None:
-    """Call an operation and send the answer. Of refusals, only RATE_LIMITED is sent."""
+) -> bool:
+    """Call an operation and send the answer. Return False for a refusal.
+
+    Of refusals, only RATE_LIMITED is sent.
+    """
     op = operation.op or 0
     try:
         value = (await call(hub.world, operation, who, params, body)).value
@@ -155,7 +159,7 @@ async def _ask(
         told = ready.rate_limited(op, body, params.get("guild_id"), refused)
         if told is not None:
             hub.tell(session, told)
-        return
+        return False
     if isinstance(value, MembersAsked):
         home = await hub.world.home(value.guild_id)
         for chunk in ready.chunks(session, home, value):
@@ -176,3 +180,4 @@ async def _ask(
         hub.tell(session, Payload.of("CHANNEL_STATUSES", _encode(value)))
     elif isinstance(value, ChannelInfo):
         hub.tell(session, Payload.of("CHANNEL_INFO", _encode(value)))
+    return True

@@ -117,6 +117,7 @@ class Session:
         "cohorts",
         "dirty",
         "events",
+        "hiding",
         "id",
         "intents",
         "large_threshold",
@@ -162,10 +163,17 @@ class Session:
         """GUILD_CREATE of a guild with more members lists online members only."""
         self.presence = ONLINE
         """The last presence of the session. It is shown again after a resume."""
+        self.hiding = False
+        """Whether others may still see an earlier presence, because a change has not arrived."""
         self.present = False
         """Whether the session counts for its user's presence."""
         self.since = 0.0
         """When the session lost its connection, in monotonic seconds."""
+
+    @property
+    def may_be_seen(self) -> bool:
+        """Whether others may see this session as online."""
+        return self.hiding or self.presence.is_visible
 
     @property
     def guilds(self) -> list[int]:
