@@ -57,17 +57,16 @@ class Watch:
 
     async def compare_version(self, places: PostgresPlaces) -> None:
         """Set `newer`. Raises `Unavailable`."""
-        self.newer = await places.newer_migrations(self._known)
+        before, self.newer = self.newer, await places.newer_migrations(self._known)
+        if self.newer and not before:
+            logger.warning("this node cannot take over; update it reason=%s", OUTDATED.reason)
 
     async def follow_version(self, places: PostgresPlaces) -> None:
         """Keep `newer` current until cancelled."""
         while True:
             await asyncio.sleep(VERSION_S)
-            was_current = not self.newer
             with suppress(Unavailable):
                 await self.compare_version(places)
-            if was_current and self.newer:
-                logger.warning("this node cannot take over; update it reason=%s", OUTDATED.reason)
 
     async def run(self, node: LocalNode, ownership: Ownership, slot: int) -> str:
         """Return the reason once this node owns the slot, and another one should take it.

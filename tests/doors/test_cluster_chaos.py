@@ -21,7 +21,7 @@ SEEDS = 200
 """Number of random failures in `make soak`."""
 
 PAUSE_S = 5.0
-"""Longest pause of text in these runs. Those of `make test` share the machine, and can be slow."""
+"""Longest pause of text in `make soak`. `make test` shares the machine, and does not check it."""
 
 RUN_S = 120.0
 """Timeout for one run, in seconds."""
@@ -82,8 +82,9 @@ async def run(crowd: Crowd, plan: Plan) -> tuple[float, int, str]:
 
 
 @pytest.mark.timeout(300)
-@pytest.mark.parametrize("seed", [7, 6, 4], ids=lambda seed: f"{seed} {Plan.draw(seed)}")
+@pytest.mark.parametrize("seed", [0, 4, 5], ids=lambda seed: f"{seed} {Plan.draw(seed)}")
 async def test_a_failure_loses_and_doubles_no_message(crowd: Crowd, seed: int) -> None:
+    """The freeze and the cut outlast the lease, so the owner returns after it was replaced."""
     await run(crowd, Plan.draw(seed))
 
 
@@ -102,6 +103,9 @@ async def test_random_failures(crowd: Crowd, capsys: pytest.CaptureFixture[str])
     failed: list[int] = []
     for seed in chosen or range(SEEDS):
         plan = Plan.draw(seed)
+        if plan.outage == "cut" and crowd.nodes[0].machine is None:
+            show(capsys, f"seed={seed} {plan} left out: this system allows no network namespaces")
+            continue
         try:
             pause_s, lost, report = await run(crowd, plan)
             pauses.setdefault(str(plan), []).append(pause_s)
