@@ -1,8 +1,10 @@
-"""Gives a helper process only the processor time that nobody else wants."""
+"""Gives a helper process only the processor time that nobody else wants, and measures that time."""
 
 import os
 import sys
+import time
 from contextlib import suppress
+from pathlib import Path
 
 
 def use_spare_time() -> None:
@@ -16,3 +18,18 @@ def use_spare_time() -> None:
             os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
         else:
             os.nice(19)
+
+
+def idle_s() -> float:
+    """Return the seconds for which the cores of this process have been idle together. Linux only.
+
+    If the system does not tell, one core counts as always idle.
+    """
+    names = {f"cpu{core}" for core in os.sched_getaffinity(0)}
+    try:
+        rows = [line.split() for line in Path("/proc/stat").read_text().splitlines()]
+    except OSError:
+        rows = []
+    # The columns are the time without work, and the time of waiting for the disk.
+    ticks = sum(int(row[4]) + int(row[5]) for row in rows if row and row[0] in names)
+    return ticks / os.sysconf("SC_CLK_TCK") if ticks else time.monotonic()

@@ -24,7 +24,7 @@ from msgspec.structs import replace
 
 from hearth.core.search import Document
 from hearth.edge.parent import end_with
-from hearth.edge.priority import use_spare_time
+from hearth.edge.priority import idle_s, use_spare_time
 from hearth.store.copying import flush_disk
 from hearth.store.search_tables import Change, apply
 from hearth.store.sql.database import Connection
@@ -35,10 +35,13 @@ logger = logging.getLogger(__name__)
 PATIENCE_S = 5.0
 """Time after which a change is taken away from the process. The machine has no spare time then."""
 
-SHUNNED_S, LONGEST_SHUNNED_S = 300.0, 3600.0
-"""Time for which no process is started after one has failed. Each further failure doubles it.
+SHUNNED_S, LONGEST_SHUNNED_S = 5.0, 3600.0
+"""Time for which no process is started after one has failed. Each further failure doubles it."""
 
-A failure delays the index and flushes the whole disk, so a full machine must seldom try again.
+SPARE = 0.1
+"""Part of a core that must be idle before a process is started after a failure.
+
+A failure delays the index and flushes the whole disk, so a full machine must not try again.
 """
 
 UNUSED_S = 30.0
@@ -84,11 +87,13 @@ class BulkWriter:
         self._used_at = self._shunned_until = 0.0
         self._shunned_s = 0.0
         """Length of the last pause, or 0 if the process has finished a change since."""
+        self._looked = 0.0, 0.0
+        """The time of the last look at the cores, and `idle_s` then."""
 
     async def put(self, change: Change) -> bool:
         """Commit a change. If this returns False, the caller must write the change itself."""
         await self.settle()
-        if time.monotonic() < self._shunned_until:
+        if self._shunned_s and not self._may_try_again():
             return False
         if self._process is None:
             words = [sys.executable, "-m", __name__, str(os.getpid()), str(self._path)]
@@ -169,6 +174,13 @@ class BulkWriter:
         logger.info("search index is written by the server reason=%s", type(error).__name__)
         self._shunned_s = min(2 * self._shunned_s or SHUNNED_S, LONGEST_SHUNNED_S)
         self._shunned_until = time.monotonic() + self._shunned_s
+        self._looked = time.monotonic(), idle_s()
+
+    def _may_try_again(self) -> bool:
+        """Return whether the pause is over, and the cores had spare time since the last look."""
+        now, idle = time.monotonic(), idle_s()
+        (then, idle_then), self._looked = self._looked, (now, idle)
+        return now >= self._shunned_until and idle - idle_then >= SPARE * (now - then)
 
 
 # The other process

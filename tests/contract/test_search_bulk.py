@@ -13,6 +13,7 @@ from types import SimpleNamespace
 import pytest
 
 from hearth.core.search import Document, Phrase, Progress, Wanted
+from hearth.edge.priority import idle_s
 from hearth.store import search_bulk, search_fts
 from hearth.store.search_fts import FtsSearch
 
@@ -76,7 +77,7 @@ async def test_the_server_writes_what_the_process_does_not(
     assert (await found(index, "old"), writers(tmp_path)) == ([2, 1], [])
 
 
-async def test_each_failure_doubles_the_time_without_a_process(
+async def test_a_process_is_tried_again_later_and_with_spare_time(
     index: FtsSearch, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
     ahead_s = 0.0
@@ -92,13 +93,18 @@ async def test_each_failure_doubles_the_time_without_a_process(
         await index.put([], [], Progress(1, True))
         return bool(writers(tmp_path))
 
-    first_s = search_bulk.SHUNNED_S
+    first_s = 1000.0
+    monkeypatch.setattr(search_bulk, "SHUNNED_S", first_s)
+    monkeypatch.setattr(search_bulk, "SPARE", -1)
     assert not await has_process(0, patience_s=0)
     assert not await has_process(first_s, patience_s=0)
     assert not await has_process(first_s)
     assert await has_process(first_s)
     assert not await has_process(first_s, patience_s=0)
-    assert await has_process(first_s)
+    with monkeypatch.context() as full:
+        full.setattr(search_bulk, "SPARE", 10_000)
+        assert not await has_process(first_s)
+    assert await has_process(0)
 
 
 async def test_a_pause_of_the_machine_does_not_end_the_process(
@@ -176,3 +182,16 @@ async def test_an_index_with_rows_in_the_order_of_ids_goes_on(tmp_path: Path):
     assert await found(index, "word", by_relevance=True) == [1, 3]
     assert await index.check() == []
     await index.close()
+
+
+def test_a_busy_core_has_no_idle_time():
+    cores = os.sched_getaffinity(0)
+    os.sched_setaffinity(0, {min(cores)})
+    try:
+        before, until = idle_s(), time.monotonic() + 0.3
+        while time.monotonic() < until:
+            pass
+        assert before > 0
+        assert idle_s() - before < 0.2
+    finally:
+        os.sched_setaffinity(0, cores)
