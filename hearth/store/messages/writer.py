@@ -2,7 +2,6 @@
 
 import asyncio
 import logging
-import math
 import struct
 import threading
 import time
@@ -48,12 +47,11 @@ _READERS_EVERY_S = 60.0
 _FULL_EVERY_S = 60.0
 """Time between two lines in the log that say that messages have no room."""
 
-_REST, _REST_S = 1.5, 0.005
+_REST, _REST_S = 4, 0.002
 """Rest after a transaction of several entries: this multiple of its duration, up to this maximum.
 
 The event loop gets the processor meanwhile, and the next transaction has more entries, which costs
 less for each. No rest follows a single entry, or a transaction that ends with a patient one.
-The shorter of the last two durations counts, so that one slow flush does not cause a long rest too.
 """
 
 _LINGER_S = 0.025
@@ -169,7 +167,6 @@ class Writer:
     def _write(self) -> None:
         queue = self._queue
         tell = self._loop.call_soon_threadsafe
-        taken_s = math.inf
         while self._running:
             try:
                 # While the disk is full, nothing is queued: the thread itself must look for space.
@@ -190,9 +187,8 @@ class Writer:
             elif batch:
                 begun = time.monotonic()
                 tell(self._finish, batch, self._commit(batch))
-                before_s, taken_s = taken_s, time.monotonic() - begun
                 if len(batch) > 1 and not batch[-1][1].patient:
-                    self.hurried.wait(min(min(before_s, taken_s) * _REST, _REST_S))
+                    self.hurried.wait(min((time.monotonic() - begun) * _REST, _REST_S))
                     self.hurried.clear()
             if (job := self._job) is not None:
                 self._job = None
