@@ -163,7 +163,8 @@ def test_a_stencil_gives_the_same_bytes_as_frames(encoding: Encoding) -> None:
         assert stencil is not None
         for s in (5000, *range(1, 16_500), 123_456_789, 1):
             expected, _ = codec.frames(payloads, s, encoding, 8000)
-            assert codec.fill(stencil, s, s + len(payloads)) == expected
+            stencil[1::2] = codec.numbers(s - 1, s - 1 + len(payloads))
+            assert b"".join(stencil) == expected
 
 
 def test_only_small_and_shared_frames_have_a_stencil() -> None:

@@ -4,10 +4,12 @@ import asyncio
 
 import pytest
 
+from hearth.core.visibility import tables
 from hearth.net.gateway.codec import PLAIN, ZLIB_STREAM, Payload, frames
 from hearth.net.gateway.pump import SESSIONS_PER_STEP, Pump
-from hearth.net.gateway.session import Session
+from hearth.net.gateway.session import Cohort, Session
 from tests.harness import until
+from tests.unit.test_cohorts import GUILD, guild
 
 
 async def test_later_events_are_sent_together_with_waiting_ones() -> None:
@@ -65,6 +67,50 @@ async def test_sessions_share_events_but_no_numbers_or_failures(count: int, fail
     for session, data in written.items():
         assert data == [frames(events, session.base + 1, session.coding, 1000)[0]]
         assert session.unsent == 0
+
+
+@pytest.mark.parametrize("first", [0, 16_370])
+async def test_numbers_go_on_past_those_that_are_kept(first: int) -> None:
+    pump, written = Pump(lambda session: None, lambda: False, lambda: None), []
+    session = Session("1", 1, b"", intents=1, bot=True)
+    session.base = session.sent = first
+    session.write = written.append
+    events = [Payload.of("EVENT", b"{}")] * 3
+    for _ in range(50):
+        for event in events:
+            pump.tell(session, event)
+        await asyncio.sleep(0)
+    assert b"".join(written) == frames(events * 50, first + 1, PLAIN, 1 << 20)[0]
+
+
+async def test_an_event_for_people_follows_each_change_of_their_cohort() -> None:
+    pump = Pump(lambda session: None, lambda: False, lambda: None)
+    cohort = Cohort(GUILD, (), (), 2, tables(guild()))
+    stays, leaves, comes, bot = sessions = [
+        Session(str(number), number, b"", intents=1, bot=number == 3) for number in range(4)
+    ]
+
+    async def tell(cohort: Cohort, *names: str) -> None:
+        for name in names:
+            pump.tell_people(cohort, Payload.of(name, b"{}"))
+        pump.wake()
+        await asyncio.sleep(0)
+        assert not any(each.unsent for each in sessions)
+
+    for session in sessions:
+        session.write = len
+    for session in stays, leaves, bot:
+        cohort.add(session)
+    await tell(cohort, "A", "B")
+    await tell(cohort.emptied(), "SECRET")
+    cohort.remove(leaves)
+    pump.tell_people(cohort, Payload.of("C", b"{}"))
+    cohort.add(comes)
+    await tell(cohort, "D")
+    await tell(cohort, "E")
+    assert ["".join(event.t for event in each.events) for each in sessions] == [
+        *("ABCDE", "AB", "DE", "")
+    ]
 
 
 def crowd(pump: Pump, count: int) -> tuple[list[Session], list[int]]:

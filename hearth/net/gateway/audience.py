@@ -24,6 +24,10 @@ from hearth.world.world import Home, World
 _encode = msgspec.json.Encoder().encode
 
 
+def _payload(event: Event, data: object) -> Payload:
+    return Payload.of(event.name, _encode(data))
+
+
 def in_shard(guild_id: int, shard: tuple[int, int] | None) -> bool:
     """Return whether a bot's shard has a guild (Discord topic "Gateway", "Sharding")."""
     return shard is None or (guild_id >> 22) % shard[1] == shard[0]
@@ -68,7 +72,7 @@ class Audience:
         if sessions is None:
             sessions = self._of_user.get(event.user_id)
         if sessions:
-            payload = Payload.of(event.name, _encode(event.data(home or self._world.nowhere)))
+            payload = _payload(event, event.data(home or self._world.nowhere))
             for session in sessions:
                 if session.intents & event.intent and in_shard(event.shard_key, session.shard):
                     self._pump.tell(session, payload)
@@ -82,7 +86,7 @@ class Audience:
             for session in self._of_user.get(user_id, ()):
                 if session.intents & event.direct and in_shard(0, session.shard):
                     if payload is None:
-                        payload = Payload.of(event.name, _encode(event.data(home)))
+                        payload = _payload(event, event.data(home))
                     self._pump.tell(session, payload)
 
     def tell_guild(self, event: Event, home: Home, guild: GuildSessions) -> None:
@@ -95,40 +99,27 @@ class Audience:
             return
         cohorts = guild.hearing(event) or self.threads.hearing(event, snapshot, guild)
         full: Payload | None = None
-        dirty = self._pump.dirty
-        if not event.content:
-            for cohort in cohorts:
-                for session in cohort.sessions:
-                    if session.intents & intent:
-                        if full is None:
-                            full = Payload.of(event.name, _encode(event.data(home)))
-                        session.events.append(full)
-                        if not session.dirty:
-                            session.dirty = True
-                            dirty.append(session)
-            return
         blank: Payload | None = None
-        both = intent | CONTENT
+        dirty = self._pump.dirty
+        needed = CONTENT if event.content else 0
         for cohort in cohorts:
-            for session in cohort.sessions:
-                # People have all intents, and comparing is faster than masking.
+            for session in cohort.bots:
                 has = session.intents
-                if has == EVERYTHING or has & both == both:
-                    if full is None:
-                        full = Payload.of(event.name, _encode(event.data(home)))
-                    session.events.append(full)
-                elif has & intent and event.concerns(session.user_id):
-                    own = event.concerned(home, session.user_id)
-                    session.events.append(Payload.of(event.name, _encode(own)))
-                elif has & intent:
-                    if blank is None:
-                        blank = Payload.of(event.name, _encode(event.blank(home)))
-                    session.events.append(blank)
-                else:
+                if not has & intent:
                     continue
+                if has & needed == needed:
+                    payload = full = full or _payload(event, event.data(home))
+                elif event.concerns(session.user_id):
+                    payload = _payload(event, event.concerned(home, session.user_id))
+                else:
+                    payload = blank = blank or _payload(event, event.blank(home))
+                session.events.append(payload)
                 if not session.dirty:
                     session.dirty = True
                     dirty.append(session)
+            if len(cohort.sessions) > len(cohort.bots) and intent & EVERYTHING:
+                full = full or _payload(event, event.data(home))
+                self._pump.tell_people(cohort, full)
 
     def _tell_some(
         self, event: Event, home: Home, guild: GuildSessions, snapshot: Snapshot
@@ -168,10 +159,10 @@ class Audience:
             elif event.to_others and session.user_id == event.user_id and not session.wants_all:
                 continue
             if event.content and not session.intents & CONTENT:
-                self._pump.tell(session, Payload.of(event.name, _encode(event.blank(home))))
+                self._pump.tell(session, _payload(event, event.blank(home)))
                 continue
             if payload is None:
-                payload = Payload.of(event.name, _encode(event.data(home)))
+                payload = _payload(event, event.data(home))
             self._pump.tell(session, payload)
 
     def send_all(self, sessions: Iterable[Session], events: Sequence[Event], home: Home) -> None:
@@ -180,9 +171,7 @@ class Audience:
         payloads: list[Payload] = []
         for session in sessions if events else ():
             if session.intents & intent:
-                payloads = payloads or [
-                    Payload.of(event.name, _encode(event.data(home))) for event in events
-                ]
+                payloads = payloads or [_payload(event, event.data(home)) for event in events]
                 session.events.extend(payloads)
                 if not session.dirty:
                     session.dirty = True

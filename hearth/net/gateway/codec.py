@@ -259,7 +259,8 @@ _KEPT_NUMBERS, _MORE_NUMBERS = 16_384, 64
 Formatting them for each session would take longer than joining the frames.
 """
 
-_numbers: list[bytes] = []
+NUMBERS: list[bytes] = []
+"""The texts of the first values of `s`, beginning with 1."""
 
 
 def stencil_of(payloads: Sequence[object], coding: Coding, limit_bytes: int) -> Stencil | None:
@@ -283,16 +284,12 @@ def stencil_of(payloads: Sequence[object], coding: Coding, limit_bytes: int) -> 
     return pieces
 
 
-def fill(stencil: Stencil, first_s: int, end_s: int) -> bytes:
-    """Return the frames of a stencil, numbered from `first_s` up to the one before `end_s`."""
-    if end_s <= len(_numbers):
-        stencil[1::2] = _numbers[first_s:end_s]
-    else:
-        stencil[1::2] = [b"%10d" % s for s in range(first_s, end_s)]
-        if end_s <= _KEPT_NUMBERS:
-            known = len(_numbers)
-            _numbers.extend([b"%10d" % s for s in range(known, known + _MORE_NUMBERS)])
-    return b"".join(stencil)
+def numbers(sent: int, last: int) -> list[bytes]:
+    """Return the texts of the numbers after `sent` up to `last`, and extend `NUMBERS`."""
+    if len(NUMBERS) < last <= _KEPT_NUMBERS:
+        first = len(NUMBERS) + 1
+        NUMBERS.extend([b"%10d" % s for s in range(first, first + _MORE_NUMBERS)])
+    return [b"%10d" % s for s in range(sent + 1, last + 1)]
 
 
 def control(op: int, d: bytes, coding: Coding, *, first: bool = False) -> bytes:

@@ -38,9 +38,7 @@ class GuildSessions:
         if cohort not in session.cohorts:
             self.leave(session)
             fellow = next(iter(cohort.sessions), session)
-            cohort.sessions[session] = None
-            if not session.wants_all:
-                cohort.bots[session] = None
+            cohort.add(session)
             # Most sessions are in the same cohorts as another one, and share its tuple.
             cohorts = (*session.cohorts, cohort)
             session.cohorts = fellow.cohorts if fellow.cohorts == cohorts else cohorts
@@ -52,8 +50,7 @@ class GuildSessions:
         if cohort is None:
             return
         session.cohorts = tuple([other for other in session.cohorts if other is not cohort])
-        cohort.sessions.pop(session, None)
-        cohort.bots.pop(session, None)
+        cohort.remove(session)
         if not cohort.sessions and self.cohorts.get(cohort.key) is cohort:
             del self.cohorts[cohort.key]
             self._forget()

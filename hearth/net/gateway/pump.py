@@ -5,11 +5,10 @@ import logging
 import time
 from collections import deque
 from collections.abc import Callable
-from itertools import starmap
 from operator import call, length_hint
 
-from hearth.net.gateway.codec import Coding, Payload, Stencil, fill, stencil_of
-from hearth.net.gateway.session import PIECE_BYTES, Deferred, Queued, Session
+from hearth.net.gateway.codec import NUMBERS, Coding, Payload, Stencil, numbers, stencil_of
+from hearth.net.gateway.session import PIECE_BYTES, Cohort, Deferred, Queued, Session
 
 logger = logging.getLogger(__name__)
 
@@ -53,6 +52,8 @@ class Pump:
         """Tells a session to identify again."""
         self._is_storing, self._hurry = is_storing, hurry
         self._pumping = False
+        self._rounds = 0
+        """Changes whenever sessions have left `dirty`."""
         self._budget_s = LONGEST_WAIT_S
         self._waiting: tuple[asyncio.TimerHandle, float] | None = None
         """The timer of the present wait, and when the wait began."""
@@ -66,6 +67,18 @@ class Pump:
             session.dirty = True
             self.dirty.append(session)
             self.wake()
+
+    def tell_people(self, cohort: Cohort, event: Payload) -> None:
+        """Append an event to the people of a cohort. Call `wake` later."""
+        for events in cohort.queues or cohort.find_queues():
+            events.append(event)
+        # After another event in the same round, all of them wait already.
+        if cohort.told_at != self._rounds:
+            cohort.told_at, dirty = self._rounds, self.dirty
+            for session in cohort.sessions:
+                if not session.dirty and session.wants_all:
+                    session.dirty = True
+                    dirty.append(session)
 
     def wake(self) -> None:
         """Write in the next step of the event loop, if a session waits."""
@@ -93,7 +106,7 @@ class Pump:
         asyncio.get_running_loop().call_soon(self._step)
 
     def _step(self) -> None:
-        """Create the frames of some sessions, then write them all.
+        """Collect the pieces of some sessions' frames, then write them all.
 
         Python and the kernel push each other out of the processor's caches if they alternate.
         """
@@ -101,9 +114,10 @@ class Pump:
         before = len(self.dirty)
         take = self.dirty.popleft
         shared, coding, stencil = self._cut
+        count, known = len(shared), len(NUMBERS)
         sessions: list[Session] = []
         writes: list[Callable[[bytes], None]] = []
-        frames: list[bytes] = []
+        frames: list[list[bytes]] = []
         for _ in range(min(SESSIONS_PER_STEP, before)):
             session = take()
             session.dirty = False
@@ -119,8 +133,10 @@ class Pump:
                         continue
                     break
                 shared, coding, stencil = self._cut = pending, session.coding, made
-            session.sent = last = sent + len(shared)
-            frames.append(fill(stencil, sent + 1, last + 1))
+                count = len(shared)
+            session.sent = last = sent + count
+            stencil[1::2] = NUMBERS[sent:last] if last <= known else numbers(sent, last)
+            frames.append(stencil.copy())
             writes.append(write)
             sessions.append(session)
         self._write(sessions, writes, frames)
@@ -129,11 +145,19 @@ class Pump:
         self.wake()
 
     def _write(
-        self, sessions: list[Session], writes: list[Callable[[bytes], None]], frames: list[bytes]
+        self,
+        sessions: list[Session],
+        writes: list[Callable[[bytes], None]],
+        frames: list[list[bytes]],
     ) -> None:
-        """Write each session's frames, and empty the three lists."""
+        """Write each session's frames, and empty the three lists.
+
+        Pieces are joined just before their write. All writes then use the same memory, which stays
+        in the processor's cache.
+        """
+        self._rounds += 1
         left = iter(writes)
-        calls = starmap(call, zip(left, frames, strict=True))
+        calls = map(call, left, map(b"".join, frames))
         while length_hint(left):
             try:
                 list(calls)

@@ -5,7 +5,8 @@ A session knows nothing of its connection but a function `write` (Discord topic 
 """
 
 from bisect import bisect_right
-from collections.abc import Callable, Hashable
+from collections.abc import Callable, Hashable, Sequence
+from copy import copy
 from itertools import accumulate, islice
 from operator import attrgetter
 
@@ -82,7 +83,18 @@ class Cohort:
     `sight` and `messages` have bit i set for channel i of the views.
     """
 
-    __slots__ = ("bots", "guild_id", "key", "messages", "roles", "sessions", "sight", "user_id")
+    __slots__ = (
+        "bots",
+        "guild_id",
+        "key",
+        "messages",
+        "queues",
+        "roles",
+        "sessions",
+        "sight",
+        "told_at",
+        "user_id",
+    )
 
     def __init__(
         self, guild_id: int, key: Hashable, roles: tuple[int, ...], user_id: int, views: Views
@@ -94,7 +106,35 @@ class Cohort:
         self.sessions: dict[Session, None] = {}
         self.bots: dict[Session, None] = {}
         """Those of `sessions` that belong to bots."""
+        self.queues: Sequence[list[Queued]] = ()
+        """The `events` of all other sessions, or nothing before `find_queues`."""
+        self.told_at = -1
+        """The round of the pump in which these people last got an event together."""
         self.look(views)
+
+    def add(self, session: "Session") -> None:
+        """Add a session."""
+        self.sessions[session] = None
+        if not session.wants_all:
+            self.bots[session] = None
+        self.queues, self.told_at = (), -1
+
+    def remove(self, session: "Session") -> None:
+        """Remove a session, if it is here."""
+        self.sessions.pop(session, None)
+        self.bots.pop(session, None)
+        self.queues = ()
+
+    def emptied(self) -> "Cohort":
+        """Return a copy without sessions."""
+        part = copy(self)
+        part.sessions, part.bots, part.queues = {}, {}, ()
+        return part
+
+    def find_queues(self) -> Sequence[list[Queued]]:
+        """Create `queues` and return it."""
+        self.queues = [each.events for each in self.sessions if each.wants_all]
+        return self.queues
 
     def look(self, views: Views) -> None:
         """Update `sight` and `messages` after a change of channels or roles."""
@@ -154,6 +194,7 @@ class Session:
         self.cohorts: tuple[Cohort, ...] = ()
         """One cohort for each guild. A dict would need five times the memory."""
         self.events: list[Queued] = []
+        """Cohorts refer to this list. Never replace it once the session has joined one."""
         self.base = 0
         self.sent = 0
         self.dirty = False

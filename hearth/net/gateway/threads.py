@@ -5,7 +5,6 @@ its channel. Threads are no part of `Views`, so that they neither split nor regr
 """
 
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
-from copy import copy
 from functools import lru_cache
 
 import msgspec
@@ -122,14 +121,11 @@ class ThreadAudience:
             elif moderates(snapshot, one, parent):
                 found.append(cohort)
             else:
-                part = parts[cohort] = copy(cohort)
-                part.sessions, part.bots = {}, {}
+                parts[cohort] = cohort.emptied()
         for session in self._sessions_of(thread.members, guild):
             own = session.cohort(guild.guild_id)
             if own is not None and (part := parts.get(own)) is not None:
-                part.sessions[session] = None
-                if not session.wants_all:
-                    part.bots[session] = None
+                part.add(session)
         return found + [part for part in parts.values() if part.sessions]
 
     def _sessions_of(self, user_ids: Iterable[int], guild: GuildSessions) -> list[Session]:
