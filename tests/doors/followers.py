@@ -58,7 +58,7 @@ class Follower:
         line.tasks.start(line.guide.run(), name="guide")
         self.member.tell(View(HERE, self.group.epoch))
         await line.connect()
-        line.follow(Copies(self.world, self.gateway, line).compare)
+        line.follow(Copies(self.world, self.gateway, line, voice_s=0.0).compare)
         return self
 
     async def cut(self) -> None:

@@ -13,7 +13,7 @@ from hearth.net.cluster import feed, missed
 from hearth.net.cluster.digests import repair
 from hearth.net.workers import leftovers, owner
 from tests.doors.followers import Follower, Followers, following, id_of, told
-from tests.doors.inside import ANN, BOB, DEN, NEXT, TEXT, Client, Inside, token_of, told_status
+from tests.doors.inside import ANN, BOB, CAT, DEN, NEXT, TEXT, Client, Inside, token_of, told_status
 from tests.harness import until
 
 INVALID_SESSION = 9
@@ -237,6 +237,39 @@ async def test_the_people_of_a_lost_node_go_offline(
         await worker.mend()
     await until(lambda: told_status(bob, ANN) == ["offline"])
     await until(lambda: [*worker.world.homes[DEN].snapshot.presences] == [BOB])
+
+
+@pytest.mark.parametrize("seen", ["in READY", "in an event"])
+async def test_a_friend_on_the_node_of_the_owner_goes_offline(
+    group: Followers, worker: Follower, monkeypatch: pytest.MonkeyPatch, seen: str
+) -> None:
+    """Cat shares no community with Bob. Ann stays online, and two owners follow each other."""
+    monkeypatch.setattr(leftovers, "ABSENT_S", 0.5)
+    for friend in ANN, CAT:
+        await group.inside.call("create_relationship", BOB, user_id=friend)
+        await group.inside.call("create_relationship", friend, user_id=BOB)
+    await group.inside.guild(3000, CAT)
+    lost = await group.follower(2)
+    if seen == "in READY":
+        await lost.connect(CAT)
+        worker = await group.follower(3)
+    bob = await worker.connect(BOB)
+    if seen == "in an event":
+        await lost.connect(CAT)
+    await worker.connect(ANN)
+    await lost.cut()
+    for _ in range(2):
+        await group.next_owner()
+        await worker.mend()
+    offline: list[int] = []
+
+    def note_offline() -> list[int]:
+        shown = [d for t, d in bob.take() if t == "PRESENCE_UPDATE"]
+        offline.extend(int(d["user"]["id"]) for d in shown if d["status"] == "offline")
+        return offline
+
+    await until(note_offline)
+    assert offline == [CAT]
 
 
 async def test_digests_repair_lost_announcements(

@@ -58,11 +58,18 @@ class Audience:
         self._arrivals = arrivals
         self._subscriptions = subscriptions
         self.threads = ThreadAudience(pump.tell, of_user)
+        self.online_friends: set[int] = set()
+        """Users whom friends have seen as online. No copy of a guild may have their presence."""
 
     def tell_user(
         self, event: Event, home: Home | None, sessions: Sequence[Session] | None = None
     ) -> None:
         """Tell a user's sessions, or only `sessions`. Bots are told on one shard."""
+        if isinstance(event, FriendPresence):
+            if event.presence is None:
+                self.online_friends.discard(event.id)
+            else:
+                self.online_friends.add(event.id)
         if self._arrivals:
             for arrival in self._arrivals.of(event.user_id):
                 if isinstance(event, FriendPresence):

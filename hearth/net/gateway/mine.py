@@ -62,6 +62,11 @@ class Mine(Struct):
     """The presences of friends, and of the other users of open DMs."""
     sessions: list[SessionObject] = []
 
+    @property
+    def online(self) -> list[int]:
+        """The users in `presences` who are online."""
+        return [user_id for user_id, presence in self.presences.items() if presence is not None]
+
 
 async def load(world: World, user_id: int, homes: list[Home], found: Entering) -> Mine:
     """Read the data for a person's READY that is not in `found`."""

@@ -31,9 +31,9 @@ BATCH = 100
 class Copies:
     """The copies of a worker. Voice states of a former owner stay for `voice_s`."""
 
-    def __init__(self, world: World, gateway: Gateway, line: Line, voice_s: float = 0.0) -> None:
+    def __init__(self, world: World, gateway: Gateway, line: Line, voice_s: float) -> None:
         self._world, self._gateway, self._line = world, gateway, line
-        self._leftovers = Leftovers(world, line, voice_s)
+        self._leftovers = Leftovers(world, gateway.hub.audience, line, voice_s)
 
     async def compare(self) -> None:
         """Keep each copy in which nothing stored differs. The sessions of others identify again.

@@ -7,7 +7,9 @@ import asyncio
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 
+from hearth.actions.people.presences import presence_of
 from hearth.core.commits import IN_SNAPSHOT, Commit, Noun, apply
+from hearth.core.errors import Refused
 from hearth.core.events.base import Event
 from hearth.core.events.presence import PresenceUpdate
 from hearth.core.events.social import FriendPresence
@@ -15,6 +17,7 @@ from hearth.core.events.voice import CallDelete, StageInstanceDelete, VoiceState
 from hearth.core.models.presence import Presence
 from hearth.core.models.voice import Call, StageInstance, VoiceState
 from hearth.core.ports.failures import Unavailable
+from hearth.net.gateway.audience import Audience
 from hearth.net.gateway.connection import ABSENT_S
 from hearth.net.workers.door import Line
 from hearth.world.home import Home
@@ -28,14 +31,18 @@ Left = tuple[Home, Noun]
 class Leftovers:
     """The leftovers in `world`. Presences stay for `ABSENT_S`, and voice states for `voice_s`."""
 
-    def __init__(self, world: World, line: Line, voice_s: float) -> None:
-        self._world, self._line, self._voice_s = world, line, voice_s
+    def __init__(self, world: World, audience: Audience, line: Line, voice_s: float) -> None:
+        self._world, self._audience, self._line, self._voice_s = world, audience, line, voice_s
+        self._doubted: set[int] = set()
+        """Users whom a former owner has shown as online."""
         self._waiting: asyncio.Task[None] | None = None
 
     def note(self, homes: Sequence[Home]) -> None:
         """Note what these copies hold before the first commit of a new owner."""
         if self._waiting is not None:
             self._waiting.cancel()
+        self._doubted |= self._audience.online_friends
+        self._audience.online_friends.clear()
         voice, presences = [*_held(homes, _VOICE)], [*_held(homes, ("presences",))]
         self._waiting = self._world.tasks.start(self._wait(voice, presences), name="leftovers")
 
@@ -44,17 +51,22 @@ class Leftovers:
         await asyncio.sleep(self._voice_s)
         self._remove(voice)
         await asyncio.sleep(ABSENT_S - self._voice_s)
-        by_user: dict[int, list[Left]] = {}
-        for home, noun in filter(self._stays, presences):
-            assert isinstance(noun, Presence)
-            by_user.setdefault(noun.user_id, []).append((home, noun))
-        for user_id, left in by_user.items():
-            friends: Sequence[int] = ()
-            with suppress(Unavailable):
-                _, friends = (await self._world.directory.audiences([user_id]))[user_id]
-            if self._remove(left):
-                offline = [FriendPresence(each, user_id, None) for each in friends]
-                tell_here(self._world, self._world.nowhere, offline)
+        removed = self._remove(presences)
+        self._doubted.update(each.user_id for each in removed if isinstance(each, Presence))
+        self._doubted -= self._audience.online_friends
+        for user_id in [*self._doubted]:
+            with suppress(Refused, Unavailable):  # The user stays for the next owner.
+                await self._tell_friends(user_id)
+                self._doubted.remove(user_id)
+
+    async def _tell_friends(self, user_id: int) -> None:
+        """Show a user as offline to the friends here, unless the owner knows better."""
+        world = self._world
+        _, friends = (await world.directory.audiences([user_id]))[user_id]
+        is_gone = friends and await presence_of(world, user_id) is None
+        if is_gone and user_id not in self._audience.online_friends:
+            offline = [FriendPresence(each, user_id, None) for each in friends]
+            tell_here(world, world.nowhere, offline)
 
     def _stays(self, left: Left) -> bool:
         home, noun = left
@@ -63,12 +75,12 @@ class Leftovers:
         table, key = IN_SNAPSHOT[type(noun)]
         return getattr(home.snapshot, table).get(getattr(noun, key)) is noun
 
-    def _remove(self, left: Iterable[Left]) -> bool:
-        """Remove those that the owner has not replaced; return whether there were any."""
+    def _remove(self, left: Iterable[Left]) -> list[Noun]:
+        """Remove and return those that the owner has not replaced."""
         found = [*filter(self._stays, left)]
         for home, noun in found:
             tell_here(self._world, home, _ending(noun), [noun])
-        return bool(found)
+        return [noun for _, noun in found]
 
 
 def tell_here(world: World, home: Home, tell: Sequence[Event], delete: Sequence[Noun] = ()) -> None:
