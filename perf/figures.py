@@ -240,6 +240,12 @@ NAMES = {
     "standby.redis": Name(
         "storage", "Redis fails, replica promoted after 1 s", "pause of writing", "s"
     ),
+    "standby.cluster": Name(
+        "cluster",
+        "the owner fails with PostgreSQL, standby promoted after 1 s",
+        "pause of writing",
+        "s",
+    ),
     "snapshot": Name(
         "backup", "1 million messages, 10 GB in 50,000 files", "snapshot before an upgrade", "s"
     ),

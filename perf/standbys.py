@@ -7,8 +7,6 @@ later, when Hearth has tried it in vain. Times count from the failure.
 from __future__ import annotations
 
 import asyncio
-import signal
-import socket
 import sys
 import tempfile
 import time
@@ -20,71 +18,86 @@ from rows import Figure, Scale, row
 
 sys.path.insert(0, str(ROOT))
 
-from tests import postgres
 from tests.harness import Client, Server, until, until_yes
-from tests.valkey import Valkey, address
+from tests.outages import Crowd, three_nodes
+from tests.s3_server import S3Server
+from tests.standbys import Pairs, pairs
 
-GOAL_S, PROMOTE_S, LONGEST_S = 10.0, 1.0, 60.0
+GOAL_S, LONGEST_S = 10.0, 60.0
 ROUNDS = 3
 
 
-async def database_pause(ann: Client, primary: postgres.Server, standby: postgres.Server) -> float:
+async def database_pause(ann: Client, engines: Pairs) -> float:
     """Return the seconds until a community can be created again."""
 
     async def writes() -> bool:
         return (await ann.post("/guilds", {"name": "Den"})).status < 300
 
-    await until(lambda: standby.has_all_of(primary))
     began = time.monotonic()
-    primary.stop("immediate")
-    with socket.create_server(("127.0.0.1", primary.port)):
-        writing = asyncio.create_task(until_yes(writes))
-        await asyncio.sleep(PROMOTE_S)
-        await asyncio.to_thread(standby.promote)
-        await writing
+    async with engines.database_lost():
+        await until_yes(writes)
     return time.monotonic() - began
 
 
-async def counters_pause(ann: Client, primary: Valkey, replica: Valkey) -> float:
+async def counters_pause(ann: Client, engines: Pairs) -> float:
     """Return the seconds until the replica has a count that was made after the failure."""
     began = time.monotonic()
-    primary.process.send_signal(signal.SIGSTOP)
-    await ann.post("/guilds", {"name": "Den"})
-    await asyncio.sleep(PROMOTE_S)
-    replica.ask("REPLICAOF", "NO", "ONE")
-    await until(lambda: replica.keys("counters"))
+    await asyncio.gather(engines.lose_valkey(), ann.post("/guilds", {"name": "Den"}))
+    await until(lambda: engines.replica.keys("counters"))
     return time.monotonic() - began
 
 
-async def both_pauses() -> tuple[float, float]:
+def server_pauses() -> tuple[float, float]:
+    """Let both primaries of one server fail, one after the other."""
+
+    async def both(ann: Client) -> tuple[float, float]:
+        async with asyncio.timeout(LONGEST_S):
+            counters_s = await counters_pause(ann, engines)
+            database_s = await database_pause(ann, engines)
+        await ann.close()
+        return database_s, counters_s
+
     with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-        stack.callback((primary := postgres.Server()).delete)
-        stack.callback((standby := postgres.Server(follows=primary)).delete)
-        valkey = stack.enter_context(Valkey(folder))
-        replica = stack.enter_context(valkey.replica())
+        engines = stack.enter_context(pairs(folder))
         server = Server(
             folder / "data",
-            HEARTH_STORAGE_METADATA=standby.added_to(primary.create()),
-            HEARTH_STORAGE_COUNTERS=address(valkey.port, replica.port),
+            HEARTH_STORAGE_METADATA=engines.metadata,
+            HEARTH_STORAGE_COUNTERS=engines.counters,
         )
         stack.callback(server.start().kill)
-        ann = server.person("ann")
-        async with asyncio.timeout(LONGEST_S):
-            counters_s = await counters_pause(ann, valkey, replica)
-            database_s = await database_pause(ann, primary, standby)
-        await ann.close()
-    say(f"  PostgreSQL {database_s:.1f} s, Redis {counters_s:.1f} s")
-    return database_s, counters_s
+        return asyncio.run(both(server.person("ann")))
 
 
-KEYS = "standby.postgres", "standby.redis"
+def cluster_pause() -> float:
+    """Return the seconds without changes if the owner of three nodes fails with the primary."""
+
+    async def pause(crowd: Crowd) -> float:
+        traffic = await crowd.traffic()
+        async with asyncio.timeout(LONGEST_S), traffic.running(), crowd.failure("kill", 0) as node:
+            began = time.monotonic()
+            async with engines.database_lost():
+                await traffic.flows(without=node)
+                await crowd.create_guild()
+            return time.monotonic() - began
+
+    with ExitStack() as stack:
+        folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        engines = stack.enter_context(pairs(folder))
+        stack.callback((s3 := S3Server(folder)).kill)
+        nodes = stack.enter_context(three_nodes(folder, s3, database=engines.metadata))
+        return asyncio.run(pause(Crowd(nodes)))
+
+
+KEYS = "standby.postgres", "standby.redis", "standby.cluster"
 
 
 @row(*KEYS)
 def standbys(scale: Scale) -> list[Figure]:
-    """Let both primaries of a server fail, one after the other."""
-    runs = [asyncio.run(both_pauses()) for _ in range(min(scale.rounds, ROUNDS))]
+    runs: list[tuple[float, float, float]] = []
+    for _ in range(min(scale.rounds, ROUNDS)):
+        runs.append((*server_pauses(), cluster_pause()))
+        say("  PostgreSQL {:.1f} s, Redis {:.1f} s, with the owner {:.1f} s".format(*runs[-1]))
     return [
         Figure(key, spread([*times], 1), f"< {GOAL_S:.0f}", max(times) < GOAL_S, {"seconds": times})
         for key, times in zip(KEYS, zip(*runs, strict=True), strict=True)

@@ -121,9 +121,9 @@ def _descendants(pid: int) -> list[int]:
     return [*children, *(each for child in children for each in _descendants(child))]
 
 
-async def cluster(folder: Path, s3: S3Server) -> list[Node]:
+async def cluster(folder: Path, s3: S3Server, database: str | None = None) -> list[Node]:
     """Return four nodes of a new cluster. They are not started yet, and the first three vote."""
-    port, database = own_port(), postgres.server().create()
+    port, database = own_port(), database or postgres.server().create()
     addresses = [Address(f"127.0.0.{number}", port) for number in (1, 2, 3, 4)]
     # All of them vote from the beginning, so that tests need not wait until they do.
     places = await PostgresPlaces.open(database, 1, addresses[0])

@@ -43,6 +43,7 @@ def three_nodes(
     roles: Sequence[str] = (),
     regions: Sequence[str] = (),
     front: int | None = None,
+    database: str | None = None,
     **env: str,
 ) -> Generator[list[Node]]:
     """Run a cluster during the block. With `apart`, its nodes can be cut off.
@@ -50,7 +51,7 @@ def three_nodes(
     `front` is the index of the node whose address is the public one.
     """
     with ExitStack() as stack, ThreadPoolExecutor() as threads:
-        nodes = threads.submit(asyncio.run, cluster(folder, s3)).result()[:3]
+        nodes = threads.submit(asyncio.run, cluster(folder, s3, database)).result()[:3]
         if apart:
             stack.callback(put_apart(nodes).close)
         for node, its in zip(nodes, roles, strict=False):
@@ -146,12 +147,20 @@ class Crowd:
         """Return the traffic for a new channel."""
         if not self.guild:
             await undisturbed(self.nodes, lambda: asyncio.to_thread(self._gather))
-        ann, place = self.people[0], f"/guilds/{self.guild}/channels"
+        return Traffic(
+            self.nodes, self.people, await self._create(f"/guilds/{self.guild}/channels")
+        )
+
+    async def create_guild(self) -> None:
+        """Wait until the cluster has stored a further guild."""
+        await self._create("/guilds")
+
+    async def _create(self, place: str) -> int:
+        ann = self.people[0]
         try:
-            made = await insist(ann, self.nodes, "POST", place, json={"name": "talk"})
+            return int((await insist(ann, self.nodes, "POST", place, json={"name": "talk"}))["id"])
         finally:
             await ann.close()
-        return Traffic(self.nodes, self.people, int(made["id"]))
 
     def _gather(self) -> None:
         den = Den(self.nodes[0])

@@ -145,5 +145,18 @@ def test_marks_get_numbers() -> None:
     [("a,b,c", "b,c,a ,,"), ("a:5432,a:2", "a,a 2,5432"), ("b:2,a,c", "b,c,a 2,,")],
 )
 def test_a_lost_host_is_tried_last(hosts: str, order: str) -> None:
-    found = postgres_line.with_last(postgres_line.parsed(f"postgres://{hosts}/d", ""), "a", 5432)
+    parameters = postgres_line.parsed(f"postgres://{hosts}/d", "")
+    found = postgres_line.in_order(parameters, ("a", 5432), ("a", 5432))
     assert f"{found['host']} {found['port']}" == order
+
+
+def test_only_the_first_connection_tries_a_failed_host() -> None:
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        address = server().url().replace("@", f"@127.0.0.1:{silent.getsockname()[1]},")
+        parameters = postgres_line.parsed(f"{address}?connect_timeout=2", "")
+        postgres_line.connect(parameters).close()
+        silent.accept()[0].close()
+        postgres_line.connect(parameters).close()
+        silent.setblocking(False)
+        with pytest.raises(BlockingIOError):
+            silent.accept()

@@ -74,6 +74,16 @@ _REFUSED = "authentication failed", "does not exist", "no pg_hba.conf entry", "p
 """Parts of errors that a wrong address causes."""
 
 
+Host = tuple[str, int]
+"""A name and a port."""
+
+_primaries: dict[object, Host] = {}
+"""The host that this process reached last, for each list of hosts.
+
+A silent host before it would cost each new connection `CONNECT_S`, and a new owner opens several.
+"""
+
+
 class Wire(psycopg.Connection[Any]):
     """A connection whose every wait ends after `limit_s`."""
 
@@ -114,10 +124,13 @@ def parsed(address: str, name: str) -> dict[str, Any]:
     return {**defaults, **given, "application_name": name}
 
 
-def connect(parameters: dict[str, Any]) -> Wire:
-    """Return a new connection. Raises the errors of psycopg."""
-    wire = Wire.connect(make_conninfo("", **parameters), autocommit=True)
+def connect(parameters: dict[str, Any], lost: Host | None = None) -> Wire:
+    """Return a new connection. The host `lost` is tried last. Raises the errors of psycopg."""
+    listed = parameters.get("host"), parameters.get("port")
+    ordered = in_order(parameters, _primaries.get(listed), lost)
+    wire = Wire.connect(make_conninfo("", **ordered), autocommit=True)
     try:
+        _primaries[listed] = wire.info.host, wire.info.port
         wire.prepare_threshold = 3
         wire.prepared_max = 256
         # One type for all numbers, so that a statement is prepared once.
@@ -131,13 +144,19 @@ def connect(parameters: dict[str, Any]) -> Wire:
     return wire
 
 
-def with_last(parameters: dict[str, Any], host: str, port: int) -> dict[str, Any]:
-    """Return parameters that try this host after all others."""
+def in_order(parameters: dict[str, Any], first: Host | None, last: Host | None) -> dict[str, Any]:
+    """Return parameters that try `first` before the other hosts, and `last` after them."""
     hosts, ports = (str(parameters.get(name, "")).split(",") for name in ("host", "port"))
     if len(hosts) == 1 or "hostaddr" in parameters:
         return parameters
-    last = (host, str(port)), (host, "")
-    hosts, ports = zip(*sorted(zip(hosts, cycle(ports)), key=last.__contains__), strict=True)
+
+    def rank(listed: tuple[str, str]) -> tuple[bool, bool]:
+        def is_this(host: Host | None) -> bool:
+            return host is not None and listed in ((host[0], str(host[1])), (host[0], ""))
+
+        return is_this(last), not is_this(first)
+
+    hosts, ports = zip(*sorted(zip(hosts, cycle(ports)), key=rank), strict=True)
     return {**parameters, "host": ",".join(hosts), "port": ",".join(ports)}
 
 
@@ -174,7 +193,8 @@ class Line:
 
         Raises the errors of psycopg and of `prepare`.
         """
-        self._parameters = self._next = parameters
+        self._parameters = parameters
+        self._host: Host | None = None
         self._prepare = prepare
         self._lock = threading.Lock()
         self._back = threading.Event()
@@ -224,10 +244,10 @@ class Line:
             wire.close()
 
     def _open(self) -> Wire:
-        wire = connect(self._next)
+        wire = connect(self._parameters, lost=self._host)
         try:
             # If this host is lost, each connection would otherwise wait for its timeout first.
-            self._next = with_last(self._parameters, wire.info.host, wire.info.port)
+            self._host = wire.info.host, wire.info.port
             self._prepare(wire)
         except BaseException:
             wire.close()

@@ -1,0 +1,60 @@
+"""PostgreSQL with a standby and Valkey with a replica, and the failures of their primaries."""
+
+import asyncio
+import signal
+import socket
+from collections.abc import AsyncGenerator, Generator
+from contextlib import ExitStack, asynccontextmanager, contextmanager
+from pathlib import Path
+from typing import NamedTuple
+
+from tests import postgres
+from tests.harness import until
+from tests.valkey import Valkey, address
+
+PROMOTE_S = 1.0
+"""Time between a failure and the promotion, in which Hearth tries the other server in vain."""
+
+
+class Pairs(NamedTuple):
+    """The four servers, and the settings that name them."""
+
+    primary: postgres.Server
+    standby: postgres.Server
+    valkey: Valkey
+    replica: Valkey
+    metadata: str
+    counters: str
+
+    async def lose_valkey(self) -> None:
+        """Let the primary hang, and promote the replica."""
+        self.valkey.process.send_signal(signal.SIGSTOP)
+        await asyncio.sleep(PROMOTE_S)
+        self.replica.ask("REPLICAOF", "NO", "ONE")
+
+    @asynccontextmanager
+    async def database_lost(self) -> AsyncGenerator[None]:
+        """End the primary and silence its port. Promote the standby during the block."""
+
+        async def promote() -> None:
+            await asyncio.sleep(PROMOTE_S)
+            await asyncio.to_thread(self.standby.promote)
+
+        await until(lambda: self.standby.has_all_of(self.primary))
+        self.primary.stop("immediate")
+        with socket.create_server(("127.0.0.1", self.primary.port)):
+            async with asyncio.TaskGroup() as group:
+                group.create_task(promote())
+                yield
+
+
+@contextmanager
+def pairs(folder: Path) -> Generator[Pairs]:
+    """Run the servers during the block."""
+    with ExitStack() as stack:
+        stack.callback((primary := postgres.Server()).delete)
+        stack.callback((standby := postgres.Server(follows=primary)).delete)
+        valkey = stack.enter_context(Valkey(folder))
+        replica = stack.enter_context(valkey.replica())
+        metadata = standby.added_to(primary.create())
+        yield Pairs(primary, standby, valkey, replica, metadata, address(valkey.port, replica.port))
