@@ -59,7 +59,9 @@ class Audience:
         self._subscriptions = subscriptions
         self.threads = ThreadAudience(pump.tell, of_user)
         self.online_friends: set[int] = set()
-        """Users whom friends have seen as online. No copy of a guild may have their presence."""
+        """Users whom an event has shown to their friends as online."""
+        self.online_in_ready: set[int] = set()
+        """Users whom a READY has shown to a friend as online. A former owner may have said so."""
 
     def tell_user(
         self, event: Event, home: Home | None, sessions: Sequence[Session] | None = None
@@ -68,6 +70,7 @@ class Audience:
         if isinstance(event, FriendPresence):
             if event.presence is None:
                 self.online_friends.discard(event.id)
+                self.online_in_ready.discard(event.id)
             else:
                 self.online_friends.add(event.id)
         if self._arrivals:
@@ -97,7 +100,7 @@ class Audience:
                     self._pump.tell(session, payload)
 
     def tell_guild(self, event: Event, home: Home, guild: GuildSessions) -> None:
-        """Tell the sessions of a guild. This busy function calls nothing for a single session."""
+        """Tell the sessions of a guild."""
         snapshot = home.snapshot
         assert snapshot is not None
         intent = event.intent

@@ -475,7 +475,7 @@ class Connection(Framed):
             private = [] if bot else listed(world, who.user_id, found.private)
             if not bot:
                 mine.settle(world, personal, session, presence, arrival.presences)
-                hub.audience.online_friends.update(personal.online)
+                hub.audience.online_in_ready.update(personal.online)
         for event in ready.ready(
             world, session, own, homes, wish, application, self.url, personal, private
         ):

@@ -6,6 +6,7 @@ import time
 from collections import deque
 from collections.abc import Callable
 from operator import call, length_hint
+from typing import cast
 
 from hearth.net.gateway.codec import NUMBERS, Coding, Payload, Stencil, numbers, stencil_of
 from hearth.net.gateway.session import PIECE_BYTES, Cohort, Deferred, Queued, Session
@@ -32,6 +33,8 @@ writes. A write takes nearly the same time for one event as for several.
 WAIT_PER_WRITE_S = 0.000_005
 """Seconds of waiting that each write earns. This limits the delay that a slow disk can cause."""
 
+_call = cast("Callable[[Callable[[bytes], None], bytes], None]", call)
+
 
 class Pump:
     """The sessions with pending events, in the order in which they got the first one.
@@ -53,7 +56,7 @@ class Pump:
         self._is_storing, self._hurry = is_storing, hurry
         self._pumping = False
         self._rounds = 0
-        """Changes whenever sessions have left `dirty`."""
+        """Counts rounds. A round ends when sessions have left `dirty` and are written to."""
         self._budget_s = LONGEST_WAIT_S
         self._waiting: tuple[asyncio.TimerHandle, float] | None = None
         """The timer of the present wait, and when the wait began."""
@@ -157,7 +160,7 @@ class Pump:
         """
         self._rounds += 1
         left = iter(writes)
-        calls = map(call, left, map(b"".join, frames))
+        calls = map(_call, left, map(b"".join, frames))
         while length_hint(left):
             try:
                 list(calls)

@@ -107,9 +107,9 @@ class Cohort:
         self.bots: dict[Session, None] = {}
         """Those of `sessions` that belong to bots."""
         self.queues: Sequence[list[Queued]] = ()
-        """The `events` of all other sessions, or nothing before `find_queues`."""
+        """The `events` lists of people's sessions. Empty until `find_queues` runs."""
         self.told_at = -1
-        """The round of the pump in which these people last got an event together."""
+        """The pump's count of rounds when it last marked these people's sessions as `dirty`."""
         self.look(views)
 
     def add(self, session: "Session") -> None:

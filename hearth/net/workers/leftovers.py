@@ -5,7 +5,6 @@ Both live in memory. A new owner publishes those that go on again, which replace
 
 import asyncio
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import suppress
 
 from hearth.actions.people.presences import presence_of
 from hearth.core.commits import IN_SNAPSHOT, Commit, Noun, apply
@@ -25,6 +24,9 @@ from hearth.world.world import World
 
 _VOICE = "voice_states", "voice_channels", "stages", "calls"
 
+RETRY_S = 1.0
+"""Pause after the database or the owner did not answer, in seconds."""
+
 Left = tuple[Home, Noun]
 
 
@@ -41,8 +43,9 @@ class Leftovers:
         """Note what these copies hold before the first commit of a new owner."""
         if self._waiting is not None:
             self._waiting.cancel()
-        self._doubted |= self._audience.online_friends
-        self._audience.online_friends.clear()
+        for shown in self._audience.online_friends, self._audience.online_in_ready:
+            self._doubted |= shown
+            shown.clear()
         voice, presences = [*_held(homes, _VOICE)], [*_held(homes, ("presences",))]
         self._waiting = self._world.tasks.start(self._wait(voice, presences), name="leftovers")
 
@@ -55,12 +58,15 @@ class Leftovers:
         self._doubted.update(each.user_id for each in removed if isinstance(each, Presence))
         self._doubted -= self._audience.online_friends
         for user_id in [*self._doubted]:
-            with suppress(Refused, Unavailable):  # The user stays for the next owner.
-                await self._tell_friends(user_id)
-                self._doubted.remove(user_id)
+            while user_id in self._doubted:
+                try:
+                    await self._tell_friends(user_id)
+                    self._doubted.remove(user_id)
+                except (Refused, Unavailable):
+                    await asyncio.sleep(RETRY_S)
 
     async def _tell_friends(self, user_id: int) -> None:
-        """Show a user as offline to the friends here, unless the owner knows better."""
+        """Show a user as offline to the friends here, unless the owner has a presence for them."""
         world = self._world
         _, friends = (await world.directory.audiences([user_id]))[user_id]
         is_gone = friends and await presence_of(world, user_id) is None
