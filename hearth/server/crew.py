@@ -308,7 +308,8 @@ class Crew:
         if worker is None:
             return
         lived_s = time.monotonic() - worker.began
-        logger.error(
+        logger.log(
+            logging.ERROR if status else logging.INFO,
             "worker ended worker=%d code=%d lived_s=%.0f",
             worker.number, os.waitstatus_to_exitcode(status), lived_s,
         )  # fmt: skip

@@ -74,7 +74,7 @@ async def serve_door(config: Config, worker: Worker) -> None:
         stop = Stop(worker)
         listeners = await listen(config, door.http, certificate_of(config, world.tasks), worker)
         worker.up()
-        logger.info("ready worker=%d listeners=%d", number, len(listeners))
+        logger.info("ready worker=%d listeners=%d pid=%d", number, len(listeners), os.getpid())
 
         await stop.wait()
         logger.info("draining worker=%d connections=%d", number, len(gateway.connections))

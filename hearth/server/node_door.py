@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import os
 import secrets
 from collections.abc import Callable
 from contextlib import AsyncExitStack
@@ -72,7 +73,9 @@ async def serve_node_door(
         for listener in listeners:
             ready(listener.url)
         worker.up()
-        logger.info("ready worker=%d listeners=%d", worker.number, len(listeners))
+        logger.info(
+            "ready worker=%d listeners=%d pid=%d", worker.number, len(listeners), os.getpid()
+        )
 
         await stop.wait()
         logger.info("draining worker=%d connections=%d", worker.number, len(gateway.connections))

@@ -34,7 +34,7 @@ async def patiently(connect: Callable[[], Awaitable[T]]) -> T:
         except Unreachable as error:
             if str(error) != reason:
                 reason = str(error)
-                logger.warning("waiting for the database reason=%s", reason)
+                logger.warning("waiting for a storage server reason=%s", reason)
         await asyncio.sleep(pause_s)
         pause_s = min(2 * pause_s, LONGEST_PAUSE_S)
 

@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import os
 import resource
 import signal
 from collections.abc import Awaitable, Callable, Sequence
@@ -215,7 +216,9 @@ async def serve(
             ready(listener.url)
         if worker is not None and setup is None:  # Other workers wait for the end of the setup.
             worker.up()
-        logger.info("ready listeners=%d subjects=%d", len(listeners), len(MODULES))
+        logger.info(
+            "ready listeners=%d subjects=%d pid=%d", len(listeners), len(MODULES), os.getpid()
+        )
 
         await stop.wait()
         if member is not None:
