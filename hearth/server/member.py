@@ -43,6 +43,7 @@ from hearth.server.patience import patiently
 from hearth.server.standby import stand_by
 from hearth.server.status import WORK, Telling, ahead_of, status_of
 from hearth.server.upgrades import expire_daily
+from hearth.server.waiting_sessions import WaitingSessions
 from hearth.store.identity import Identity, adopt, identity_of
 from hearth.store.lock import lock
 from hearth.store.message_place import follow_messages
@@ -68,6 +69,9 @@ LOST = 75
 
 CLOCK_S = SKEW_S / 3
 """Maximum difference between the clocks of a node and of the database."""
+
+LAST_VOTE_S = 20.0
+"""Maximum time for which a node that stops waits for an owner that stops too."""
 
 LOOK_S = 0.1
 """Interval at which the view of the workers is renewed."""
@@ -120,6 +124,7 @@ class Member:
         """The ID of the node that started last, and when this one heard of it."""
         self._lease_by = 0.0
         """When a node that has just joined should have its first lease."""
+        self.waiting = WaitingSessions(config, self)
         self.tls: NodeTls | None = None
         if config.tls.names:
             from hearth.server import node_tls  # Only servers with names need its modules.
@@ -185,13 +190,17 @@ class Member:
         """Take no slot any more, and wait until nobody needs this process.
 
         If the `whole` node stops, its workers end first. A node that has just started does not vote
-        yet, so the others could lose their majority.
+        yet, so the others could lose their majority. If all nodes stop, the owner needs its lease
+        until it has saved their sessions.
         """
         self.watch.willing = False
         latest = now() + LEAVE_S
         while whole and self._guided.loads and now() < latest:  # noqa: ASYNC110
             await asyncio.sleep(LOOK_S)
         await asyncio.sleep(max(0.0, self._newest[1] + SILENT_S - now()))
+        latest = now() + LAST_VOTE_S
+        while await self._there(self._owner_stops()) and now() < latest:  # noqa: ASYNC110
+            await asyncio.sleep(LOOK_S)
 
     async def share(self) -> None:
         """Let other nodes use the same stores. Call this once they are open."""
@@ -368,6 +377,11 @@ class Member:
         identity = identity_of(self._data)
         if identity is not None and identity != await self._identity(self._places):
             await self._places.share(self.key.seal(msgspec.msgpack.encode(identity)))
+
+    async def _owner_stops(self) -> bool:
+        """Return whether another node is the owner, and no node could follow it."""
+        gossip = None if self._node is None else self._node.gossip
+        return gossip is not None and self._other_owner is not None and not gossip.has_spare
 
     async def _leave(self) -> None:
         assert self._ownership is not None

@@ -201,6 +201,7 @@ async def serve(
             voice = open_voice(config, world, gateway, rest, http, metrics, places)
         else:
             place_voice(config, world, member.name)
+            await member.waiting.restore(gateway)
         if owner is not None:
             if rest.voice is not None:
                 await owner.accept_voice(data / VOICE_SOCKET, rest.voice)
@@ -255,6 +256,8 @@ async def serve(
             await owner.close()
         if member is None:
             await save_sessions(config, gateway, 0)
+        else:
+            await member.waiting.save(gateway)
 
 
 class Stop(asyncio.Event):

@@ -21,6 +21,7 @@ from hearth.net.cluster.feed import Feed, Position
 from hearth.net.cluster.heads import head_of
 from hearth.net.cluster.missed import Missed, missed
 from hearth.net.gateway.connection import Gateway
+from hearth.net.workers.moves import LEAVE_S
 from hearth.net.workers.owner import Owner, Told
 from hearth.net.workers.wire import Kind, Wire
 from hearth.world.home import Home
@@ -125,7 +126,11 @@ class ClusterOwner(Owner):
         """Do nothing: if this node stops, the workers continue with the next owner."""
 
     async def hear_out(self) -> None:
-        """Let all workers finish their requests, and accept no new ones."""
+        """Let all workers finish their requests, and accept no new ones.
+
+        Workers that end can first give their sessions away. Perhaps no other owner follows.
+        """
+        await self._until(lambda: self._wires.keys().isdisjoint(self._leaving), LEAVE_S)
         self._ending = True
         await super().hear_out()
 

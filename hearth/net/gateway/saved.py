@@ -4,7 +4,8 @@ The file has one table of distinct payloads, and for each session its values and
 events. It is used once. After a crash there is no file, and clients identify again.
 
 With a shelf, this content is there, and the file has only its random name. The file still decides
-whether the sessions are valid: a replica could bring back a value that was used already.
+whether the sessions are valid: a replica could bring back a value that was used already. A cluster
+has a row of its database in place of the file: see `server/waiting_sessions.py`.
 """
 
 import asyncio
@@ -156,13 +157,18 @@ def rebuild(one: SavedSession, payloads: Sequence[Payload]) -> Session:
 
 async def save(gateway: Gateway, path: Path, shelf: Shelf | None = None) -> None:
     """Write all sessions to the shelf or to `path`. If writing fails, there is no file."""
+    if _write(path, await pack(gateway, keep_voice(gateway.world), shelf)):
+        logger.info("saved sessions=%d", len(gateway.sessions))
+
+
+async def pack(gateway: Gateway, voice: list[KeptVoice], shelf: Shelf | None) -> bytes:
+    """Return all sessions and these voice states, or their name if the shelf has taken them."""
     table = Payloads()
     sessions = [
         describe(gateway, session, table.places(session)) for session in gateway.sessions.values()
     ]
     key = gateway.world.settings.key
     payloads = [(t, _sealed(key, d) if t == WITH_TOKEN else d) for t, d in table.rows]
-    voice = keep_voice(gateway.world)
     data = Saved(FORMAT, gateway.world.clock.wall(), payloads, sessions, voice)
     content = msgspec.msgpack.encode(data)
     if shelf is not None:
@@ -170,9 +176,8 @@ async def save(gateway: Gateway, path: Path, shelf: Shelf | None = None) -> None
         with suppress(StorageAway, TimeoutError):
             async with asyncio.timeout(SHELF_S):
                 await shelf.put(GROUP, [Shelved(name, content, DETACHED_S)])
-            content = name
-    if _write(path, content):
-        logger.info("saved sessions=%d payloads=%d", len(sessions), len(payloads))
+            return name
+    return content
 
 
 def _write(path: Path, content: bytes) -> bool:
@@ -210,13 +215,12 @@ def _read_once(path: Path) -> bytes | None:
     return raw
 
 
-async def _content(path: Path, shelf: Shelf | None) -> bytes | None:
-    """Return the saved sessions of a file once."""
-    found = await asyncio.to_thread(_read_once, path)
-    if found is None or not found.startswith(SHELVED):
-        return found
+async def _content(packed: bytes, shelf: Shelf | None) -> bytes | None:
+    """Return the saved sessions. The shelf gives them only once."""
+    if not packed.startswith(SHELVED):
+        return packed
     try:
-        return None if shelf is None else await shelf.take(GROUP, found)
+        return None if shelf is None else await shelf.take(GROUP, packed)
     except StorageAway as error:
         logger.warning("saved sessions were dropped reason=%s", error)
         return None
@@ -225,13 +229,21 @@ async def _content(path: Path, shelf: Shelf | None) -> bytes | None:
 async def restore(
     gateway: Gateway, files: Iterable[Path], shelf: Shelf | None = None, find: Find | None = None
 ) -> None:
-    """Restore sessions without a connection, then voice states, and remove the files.
+    """Restore the sessions in these files, and remove the files."""
+    found = [await asyncio.to_thread(_read_once, file) for file in files]
+    await unpack(gateway, [each for each in found if each is not None], shelf, find)
+
+
+async def unpack(
+    gateway: Gateway, parts: Iterable[bytes], shelf: Shelf | None, find: Find | None = None
+) -> None:
+    """Restore sessions without a connection, then voice states. Each part is a result of `pack`.
 
     People stay in voice if their session is restored, or if `find` says that it goes on elsewhere.
     """
     voice: dict[int, KeptVoice] = {}
-    for file in files:
-        if (data := await _saved(gateway, file, shelf)) is not None:
+    for packed in parts:
+        if (data := await _saved(gateway, packed, shelf)) is not None:
             await _restore_sessions(gateway, data)
             logger.info("restored sessions=%d", len(gateway.sessions))
             # Each worker has saved the voice states of its homes, and the owner those of all.
@@ -246,9 +258,9 @@ async def restore(
             await call(gateway.world, OPERATIONS["restore_voice"], SYSTEM, at, returned)
 
 
-async def _saved(gateway: Gateway, path: Path, shelf: Shelf | None) -> Saved | None:
-    """Return the content of a file once, unless it is unreadable or too old."""
-    raw = await _content(path, shelf)
+async def _saved(gateway: Gateway, packed: bytes, shelf: Shelf | None) -> Saved | None:
+    """Return what was saved, unless it is unreadable or too old."""
+    raw = await _content(packed, shelf)
     if raw is None:
         return None
     try:

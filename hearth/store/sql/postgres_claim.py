@@ -23,6 +23,9 @@ _HOLDS = f"""l.locktype = 'advisory' AND l.granted AND l.database =
 END_CLAIM = f"SELECT pg_terminate_backend(l.pid) FROM pg_locks l WHERE {_HOLDS}"  # noqa: S608
 """Ends the connection that holds the lock, with its transaction."""
 
+SESSIONS_NOTE = "sessions"
+"""The name of the note in which the owner of a cluster leaves sessions to the next owner."""
+
 _WAIT_S = 3.0
 """Seconds to wait for the lock of a server that is just stopping."""
 
@@ -111,6 +114,9 @@ class Claim:
             raise Unusable(f"{text} {todo}")
         self._lock(wire)
         stored = self._stored(wire)
+        if self._owned is None and _one(wire, "SELECT to_regclass('hearth_notes') IS NOT NULL"):
+            # Saved sessions would resume without the events of this process's changes.
+            wire.execute("DELETE FROM hearth_notes WHERE name = %s", (SESSIONS_NOTE,))
         if self._doubt is not None:
             self._outcomes[self._doubt], self._doubt = stored == self._doubt, None
         self._n = max(self._n, stored)

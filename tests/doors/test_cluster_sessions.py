@@ -1,0 +1,186 @@
+"""Sessions wait in Valkey while no node of a cluster can serve them."""
+
+import asyncio
+from collections.abc import AsyncIterator, Iterator
+from contextlib import suppress
+from pathlib import Path
+
+import pytest
+
+from tests import earlier, postgres, valkey
+from tests.command import hearth
+from tests.doors.conftest import Den
+from tests.harness import Gateway
+from tests.nodes import Node, linked, owner
+from tests.outages import three_nodes, undisturbed, whole
+from tests.s3_server import S3Server
+from tests.valkey import Valkey
+from tests.voicebot import VoiceBot
+
+pytestmark = pytest.mark.timeout(400)
+
+
+@pytest.fixture(scope="module")
+def shelf(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Valkey]:
+    with Valkey(tmp_path_factory.mktemp("valkey")) as running:
+        yield running
+
+
+@pytest.fixture(scope="module")
+def nodes(
+    tmp_path_factory: pytest.TempPathFactory, s3: S3Server, shelf: Valkey
+) -> Iterator[list[Node]]:
+    more = {"HEARTH_STORAGE_COUNTERS": valkey.address(shelf.port)}
+    with three_nodes(tmp_path_factory.mktemp("sessions"), s3, **more) as made:
+        yield made
+
+
+class Visit:
+    """A guild with one connected person on each node."""
+
+    def __init__(self, nodes: list[Node]) -> None:
+        self.nodes = nodes
+        self.den = den = Den(nodes[0])
+        self.people = [den.ann, den.bob, den.member("cat")]
+        self.sessions: list[Gateway] = []
+
+    async def connect(self) -> None:
+        await linked(self.nodes)
+        for who, node in zip(self.people, self.nodes, strict=True):
+            who.server = node
+        self.sessions = [await each.connect() for each in self.people]
+
+    async def stop(self, *nodes: Node) -> None:
+        """Stop these nodes at the same moment."""
+        for each in self.people:
+            if each.session is not None:  # A node would wait for its idle connections.
+                await each.session.close()
+                each.session = None
+        assert set(await asyncio.gather(*(asyncio.to_thread(n.stop) for n in nodes))) == {0}
+
+    async def resume(self, at: int) -> Gateway:
+        """Ask the node before a person's first one for the session."""
+        who, before = self.people[at], self.sessions[at]
+        await before.closed()
+        await before.close()
+        who.gateway = await Gateway.open(self.nodes[at - 1])
+        wish = {"token": who.token, "session_id": before.session_id, "seq": before.seq}
+        await who.gateway.send(6, wish)
+        return who.gateway
+
+    async def goes_on(self) -> None:
+        """Check that each session gets a message that was sent before its Resume."""
+        await self.den.say(self.den.ann, "meanwhile")
+        for at, before in enumerate(self.sessions):
+            after = await self.resume(at)
+            await after.event("RESUMED")
+            assert (await after.event("MESSAGE_CREATE"))["content"] == "meanwhile"
+            numbers = [each[0] for each in after.dispatches]
+            assert numbers == [*range(before.seq + 1, after.seq + 1)]
+
+    async def is_over(self) -> None:
+        """Check that each client is told to identify again."""
+        for at in range(len(self.people)):
+            assert (await (await self.resume(at)).other(9))["d"] is False
+
+
+@pytest.fixture
+async def visit(nodes: list[Node]) -> AsyncIterator[Visit]:
+    await whole(nodes)
+    made = await asyncio.to_thread(Visit, nodes)
+    yield made
+    for each in made.people:
+        await each.close()
+
+
+def in_database(node: Node, statement: str) -> None:
+    database = node.env["HEARTH_STORAGE_METADATA"].split("/")[-1]
+    postgres.server().run(statement, database=database)
+
+
+async def test_sessions_survive_a_stop_of_all_nodes(
+    visit: Visit, nodes: list[Node], shelf: Valkey
+) -> None:
+    async def attempt() -> None:
+        await visit.connect()
+        await visit.stop(*nodes)
+        assert shelf.keys("sessions")
+        await whole(nodes)
+        await visit.goes_on()
+        assert not shelf.keys("sessions")
+
+    await undisturbed(nodes, attempt)
+
+
+@pytest.mark.soak
+async def test_sessions_wait_in_the_database_while_valkey_is_away(
+    visit: Visit, nodes: list[Node], shelf: Valkey
+) -> None:
+    await visit.connect()
+    shelf.kill()
+    await visit.stop(*nodes)
+    shelf.start()
+    await whole(nodes)
+    await visit.goes_on()
+
+
+@pytest.mark.soak
+async def test_a_caller_gets_a_new_token(visit: Visit, nodes: list[Node]) -> None:
+    den = visit.den
+    await visit.connect()
+    made = await den.ann.post(f"/guilds/{den.guild}/channels", {"name": "talk", "type": 2})
+    bot = VoiceBot(den.bob, den.guild)
+    await bot.join(int(made.body["id"]))
+    await visit.stop(*nodes)
+    await whole(nodes)
+    await visit.goes_on()
+    state = bot.state
+    stored = await den.bob.get(f"/guilds/{den.guild}/voice-states/@me")
+    assert stored.body["session_id"] == state["session_id"]
+    while not bot.ready:  # The first tokens are for the room that ended with its node.
+        await bot.close()
+        bot = VoiceBot(den.bob, den.guild)
+        bot.state = state
+        bot.server = await den.bob.event("VOICE_SERVER_UPDATE")
+        with suppress(AssertionError):
+            await bot.connect()
+    assert bot.ready["ip"] in [each.host for each in nodes]
+    await bot.close()
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("change", ["command", "owner"])
+async def test_sessions_end_if_they_may_have_missed_a_change(
+    visit: Visit, nodes: list[Node], shelf: Valkey, change: str
+) -> None:
+    """An owner of an earlier version raises the epoch, and leaves the saved sessions alone."""
+    await visit.connect()
+    last, before = await owner(nodes), {*shelf.keys("sessions")}
+    await visit.stop(*nodes)
+    assert {*shelf.keys("sessions")} - before
+    if change == "owner":
+        in_database(last, "UPDATE hearth_places SET epoch = epoch + 1")
+    else:
+        words = "admin", "--data", last.data, "user", "token", visit.den.bob.name
+        alone = {name: value for name, value in last.env.items() if "_CLUSTER_" not in name}
+        done = await asyncio.to_thread(hearth, *words, **alone)
+        assert done.returncode == 0, done.stderr
+    await whole(nodes)
+    await visit.is_over()
+
+
+@pytest.mark.soak
+async def test_sessions_survive_an_update_that_changes_the_database(
+    visit: Visit, nodes: list[Node], tmp_path: Path
+) -> None:
+    """Updated nodes take no sessions before the owner is updated too."""
+    await visit.connect()
+    code = earlier.next_version(tmp_path, "99.0.0", "CREATE TABLE later (id ID) STRICT;")
+    first = await owner(nodes)
+    for node in sorted(nodes, key=lambda each: each is first):
+        await visit.stop(node)
+        node.install(code)
+        await asyncio.to_thread(node.start)
+        await asyncio.sleep(5)  # A node votes some seconds after its start.
+    await whole(nodes)
+    await visit.goes_on()
