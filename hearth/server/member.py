@@ -70,6 +70,9 @@ LOST = 75
 CLOCK_S = SKEW_S / 3
 """Maximum difference between the clocks of a node and of the database."""
 
+NEWS_S = 2.0
+"""Time in which gossip tells that other nodes stop too."""
+
 LAST_VOTE_S = 20.0
 """Maximum time for which a node that stops waits for an owner that stops too."""
 
@@ -194,12 +197,14 @@ class Member:
         until it has saved their sessions.
         """
         self.watch.willing = False
-        latest = now() + LEAVE_S
+        latest, heard_at = now() + LEAVE_S, now() + NEWS_S
         while whole and self._guided.loads and now() < latest:  # noqa: ASYNC110
             await asyncio.sleep(LOOK_S)
         await asyncio.sleep(max(0.0, self._newest[1] + SILENT_S - now()))
         latest = now() + LAST_VOTE_S
-        while await self._there(self._owner_stops()) and now() < latest:  # noqa: ASYNC110
+        while whole and self._other_owner is not None and now() < latest:
+            if now() > heard_at and await self._there(self._has_spare()):
+                break
             await asyncio.sleep(LOOK_S)
 
     async def share(self) -> None:
@@ -378,10 +383,11 @@ class Member:
         if identity is not None and identity != await self._identity(self._places):
             await self._places.share(self.key.seal(msgspec.msgpack.encode(identity)))
 
-    async def _owner_stops(self) -> bool:
-        """Return whether another node is the owner, and no node could follow it."""
-        gossip = None if self._node is None else self._node.gossip
-        return gossip is not None and self._other_owner is not None and not gossip.has_spare
+    async def _has_spare(self) -> bool:
+        """Return whether any other node works and is not stopping. The owner counts too."""
+        assert self._node is not None
+        assert self._node.gossip is not None
+        return self._node.gossip.has_spare
 
     async def _leave(self) -> None:
         assert self._ownership is not None

@@ -160,6 +160,9 @@ async def serve(
             await owner.open(worker.others if member is None else 0)
         # Other workers have saved sessions too if the whole server stopped.
         await restore_sessions(config, gateway, None if owner is None else owner.find)
+        if member is not None:
+            place_voice(config, world, member.name)
+            await member.waiting.restore(gateway)  # Before jobs, whose events they need.
         await move_pictures(world)
         whole = Whole(
             count, at_once(refusal), at_once(metrics.text) if owner is None else owner.report
@@ -199,9 +202,6 @@ async def serve(
         voice = None
         if member is None:
             voice = open_voice(config, world, gateway, rest, http, metrics, places)
-        else:
-            place_voice(config, world, member.name)
-            await member.waiting.restore(gateway)
         if owner is not None:
             if rest.voice is not None:
                 await owner.accept_voice(data / VOICE_SOCKET, rest.voice)

@@ -2,7 +2,7 @@
 
 A worker that stops gives its sessions to the owner if no other worker takes them. They are valid
 only if nothing has changed since the owner saved them. A note in the database proves that: it names
-the owner's epoch, and each process that writes without being an owner deletes it.
+the owner's epoch, and commands that write without being an owner delete it.
 """
 
 import logging
@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from hearth.actions.voice.seats import keep_voice
 from hearth.config import Config
-from hearth.core.ports.failures import Unavailable
+from hearth.core.ports.failures import StorageFull
 from hearth.net.gateway import saved
 from hearth.net.gateway.connection import Gateway
 from hearth.server.shelf import open_shelf
@@ -49,7 +49,7 @@ class WaitingSessions:
         note = member.key.seal(member.owned.epoch.to_bytes(EPOCH_BYTES) + packed)
         try:
             await member.keep_note(SESSIONS_NOTE, note)
-        except Unavailable as error:
+        except StorageFull as error:
             logger.warning("sessions were not saved: %s", error)
         else:
             logger.info("saved sessions=%d", len(sessions))
@@ -62,7 +62,7 @@ class WaitingSessions:
             if not (sealed := await member.note(SESSIONS_NOTE)):
                 return
             await member.keep_note(SESSIONS_NOTE, b"")
-        except Unavailable as error:
+        except StorageFull as error:
             logger.warning("saved sessions were not read reason=%s", error)
             return
         note = member.key.unseal(sealed)

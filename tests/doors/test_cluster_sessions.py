@@ -52,10 +52,6 @@ class Visit:
 
     async def stop(self, *nodes: Node) -> None:
         """Stop these nodes at the same moment."""
-        for each in self.people:
-            if each.session is not None:  # A node would wait for its idle connections.
-                await each.session.close()
-                each.session = None
         assert set(await asyncio.gather(*(asyncio.to_thread(n.stop) for n in nodes))) == {0}
 
     async def resume(self, at: int) -> Gateway:
@@ -103,6 +99,8 @@ async def test_sessions_survive_a_stop_of_all_nodes(
 ) -> None:
     async def attempt() -> None:
         await visit.connect()
+        # An idle connection delays the owner's stop. The other nodes must vote until then.
+        await visit.people[nodes.index(await owner(nodes))].get("/users/@me")
         await visit.stop(*nodes)
         assert shelf.keys("sessions")
         await whole(nodes)
