@@ -105,6 +105,8 @@ def find(status: Status, expected: tuple[str, ...]) -> list[Finding]:
         text = f"This machine's clock is {abs(status.ahead_s):.0f} s {side} the database's."
         todo = "Set both clocks, for example with `timedatectl set-ntp true`."
         found.append(Finding("clock", "warning", text, todo))
+    else:
+        found.append(Finding("database", "ok", "PostgreSQL answers, and has the same time."))
     if status.copy:
         text = f"This node lacks messages: {status.copy}"
         todo = "It can take over later than others. If this lasts, run `hearth doctor messages`."

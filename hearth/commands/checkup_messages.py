@@ -5,6 +5,7 @@ from ast import literal_eval
 from typing import TYPE_CHECKING
 
 from hearth.commands.checkup import Finding
+from hearth.commands.operator import some
 from hearth.core.ports.failures import StorageAway, Unusable
 from hearth.store.message_place import require_driver
 
@@ -70,6 +71,12 @@ def _copies(line: "Line") -> Finding:
     )
     options = literal_eval(options) if isinstance(options, str) else dict(options)
     copies = max((int(each) for each in options.values() if str(each).isdecimal()), default=1)
+    nodes = 1 + len(line.all("SELECT peer FROM system.peers"))
+    if copies > nodes:
+        text = f"The keyspace asks for {copies} copies of each message, but Cassandra has only"
+        todo = f"Add nodes, or set the replication of the keyspace to {nodes}."
+        state = "warning" if nodes > copies // 2 else "trouble"
+        return Finding("copies", state, f"{text} {some(nodes, 'node')}.", todo)
     if copies > 2:
         text = f"{copies} nodes keep each message, so messages go on without one of them."
         return Finding("copies", "ok", text)

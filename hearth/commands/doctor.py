@@ -56,9 +56,7 @@ def doctor(
         named = {"findings": [{"check": name, **each._asdict()} for name, each in found]}
         _report([each for _, each in found], as_json, named)
     else:
-        looks = sum(each.state == "warning" for _, each in found)
-        last = f' Check the {some(looks, "line")} marked "look".' if looks else ""
-        _report([each._replace(subject=name) for name, each in found], as_json, last=last)
+        _report([each._replace(subject=name) for name, each in found], as_json)
 
 
 @doctor.command()
@@ -102,15 +100,9 @@ def push(user: str, config: Path | None, data: str | None, as_json: bool) -> Non
 
 
 def _report(
-    findings: "Sequence[Finding]",
-    as_json: bool,
-    more: Mapping[str, Any] | None = None,
-    last: str = "",
+    findings: "Sequence[Finding]", as_json: bool, more: Mapping[str, Any] | None = None
 ) -> None:
-    """Print the findings, and exit with 1 if there is trouble.
-
-    `more` has further fields for JSON, and `last` is added to the last line of the text.
-    """
+    """Print the findings, and exit with 1 if there is trouble. `more` has further JSON fields."""
     troubles = sum(each.state == "trouble" for each in findings)
     if as_json:
         value: dict[str, Any] = {"ok": not troubles, **(more or {})}
@@ -121,6 +113,8 @@ def _report(
             click.echo(indented(f"{_MARKS[each.state]:8}{each.subject}: {each.text}"))
             if each.todo:
                 click.echo(indented(f"{'':8}→ {each.todo}"))
+        looks = sum(each.state == "warning" for each in findings)
+        last = f' Check the {some(looks, "line")} marked "look".' if looks else ""
         said = {0: "No problems found from here.", 1: "1 problem found."}
         click.echo(said.get(troubles, f"{troubles} problems found.") + last)
     if troubles:

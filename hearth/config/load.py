@@ -191,8 +191,12 @@ def _checked(source: str, section: str, key: str, value: Any, *, strict: bool) -
     struct = Sso if family == "sso" else SECTIONS[section]
     known = {known.name: known for known in msgspec.structs.fields(struct)}
     if key not in known:
+        from difflib import get_close_matches
+
         moved = [name for name, kind in SECTIONS.items() if key in kind.__struct_fields__]
         hint = f"; section [{moved[0]}] has" if moved else ""
+        if not moved and (similar := get_close_matches(key, known, 1, 0.8)):
+            hint = f", but it has {similar[0]}"
         raise ConfigError(f"{source}: section [{section}] has no key {key}{hint}.")
     kind = known[key].type
     try:

@@ -3,6 +3,7 @@
 import asyncio
 import json
 import random
+import secrets
 import shutil
 import signal
 from collections.abc import AsyncIterator, Iterator
@@ -296,6 +297,9 @@ async def test_a_directory_that_was_replaced_does_not_start(server: Server, ann:
 
 
 def test_the_doctor_explains_the_keyspace(server: Server) -> None:
+    from hearth.store.cassandra.address import Place
+    from hearth.store.cassandra.line import Line
+
     def look(url: str) -> tuple[int, dict[str, Any]]:
         done = hearth(
             "doctor", "messages", "--data", server.data, "--json", HEARTH_STORAGE_MESSAGES=url
@@ -307,4 +311,14 @@ def test_the_doctor_explains_the_keyspace(server: Server) -> None:
     code, found = look(own)
     assert (code, found["copies"], found["owner"]) == (0, "warning", "ok")
     assert look(own.replace(own.rpartition("/")[2], "none"))[1]["keyspace"] == "trouble"
+    line = Line(Place(("127.0.0.1",), f"t{secrets.token_hex(6)}", cassandra.port()))
+    line.change_tables(
+        "CREATE KEYSPACE {} WITH replication ="
+        " {{'class': 'SimpleStrategy', 'replication_factor': 3}}"
+    )
+    try:
+        assert look(f"{own.rpartition('/')[0]}/{line.place.keyspace}")[1]["copies"] == "trouble"
+    finally:
+        line.change_tables("DROP KEYSPACE {}")
+        line.close()
     assert look("cassandra://127.0.0.1:1/hearth") == (1, {"connection": "trouble"})

@@ -98,7 +98,7 @@ def test_the_doctor_finds_no_problem_on_a_local_server(server: Server) -> None:
     said = hearth("doctor", "voice", "--data", server.data)
     assert said.returncode == 0
     assert f"Media uses UDP {server.port} and TCP {server.port}" in said.stdout
-    assert said.stdout.endswith("No problems found from here.\n")
+    assert said.stdout.splitlines()[-1].startswith("No problems found from here. Check the ")
 
 
 def test_the_doctor_reports_a_port_in_use(server: Server) -> None:

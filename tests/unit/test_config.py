@@ -202,7 +202,7 @@ def test_environment_overrides_every_key(section: str, key: str):
 
 REFUSED = {
     "[storage]\nfiles = 's3:b'": "files in section [storage] must be disk, or s3://BUCKET",
-    "[http]\nlissten = 'a:1'": "section [http] has no key lissten.",
+    "[http]\nlissten = 'a:1'": "section [http] has no key lissten, but it has listen.",
     "[server]\nlisten = 'a:1'": "section [server] has no key listen; section [http] has.",
     "public_url = 'http://a'": "public_url must be in section [http]",
     "[sever]\nlisten = 'a:1'": "there is no section [sever]",
