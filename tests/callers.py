@@ -45,6 +45,15 @@ class Caller:
             state, self.bot = self.bot.state, VoiceBot(self.client, self.bot.guild)
             self.bot.state, self.bot.server = state, told
 
+    async def stay(self, channel: int) -> None:
+        """Like `run`, but log in and join again after each loss of the gateway session."""
+        while True:
+            with suppress(AssertionError, aiohttp.ClientError, OSError):
+                await self.run(channel)
+            await self.close()
+            self.bot = VoiceBot(self.client, self.bot.guild)
+            await asyncio.sleep(QUIET_S)
+
     async def _talk(self, bot: VoiceBot) -> None:
         # If the room moves meanwhile, another token follows.
         with suppress(AssertionError, aiohttp.ClientError, OSError):
@@ -79,13 +88,16 @@ async def hear(callers: Sequence[Caller], *hosts: str) -> None:
 
 
 @asynccontextmanager
-async def calling(guild: int, channel: int, *clients: Client) -> AsyncGenerator[list[Caller]]:
-    """Let people talk during the block."""
+async def calling(
+    guild: int, channel: int, *clients: Client, stay: bool = False
+) -> AsyncGenerator[list[Caller]]:
+    """Let people talk during the block. With `stay`, they return after losing their sessions."""
     callers = [Caller(each, guild) for each in clients]
     async with asyncio.TaskGroup() as group, AsyncExitStack() as stack:
         for each in callers:
             stack.push_async_callback(each.close)
-            stack.push_async_callback(_end, group.create_task(each.run(channel)))
+            task = group.create_task(each.stay(channel) if stay else each.run(channel))
+            stack.push_async_callback(_end, task)
         yield callers
 
 

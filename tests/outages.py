@@ -13,6 +13,7 @@ from typing import Literal
 import pytest
 
 from hearth.core.cluster.leases import RENEW_S, SILENT_S
+from tests.callers import Caller, calling, hear
 from tests.doors.conftest import Den
 from tests.harness import Client
 from tests.nodes import Node, cluster, insist, linked, owner, put_apart
@@ -128,16 +129,21 @@ class Crowd:
         self.nodes = nodes
         self.people: list[Client] = []
         self.guild = 0
+        self._voice_channel = 0
         self._calm_at = 0.0
+
+    async def at(self, place: int) -> Node:
+        """Return a node. Its place counts from the owner."""
+        return self.nodes[self.nodes.index(await owner(self.nodes)) - place]
 
     @asynccontextmanager
     async def failure(
         self, outage: Outage, place: int, after_s: float = 0.0
     ) -> AsyncGenerator[Node]:
-        """Keep one node away during the block. Its place counts from the owner."""
+        """Keep the node at a place away during the block."""
         # Until the node of the last failure votes again, this would be a failure of two nodes.
         await asyncio.sleep(max(0.0, self._calm_at - time.monotonic()) + after_s)
-        node = self.nodes[self.nodes.index(await owner(self.nodes)) - place]
+        node = await self.at(place)
         async with away(node, outage):
             yield node
         await linked(self.nodes)
@@ -151,14 +157,29 @@ class Crowd:
             self.nodes, self.people, await self._create(f"/guilds/{self.guild}/channels")
         )
 
+    @asynccontextmanager
+    async def call(self, without: Node) -> AsyncGenerator[list[Caller]]:
+        """Let one person at each other node talk. Their room can be on any node."""
+        if not self._voice_channel:
+            self._voice_channel = await self._create(f"/guilds/{self.guild}/channels", type=2)
+        pairs = zip((each for each in self.nodes if each is not without), self.people, strict=False)
+        people = [Client(node, who.id, who.token, name=who.name) for node, who in pairs]
+        hosts = [each.host for each in self.nodes]
+        async with calling(self.guild, self._voice_channel, *people, stay=True) as callers:
+            await hear(callers, *hosts)
+            for each in callers:
+                each.gap_s = 0.0
+            yield callers
+            await hear(callers, *hosts)
+
     async def create_guild(self) -> None:
         """Wait until the cluster has stored a further guild."""
         await self._create("/guilds")
 
-    async def _create(self, place: str) -> int:
-        ann = self.people[0]
+    async def _create(self, place: str, **more: object) -> int:
+        ann, body = self.people[0], {"name": "talk", **more}
         try:
-            return int((await insist(ann, self.nodes, "POST", place, json={"name": "talk"}))["id"])
+            return int((await insist(ann, self.nodes, "POST", place, json=body))["id"])
         finally:
             await ann.close()
 

@@ -1,4 +1,4 @@
-"""One of three nodes fails at random, while people write and listen on all of them.
+"""One of three nodes fails at random, while people write, listen and talk.
 
 `HEARTH_SEEDS=17,18 make soak ARGS='tests/doors/test_cluster_chaos.py -k random'` repeats runs.
 """
@@ -20,8 +20,9 @@ from tests.s3_server import S3Server
 SEEDS = 200
 """Number of random failures in `make soak`."""
 
-PAUSE_S = 5.0
-"""Longest pause of text in `make soak`. `make test` shares the machine, and does not check it."""
+PAUSE_S, GAP_S = 5.0, 2.0
+"""Longest pause of text and of sound in `make soak`. `make test` shares the machine, and does not
+check them."""
 
 RUN_S = 120.0
 """Timeout for one run, in seconds."""
@@ -50,6 +51,24 @@ class Plan(NamedTuple):
         return f"{self.outage} {'other' if self.place else 'owner'}"
 
 
+class Result(NamedTuple):
+    """The effects of a failure on the clients of the other nodes."""
+
+    pause_s: float
+    """Of text."""
+    gap_s: float
+    """Of sound."""
+    lost: int
+    """Number of sessions."""
+    had_room: bool
+    """Whether the call ran on the node that failed."""
+    details: str
+
+    def __str__(self) -> str:
+        times = f"pause_s={self.pause_s:.1f} gap_s={self.gap_s:.1f}"
+        return f"{times} had_room={self.had_room} {self.details} elsewhere={self.lost}"
+
+
 @pytest.fixture(scope="module")
 def crowd(tmp_path_factory: pytest.TempPathFactory, s3: S3Server) -> Iterator[Crowd]:
     """Start three nodes. They can be cut off if this system has network namespaces."""
@@ -57,11 +76,8 @@ def crowd(tmp_path_factory: pytest.TempPathFactory, s3: S3Server) -> Iterator[Cr
         yield Crowd(nodes)
 
 
-async def run(crowd: Crowd, plan: Plan) -> tuple[float, int, str]:
-    """Check all messages around a failure.
-
-    Return the pause of text, the number of sessions that other nodes lost, and a report.
-    """
+async def run(crowd: Crowd, plan: Plan) -> Result:
+    """Check all messages around a failure, and that a call has sound afterwards."""
     nodes, traffic = crowd.nodes, None
     if plan.outage == "cut" and nodes[0].machine is None:
         pytest.skip("this system allows no network namespaces")
@@ -71,14 +87,17 @@ async def run(crowd: Crowd, plan: Plan) -> tuple[float, int, str]:
             traffic = await crowd.traffic()
             async with (
                 traffic.running(),
+                crowd.call(await crowd.at(plan.place)) as callers,
                 crowd.failure(plan.outage, plan.place, plan.after_s) as node,
             ):
+                had_room = callers[0].host == node.host
                 await (asyncio.sleep(plan.lasts_s) if plan.lasts_s else traffic.flows(node))
     except TimeoutError as error:
         raise AssertionError(f"no end of {plan!r}\n{traffic}") from error
     here = traffic.lost([node])
-    report = f"{node.data.name} messages={len(traffic.posts)} sessions_lost_there={here}"
-    return traffic.pause_s(node), traffic.lost(nodes) - here, report
+    details = f"{node.data.name} messages={len(traffic.posts)} sessions_lost_there={here}"
+    gap_s = max(each.gap_s for each in callers)
+    return Result(traffic.pause_s(node), gap_s, traffic.lost(nodes) - here, had_room, details)
 
 
 @pytest.mark.timeout(300)
@@ -99,7 +118,7 @@ async def test_the_other_nodes_go_on_without_the_owner(crowd: Crowd, outage: Out
 async def test_random_failures(crowd: Crowd, capsys: pytest.CaptureFixture[str]) -> None:
     """The runs go on after a fault, so that one pass shows all faults."""
     chosen = [int(each) for each in os.environ.get("HEARTH_SEEDS", "").split(",") if each]
-    pauses: dict[str, list[float]] = {}
+    results: dict[str, list[Result]] = {}
     failed: list[int] = []
     for seed in chosen or range(SEEDS):
         plan = Plan.draw(seed)
@@ -107,10 +126,10 @@ async def test_random_failures(crowd: Crowd, capsys: pytest.CaptureFixture[str])
             show(capsys, f"seed={seed} {plan} left out: this system allows no network namespaces")
             continue
         try:
-            pause_s, lost, report = await run(crowd, plan)
-            pauses.setdefault(str(plan), []).append(pause_s)
-            report = f"pause_s={pause_s:.1f} {report} elsewhere={lost}"
-            if pause_s > PAUSE_S or lost:
+            result = await run(crowd, plan)
+            results.setdefault(f"{plan}{' with the room' * result.had_room}", []).append(result)
+            report = str(result)
+            if result.pause_s > PAUSE_S or result.gap_s > GAP_S or result.lost:
                 failed.append(seed)
         except Exception:  # noqa: BLE001
             failed.append(seed)
@@ -118,6 +137,11 @@ async def test_random_failures(crowd: Crowd, capsys: pytest.CaptureFixture[str])
             for node in crowd.nodes:
                 kill(node)
         show(capsys, f"seed={seed} {plan} for_s={plan.lasts_s:.1f} {report}")
-    for name, its in sorted(pauses.items()):
-        show(capsys, f"{name} runs={len(its)} median_s={median(its):.1f} longest_s={max(its):.1f}")
+    for name, its in sorted(results.items()):
+        text, sound = _span([each.pause_s for each in its]), _span([each.gap_s for each in its])
+        show(capsys, f"{name} runs={len(its)} text: {text} sound: {sound}")
     assert not failed
+
+
+def _span(times: list[float]) -> str:
+    return f"median_s={median(times):.1f} longest_s={max(times):.1f}"
