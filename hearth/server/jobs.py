@@ -54,7 +54,8 @@ QUIET_S = 60.0
 def start_consumers(world: World) -> list[asyncio.Task[None]]:
     """Start the consumers of the message log's journal, and the jobs that must end with them.
 
-    All of them read the log, so a stopping server cancels them before it closes the log.
+    They read the log or send events. So a stopping server cancels them before it closes the log
+    and saves the sessions.
     """
     start = world.tasks.start
     consumers = unread, attachments, search, crossposts, running
@@ -65,6 +66,16 @@ def start_consumers(world: World) -> list[asyncio.Task[None]]:
         start(run_sweeps(world), name="claims"),
         start(run_expiry(world), name="expiry"),
         start(keep_importing(world), name="imports"),
+        # Work that a restart has interrupted, or that is due at a certain time.
+        start(purge_orphans(world), name=PURGING),
+        start(finish_deletions(world), name="departures"),
+        start(resume_sweeps(world), name="ban-sweeps"),
+        start(_end_stays(world), name="stays"),
+        start(remind(world), name="reminders"),
+        start(send_scheduled(world), name="scheduled-messages"),
+        start(run_events(world), name="scheduled-events"),
+        start(keep_alerts(world), name="alerts"),
+        start(_keep_exports(world), name="exports"),
     ]
 
 
@@ -76,17 +87,6 @@ def start_jobs(
     `uses` returns whether a home must stay in memory.
     """
     start = world.tasks.start
-    # Work that a restart has interrupted.
-    start(purge_orphans(world), name=PURGING)
-    start(finish_deletions(world), name="departures")
-    start(resume_sweeps(world), name="ban-sweeps")
-    start(_end_stays(world), name="stays")
-    start(remind(world), name="reminders")
-    start(send_scheduled(world), name="scheduled-messages")
-    start(run_events(world), name="scheduled-events")
-    start(keep_alerts(world), name="alerts")
-    # Clean-up of stored data.
-    start(_keep_exports(world), name="exports")
     start(_trim(world), name="trim")
     start(_collect_blobs(world), name="blobs")
     start(_compare_blobs(world), name="comparison")
