@@ -145,16 +145,20 @@ def _check_cluster(values: Mapping[str, Mapping[str, Any]]) -> None:
             "Section [cluster] needs key with address. All nodes have the same key. You can also"
             f" set {variable('cluster', 'key')} in the environment."
         )
-    for key, engine in (
-        ("metadata", "a PostgreSQL database"),
-        ("messages", "a Cassandra keyspace"),
-        ("files", "a bucket"),
-    ):
-        if storage.get(key, "disk") in (None, "disk"):
-            raise ConfigError(
-                f"Set {key} in section [storage] to {engine}: the nodes of a cluster share it. Or"
-                " remove section [cluster]."
-            )
+    shared = {
+        "metadata": "a PostgreSQL database",
+        "messages": "a Cassandra keyspace",
+        "files": "a bucket",
+    }
+    if steps := [
+        f"Set {key} in section [storage] to {engine}."
+        for key, engine in shared.items()
+        if storage.get(key, "disk") in (None, "disk")
+    ]:
+        raise ConfigError(
+            f"The nodes of a cluster share their data. {' '.join(steps)} Or remove section"
+            " [cluster]."
+        )
 
 
 def checked(source: str, section: str, key: str, text: str) -> Any:

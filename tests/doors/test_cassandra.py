@@ -270,7 +270,8 @@ def test_a_keyspace_that_cannot_be_used_stops_the_start(server: Server, tmp_path
     assert "Another data directory belongs to" in refusal(new, own)
     keyspace = own.rpartition("/")[2]
     assert "CREATE KEYSPACE none WITH replication" in refusal(new, own.replace(keyspace, "none"))
-    assert "Check that Cassandra runs" in refusal(new, "cassandra://a:secret@127.0.0.1:1/hearth")
+    unreachable = refusal(new, "cassandra://a:secret@127.0.0.1:1/hearth")
+    assert "on 127.0.0.1, port 1. Check that Cassandra runs" in unreachable
     assert "such as %40 for @" in refusal(new, "cassandra://a:secret@b@127.0.0.1/hearth/x")
     assert not (new / "messages.cassandra").exists()
     lost = tmp_path / "lost"

@@ -287,6 +287,8 @@ def test_a_cluster_names_the_setting_that_is_missing():
     }.items():
         with pytest.raises(ConfigError, match=said):
             load(None, {each: text for each, text in environ.items() if each != name})
+    with pytest.raises(ConfigError, match=r"Set metadata .* Set messages .* Set files "):
+        load(None, {each: text for each, text in environ.items() if "CLUSTER" in each})
     for roles in ("", "gateway,cook"):
         with pytest.raises(ConfigError, match="at least one of gateway, rest, voice, jobs"):
             load(None, {**environ, "HEARTH_CLUSTER_ROLES": roles})

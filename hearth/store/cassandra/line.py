@@ -31,6 +31,8 @@ CONNECT_S = 5.0
 RETRY_S = 2
 """Seconds after which clients should repeat a refused call."""
 
+_AWAY = "Cassandra does not store messages: "
+
 _RECONNECT_MS = 500
 
 _SECOND_NODE_MS = 200
@@ -73,10 +75,15 @@ class Line:
             self._session = self.run(self._connect(), CONNECT_S * (len(place.hosts) + 1))
         except (StorageAway, OSError) as error:
             self._end()
-            refused = isinstance(error.__cause__, _driver.errors.CassErrorServerBadCredentials)
-            raise (Unusable if refused else Unreachable)(
-                f"Hearth cannot connect to {place.name}: {error} Check that Cassandra runs, and"
-                " compare the address in messages in section [storage]."
+            if isinstance(error.__cause__, _driver.errors.CassErrorServerBadCredentials):
+                raise Unusable(
+                    f"Hearth cannot log in to {place.name}. Compare the user and the password in"
+                    " messages in section [storage]."
+                ) from error
+            raise Unreachable(
+                f"Hearth cannot connect to {place.name}, port {place.port}. Check that Cassandra"
+                " runs, and compare the address in messages in section [storage]. The reason:"
+                f" {str(error).removeprefix(_AWAY)}"
             ) from error
 
     async def _connect(self) -> Any:
@@ -234,7 +241,7 @@ class Line:
 
 def away(reason: str) -> StorageAway:
     """Return the error of a cluster that cannot be used now."""
-    return StorageAway(f"Cassandra does not store messages: {reason}", "messages away", RETRY_S)
+    return StorageAway(_AWAY + reason, "messages away", RETRY_S)
 
 
 def reason_of(error: Exception) -> str:
