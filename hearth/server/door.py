@@ -16,10 +16,11 @@ from hearth.edge.metrics import Metrics
 from hearth.edge.tasks import Tasks
 from hearth.net.gateway.connection import Gateway
 from hearth.net.rest.serve import Rest
+from hearth.net.voice.handing_in import hand_in
 from hearth.net.workers.copies import Copies
 from hearth.net.workers.door import Line
 from hearth.net.workers.moves import Moves
-from hearth.net.workers.relay import VOICE_SOCKET, Caller, Relay, head_of
+from hearth.net.workers.relay import VOICE_SOCKET, Caller, OwnerRelay, head_of
 from hearth.server.crew import Worker
 from hearth.server.files import open_copy
 from hearth.server.jobs import start_sweeps
@@ -70,6 +71,12 @@ async def serve_door(config: Config, worker: Worker) -> None:
         config = live_settings(world).config
         door = Door(config, worker, world, line, number)
         gateway = door.gateway
+
+        async def go_on_with_calls() -> None:
+            if line.gap().complete:  # Otherwise all sessions identify again.
+                await hand_in(gateway)
+
+        door.hooks.append(go_on_with_calls)
         # Until now, signals end this process at once: it has no clients yet.
         stop = Stop(worker)
         listeners = await listen(config, door.http, certificate_of(config, world.tasks), worker)
@@ -136,7 +143,7 @@ def _follow(line: Line, world: World, gateway: Gateway, rest: Rest, config: Conf
         transport: asyncio.Transport, ip: str, media_ip: str, left: Callable[[], None]
     ) -> asyncio.Protocol:
         path = config.server.data / VOICE_SOCKET
-        return Relay(transport, path, head_of(Caller(ip, media_ip)), left)
+        return OwnerRelay(transport, path, head_of(Caller(ip, media_ip)), left)
 
     if config.cluster.address is None:  # In a cluster, rooms are not in the owner.
         rest.voice = relay if told.has_voice else None

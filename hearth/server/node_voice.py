@@ -11,19 +11,16 @@ from collections.abc import Coroutine, Sequence
 from contextlib import AsyncExitStack, suppress
 from typing import Any
 
-from msgspec.structs import replace
-
-from hearth.actions.voice.seats import keep_voice
 from hearth.config import Config
 from hearth.core.cluster.nodes import Address
 from hearth.core.events.voice import REGION
 from hearth.core.voice_nodes import BEAT_S, VoiceNode
 from hearth.net.cluster.line import NodeLine
-from hearth.net.voice.asking import ask
 from hearth.net.voice.connection import VoiceConnection
 from hearth.net.voice.conversation import GOING_AWAY
 from hearth.net.voice.door import VoiceDoor
 from hearth.net.voice.forwarding import Forwarding
+from hearth.net.voice.handing_in import hand_in
 from hearth.net.voice.heartbeat import Heartbeat
 from hearth.net.workers.relay import VOICE_SERVICE, VOICE_SOCKET, Caller, accept_relayed
 from hearth.server.door import Door
@@ -122,15 +119,7 @@ class NodeVoice:
         stale, self._stale = self._stale, False
         if stale or not self._line.gap().is_new:
             return
-        sessions = self._door.gateway.sessions
-        ours = [
-            replace(kept, states=states)
-            for kept in keep_voice(self._world)
-            if (states := [s for s in kept.states if s.node == self._id or s.session in sessions])
-        ]
-        await asyncio.gather(
-            *(ask(self._world, "adopt_voice", kept, home_id=kept.home_id) for kept in ours)
-        )
+        await hand_in(self._door.gateway, self._id)
         if self._rooms is not None:
             self._rooms.readmit()
 

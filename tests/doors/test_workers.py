@@ -3,8 +3,8 @@
 import asyncio
 import os
 import signal
-from collections.abc import AsyncIterator, Iterator
-from contextlib import AsyncExitStack, suppress
+from collections.abc import AsyncGenerator, AsyncIterator, Iterator
+from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from pathlib import Path
 from typing import Any
 
@@ -152,14 +152,14 @@ async def test_a_killed_worker_takes_only_its_own_sessions(den: Den) -> None:
     assert await crowd(den, 6)
 
 
-async def test_a_call_goes_on_while_the_owner_is_replaced(den: Den) -> None:
-    """The next owner must ask the other workers whether the callers' sessions still exist."""
+@asynccontextmanager
+async def call_beside(den: Den, owner: int, size: int) -> AsyncGenerator[list[Caller]]:
+    """Let people talk whose sessions are in other workers than the owner."""
     made = await den.ann.post(f"/guilds/{den.guild}/channels", {"name": "talk", "type": 2})
     await den.ann.close()
-    owner = owner_of(den.server)
     async with AsyncExitStack() as stack:
         callers: list[Caller] = []
-        while len(callers) < 2:
+        while len(callers) < size:
             person = den.member("cat")
             call = calling(den.guild, int(made.body["id"]), person)
             callers.extend(await stack.enter_async_context(call))
@@ -167,10 +167,30 @@ async def test_a_call_goes_on_while_the_owner_is_replaced(den: Den) -> None:
             if not elsewhere(den.server, owner, [person.gateway]):
                 callers.pop()
         await hear(callers, "127.0.0.1")
+        yield callers
+
+
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL], ids=["restart", "crash"])
+async def test_a_call_goes_on_while_the_owner_is_replaced(den: Den, number: int) -> None:
+    """Only the other workers know that the callers' sessions still exist."""
+    owner = owner_of(den.server)
+    async with call_beside(den, owner, 2) as callers:
         before = [each.bot for each in callers]
-        os.kill(owner, signal.SIGTERM)
+        os.kill(owner, number)
         await until(lambda: not any(each.bot in before for each in callers))
         await hear(callers, "127.0.0.1")
+
+
+async def test_a_caller_who_leaves_between_two_owners_stays_out(den: Den) -> None:
+    owner = owner_of(den.server)
+    async with call_beside(den, owner, 2) as (staying, leaving):
+        before = staying.bot
+        os.kill(owner, signal.SIGSTOP)
+        await leaving.bot.join(None)
+        os.kill(owner, signal.SIGKILL)
+        await until(lambda: staying.bot is not before)
+        told = await leaving.bot.own_state()
+        assert told["channel_id"] is None
 
 
 async def test_sessions_survive_the_end_of_the_owner(den: Den) -> None:

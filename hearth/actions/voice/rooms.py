@@ -74,9 +74,18 @@ def _move(here: InHome, states: list[VoiceState], node: str) -> None:
 
 @operation(commits=True)
 async def adopt_voice(here: InHome, body: KeptVoice) -> None:
-    """Continue the voice states of the owner before this one. Their people stay connected."""
-    snapshot, nodes, wall_ms = here.snapshot, _nodes(here), here.world.wall_ms()
-    states = [s for s in body.states if nodes.adopts(s) and may_stay(snapshot, s, wall_ms)]
+    """Continue the voice states of the owner before this one.
+
+    In a cluster, their people stay connected. On one machine, the rooms have ended with that owner,
+    so people get new tokens.
+    """
+    world, snapshot, nodes = here.world, here.snapshot, here.world.voice_nodes
+    states = [each for each in body.states if may_stay(snapshot, each, world.wall_ms())]
+    if nodes is None:
+        absent = [each for each in states if each.user_id not in snapshot.voice_states]
+        states = [replace(each, self_stream=False) for each in absent]
+    else:
+        states = [*filter(nodes.adopts, states)]
     if not states:
         return
     new = {each.channel_id for each in states}
@@ -88,6 +97,8 @@ async def adopt_voice(here: InHome, body: KeptVoice) -> None:
     ):
         save += [each for each in kept if each.channel_id in new and each.channel_id not in known]
     for call in body.calls:
-        end_ringing_later(here.world, here.home.key, Rung(call.message_id, [*call.ringing]))
+        end_ringing_later(world, here.home.key, Rung(call.message_id, [*call.ringing]))
     # Sessions that began with this owner know none of these people yet.
     here.tell([VoiceStateUpdate(each, each.channel_id) for each in states], save=save)
+    if nodes is None:
+        here.tell([told for each in states for told in admit(world, here.home, each)])

@@ -111,6 +111,10 @@ async def obey(hub: Hub, session: Session, command: Command, endpoint: str) -> b
         if not guild_ids:
             await _ask_for_call(hub, session, who, params, body)
             return True
+        if body.channel_id is None:
+            with hub.voices.leaving(session, guild_ids[0]):
+                await _ask(hub, session, operation, who, params | {"guild_id": guild_ids[0]}, body)
+            return True
     if isinstance(body, RequestGuildMembers):
         if not session.wants_all and len(guild_ids) != 1:
             return False  # Bots ask for one guild at a time.

@@ -285,3 +285,10 @@ def close_frame(code: int, reason: str = "") -> bytes:
 def pong_frame(payload: bytes) -> bytes:
     """Return the answer to a ping, with the ping's data (RFC 6455 5.5.3)."""
     return frame_header(PONG, len(payload)) + payload
+
+
+def frame_bytes(data: bytes) -> int:
+    """Return the length of a server's first frame, or a lower bound if its header is incomplete."""
+    length = data[1] if len(data) > 1 else 0
+    more = {126: 2, 127: 8}.get(length, 0)
+    return 2 + more + (int.from_bytes(data[2 : 2 + more]) if more else length)

@@ -1,7 +1,7 @@
 """Tells sessions who is in voice, and knows which sessions brought their users there."""
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
+from contextlib import contextmanager, suppress
 
 import msgspec
 
@@ -37,6 +37,8 @@ class Voices:
         self._of_user = of_user
         self._places: dict[str, dict[int, None]] = {}
         """The homes in which each session brought its user into voice, by session ID."""
+        self._leaving: list[tuple[str, int]] = []
+        """Session ID and home of each request to leave that the owner has not answered yet."""
 
     def note(self, commit: Commit) -> None:
         """Note from a commit which session brought its user where."""
@@ -70,8 +72,21 @@ class Voices:
     async def _leave(self, session: Session, key: int) -> None:
         at: dict[str, int | str] = {"home_id": key, "user_id": session.user_id}
         at["session"] = session.id
-        with suppress(Refused):  # The home may have been deleted.
+        with self.leaving(session, key), suppress(Refused):  # The home may have been deleted.
             await call(self._world, OPERATIONS["leave_voice"], SYSTEM, at)
+
+    @contextmanager
+    def leaving(self, session: Session, key: int) -> Generator[None]:
+        """Note that a session asks to leave voice in a home during the block."""
+        self._leaving.append((session.id, key))
+        try:
+            yield
+        finally:
+            self._leaving.remove((session.id, key))
+
+    def is_leaving(self, state: VoiceState) -> bool:
+        """Return whether a request to end this voice state waits for the owner."""
+        return (state.session, state.home_id) in self._leaving
 
     def forget(self, session: Session) -> list[int]:
         """Forget a session that has ended; return the homes where its user is in voice."""

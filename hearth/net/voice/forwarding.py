@@ -12,7 +12,7 @@ from hearth.core.commits import Commit
 from hearth.core.models.voice import VoiceState
 from hearth.core.visibility import Views
 from hearth.core.voice_nodes import FIRST_S, VoiceNode
-from hearth.net.gateway.frames import CLOSE, TEXT, Message, close_frame, frame_header
+from hearth.net.gateway.frames import CLOSE, TEXT, Message, close_frame, frame_bytes, frame_header
 from hearth.net.voice import conversation
 from hearth.net.voice.asking import ask
 from hearth.net.voice.conversation import Beat, Close, Identify, Resume
@@ -197,7 +197,7 @@ class _Link(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         self._unread += data
-        while (end := _frame_bytes(self._unread)) <= len(self._unread):
+        while (end := frame_bytes(self._unread)) <= len(self._unread):
             frame, self._unread = self._unread[:end], self._unread[end:]
             is_close = frame[0] & 0x0F == CLOSE
             if is_close and int.from_bytes(frame[2:4]) == conversation.DISCONNECTED:
@@ -212,10 +212,3 @@ class _Link(asyncio.Protocol):
 
     def connection_lost(self, exc: Exception | None) -> None:
         self.ended.set()
-
-
-def _frame_bytes(data: bytes) -> int:
-    """Return the length of a server's first frame, or a lower bound if its header is incomplete."""
-    length = data[1] if len(data) > 1 else 0
-    more = {126: 2, 127: 8}.get(length, 0)
-    return 2 + more + (int.from_bytes(data[2 : 2 + more]) if more else length)

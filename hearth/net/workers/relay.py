@@ -14,6 +14,9 @@ from typing import cast
 import msgspec
 from msgspec import Struct
 
+from hearth.net.gateway.frames import CLOSE, close_frame, frame_bytes
+from hearth.net.voice.conversation import DISCONNECTED, REASONS
+
 LENGTH_BYTES = 4
 HIGH_WATER_BYTES = 1 << 20
 
@@ -94,6 +97,30 @@ class Relay(asyncio.Protocol):
         self._left()
         if self._owner is not None:
             self._owner.close()
+
+
+class OwnerRelay(Relay):
+    """A relay to the owner of one machine. It sends close code 4014 if the owner crashes.
+
+    Clients then wait for a new token. Without a code, discord.py leaves the call.
+    """
+
+    _unread = b""
+    _has_code = False
+
+    def back(self, data: bytes) -> None:
+        """Send whole frames only, so that a close frame can follow at any time."""
+        self._unread += data
+        while (end := frame_bytes(self._unread)) <= len(self._unread):
+            frame, self._unread = self._unread[:end], self._unread[end:]
+            self._has_code |= frame[0] & 0x0F == CLOSE
+            super().back(frame)
+
+    def ended(self) -> None:
+        """Close the client's connection with a code."""
+        if not self._has_code:
+            super().back(close_frame(DISCONNECTED, REASONS[DISCONNECTED]))
+        super().ended()
 
 
 class Bridge(asyncio.Protocol):

@@ -189,6 +189,7 @@ class Room:
             await node.end()
         for account in self.accounts:
             await account.close()
+        self.bots, self.nodes = [], []
 
 
 @pytest.fixture(scope="package")

@@ -13,6 +13,7 @@ import pytest
 from tests.conformance.discord_js.conftest import Node
 from tests.conformance.discord_py.conftest import Bot
 from tests.conformance.voice.conftest import HEARD, JOIN, PLAY, Ear, Frames, Room, Tone
+from tests.doors.test_workers import connections, owner_of
 from tests.harness import until_yes
 
 MANY, LEAST = 100, 95
@@ -175,3 +176,28 @@ async def test_both_bots_reconnect_after_crashes_and_restarts(
     """
     await room.run(node, ready)
     await open_ways(room, node, bot, client, ear, "back")
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(300)
+async def test_bots_of_other_workers_go_on_after_a_crash_of_the_first(
+    room: Room, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    server: Any = room.server
+    await asyncio.to_thread(server.stop)
+    monkeypatch.setitem(server.env, "HEARTH_SERVER_WORKERS", "8")
+    await asyncio.to_thread(server.start)
+    try:
+        owner = owner_of(server)
+        bot, client, ear, node = await together(room)
+        while connections(server)[owner]:
+            await room.close()
+            room = Room(server, room.ca)
+            bot, client, ear, node = await together(room)
+        before = client.token
+        os.kill(owner, signal.SIGKILL)
+        await until(lambda: client.token != before)
+        await open_ways(room, node, bot, client, ear, "killed")
+    finally:
+        await room.close()
+        await asyncio.to_thread(server.stop)
