@@ -252,6 +252,7 @@ async def serve(
             await world.backups.close()
         # Closing the log delivers the last events, which belong to the sessions that are saved.
         await world.log.close()
+        await world.end_commits()
         if owner is not None:
             await owner.close()
         if member is None:

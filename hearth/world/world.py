@@ -8,7 +8,7 @@ from weakref import WeakValueDictionary
 from msgspec import Struct
 
 from hearth.core.commits import Commit, Noun, apply, with_capped_bots, with_left_threads
-from hearth.core.errors import STORAGE_FULL, Refused
+from hearth.core.errors import SHUTTING_DOWN, STORAGE_FULL, Refused
 from hearth.core.events.base import Event
 from hearth.core.events.messages import MessageAck
 from hearth.core.ids import IdMaker
@@ -233,6 +233,7 @@ class World:
         """Commits that arrived while their home was loading."""
         self._home_of: dict[int, int] = {}
         self._last_n = 0
+        self._commits_ended = False
         bus.subscribe(self.receive)
         if self.alone:
             # Only the process that owns the homes writes to the log.
@@ -403,14 +404,19 @@ class World:
         """
         if not home.busy.turn.locked():
             raise RuntimeError("a commit needs the lock of its home")
+        if self._commits_ended:
+            raise Refused(SHUTTING_DOWN, headers={"Retry-After": "1"})
         # Shielded: if the caller disappears, memory must still follow the disk.
         refused = await asyncio.shield(
-            self.tasks.start(
-                self._commit(home, save, delete, tell, beside, hide), name=f"commit-{home.key}"
-            )
+            self.tasks.start(self._commit(home, save, delete, tell, beside, hide), name="commit")
         )
         if refused is not None:
             raise refused
+
+    async def end_commits(self) -> None:
+        """Wait for running commits, and refuse later ones: saved sessions would miss them."""
+        self._commits_ended = True
+        await self.tasks.wait("commit")
 
     async def _commit(
         self,

@@ -4,6 +4,7 @@ import asyncio
 from typing import Any
 
 import pytest
+from msgspec.structs import replace
 
 from hearth.core.errors import (
     CANNOT_DELETE_CHANNEL,
@@ -11,6 +12,7 @@ from hearth.core.errors import (
     INVALID_GUILD,
     MAX_GUILDS,
     MISSING_PERMISSIONS,
+    SHUTTING_DOWN,
     UNKNOWN_CHANNEL,
     UNKNOWN_GUILD,
     UNKNOWN_MEMBER,
@@ -321,3 +323,16 @@ async def test_a_bot_can_create_ten_guilds(house: House) -> None:
     with pytest.raises(Refused) as caught:
         await call(house.entry, operation, who, {}, operation.body(name="New"))
     assert caught.value.error is MAX_GUILDS
+
+
+async def test_a_stopping_server_finishes_commits_and_refuses_later_ones(house: House) -> None:
+    """The caller is gone, as after a job was cancelled."""
+    home = await house.owner.home(GUILD)
+    renamed = replace(home.snapshot.the_guild, name="Last")
+    async with home.busy.turn:
+        caller = asyncio.create_task(house.owner.commit(home, [renamed], [], []))
+        await asyncio.sleep(0)
+        caller.cancel()
+        await house.owner.end_commits()
+    assert home.snapshot.the_guild.name == "Last"
+    await house.refused(SHUTTING_DOWN, "update_guild", ANN, {"name": "Late"}, guild_id=GUILD)
