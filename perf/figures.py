@@ -17,6 +17,7 @@ _THREADS = "{} opens a community with 1,000 active and 50,000 archived threads"
 _CLICKS = "200 clicks/s, each answered with {}"
 _IMPORT = "import of 1 million messages, beside 50 messages/s to 100 people"
 _BIG = "10 million messages, 50,000 members"
+_FAILURES = "200 random failures; clients on the other nodes"
 _CALL = "30 people, 8 of them talk, voice in a process of its own"
 
 NAMES = {
@@ -209,6 +210,15 @@ NAMES = {
     "outage.cut": Name("cluster", "the owner is cut off", "pause of text", "s"),
     "outage.stop": Name("cluster", "the owner stops in order", "pause of text", "s"),
     "outage.other": Name("cluster", "another node freezes", "pause of text", "s"),
+    "failures.text": Name("cluster", _FAILURES, "longest pause of text", "s"),
+    "failures.voice": Name("cluster", _FAILURES, "longest gap in a call", "s"),
+    "failures.sessions": Name("cluster", _FAILURES, "lost sessions", "sessions"),
+    "upgrades": Name(
+        "cluster", "an hour of upgrades; two bots and a browser", "noticed faults", "faults"
+    ),
+    "settling": Name(
+        "cluster", "100 simulated nodes, 10 % loss", "time until all know the members", "s"
+    ),
     "cluster.post.owner": Name("cluster", "a message", "CPU of the owner", "µs"),
     "cluster.post.door": Name("cluster", "a message", "CPU of a worker", "µs"),
     "cluster.page.owner": Name("cluster", "a page of 50 messages", "CPU of the owner", "µs"),

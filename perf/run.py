@@ -34,6 +34,7 @@ import notified
 import packaged
 import pauses
 import picker
+import proofs
 import pushes
 import raids
 import rooms
@@ -67,6 +68,7 @@ MODULES = (
     packaged,
     pauses,
     picker,
+    proofs,
     pushes,
     rooms,
     scrolling,

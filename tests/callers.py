@@ -16,6 +16,9 @@ PACKET_S = 0.02
 QUIET_S = 0.5
 """Time without a packet after which a room counts as silent."""
 
+STUCK_S = 15.0
+"""Time without a packet after which a caller who stays logs in again."""
+
 
 class Caller:
     """A client that connects again with each new token, as libraries do."""
@@ -28,6 +31,8 @@ class Caller:
         """The longest time between two packets."""
         self.host = ""
         """The address that the last packet came from."""
+        self.returns = 0
+        """How often `stay` has logged in again."""
 
     async def run(self, channel: int) -> None:
         """Stay in a channel until this task is cancelled, or the gateway session ends."""
@@ -46,12 +51,19 @@ class Caller:
             self.bot.state, self.bot.server = state, told
 
     async def stay(self, channel: int) -> None:
-        """Like `run`, but log in and join again after each loss of the gateway session."""
+        """Like `run`, but log in and join again if the session ends, or sound does not return."""
         while True:
-            with suppress(AssertionError, aiohttp.ClientError, OSError):
-                await self.run(channel)
+            began, running = time.monotonic(), asyncio.create_task(self.run(channel))
+            try:
+                while not running.done() and time.monotonic() < max(began, self.heard_at) + STUCK_S:
+                    await asyncio.wait((running,), timeout=QUIET_S)
+            finally:
+                await _end(running)
+            with suppress(asyncio.CancelledError, AssertionError, aiohttp.ClientError, OSError):
+                running.result()
             await self.close()
             self.bot = VoiceBot(self.client, self.bot.guild)
+            self.returns += 1
             await asyncio.sleep(QUIET_S)
 
     async def _talk(self, bot: VoiceBot) -> None:

@@ -8,7 +8,7 @@ from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Sequ
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, asynccontextmanager, contextmanager
 from pathlib import Path
-from typing import Literal
+from typing import Any, Literal
 
 import pytest
 
@@ -138,12 +138,12 @@ class Crowd:
 
     @asynccontextmanager
     async def failure(
-        self, outage: Outage, place: int, after_s: float = 0.0
+        self, outage: Outage, place: int | Node, after_s: float = 0.0
     ) -> AsyncGenerator[Node]:
-        """Keep the node at a place away during the block."""
+        """Keep a node, or the one at a place, away during the block."""
         # Until the node of the last failure votes again, this would be a failure of two nodes.
         await asyncio.sleep(max(0.0, self._calm_at - time.monotonic()) + after_s)
-        node = await self.at(place)
+        node = place if isinstance(place, Node) else await self.at(place)
         async with away(node, outage):
             yield node
         await linked(self.nodes)
@@ -159,16 +159,22 @@ class Crowd:
 
     @asynccontextmanager
     async def call(self, without: Node) -> AsyncGenerator[list[Caller]]:
-        """Let one person at each other node talk. Their room can be on any node."""
+        """Let one person at each other node talk.
+
+        Their room is on the node `without`, unless that is the owner. Each node needs a region.
+        """
         if not self._voice_channel:
             self._voice_channel = await self._create(f"/guilds/{self.guild}/channels", type=2)
+        is_owner = without is await self.at(0)
+        region = None if is_owner else without.env["HEARTH_CLUSTER_REGION"]
+        await self._insist("PATCH", f"/channels/{self._voice_channel}", rtc_region=region)
         pairs = zip((each for each in self.nodes if each is not without), self.people, strict=False)
         people = [Client(node, who.id, who.token, name=who.name) for node, who in pairs]
         hosts = [each.host for each in self.nodes]
         async with calling(self.guild, self._voice_channel, *people, stay=True) as callers:
-            await hear(callers, *hosts)
+            await hear(callers, *(hosts if is_owner else [without.host]))
             for each in callers:
-                each.gap_s = 0.0
+                each.gap_s, each.returns = 0.0, 0
             yield callers
             await hear(callers, *hosts)
 
@@ -177,9 +183,12 @@ class Crowd:
         await self._create("/guilds")
 
     async def _create(self, place: str, **more: object) -> int:
-        ann, body = self.people[0], {"name": "talk", **more}
+        return int((await self._insist("POST", place, name="talk", **more))["id"])
+
+    async def _insist(self, method: str, place: str, **body: object) -> Any:
+        ann = self.people[0]
         try:
-            return int((await insist(ann, self.nodes, "POST", place, json=body))["id"])
+            return await insist(ann, self.nodes, method, place, json=body)
         finally:
             await ann.close()
 

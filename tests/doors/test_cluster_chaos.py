@@ -14,6 +14,7 @@ from typing import NamedTuple, Self
 import pytest
 
 from tests import apart
+from tests.callers import hear
 from tests.outages import Crowd, Outage, kill, show, three_nodes, whole
 from tests.s3_server import S3Server
 
@@ -72,36 +73,40 @@ class Result(NamedTuple):
 @pytest.fixture(scope="module")
 def crowd(tmp_path_factory: pytest.TempPathFactory, s3: S3Server) -> Iterator[Crowd]:
     """Start three nodes. They can be cut off if this system has network namespaces."""
-    with three_nodes(tmp_path_factory.mktemp("chaos"), s3, apart=apart.is_possible()) as nodes:
+    folder, regions = tmp_path_factory.mktemp("chaos"), ("east", "north", "west")
+    with three_nodes(folder, s3, apart=apart.is_possible(), regions=regions) as nodes:
         yield Crowd(nodes)
 
 
 async def run(crowd: Crowd, plan: Plan) -> Result:
-    """Check all messages around a failure, and that a call has sound afterwards."""
+    """Check all messages around a failure, and that a call goes on without the node."""
     nodes, traffic = crowd.nodes, None
     if plan.outage == "cut" and nodes[0].machine is None:
         pytest.skip("this system allows no network namespaces")
     try:
         async with asyncio.timeout(RUN_S):
             await whole(nodes)
-            traffic = await crowd.traffic()
+            traffic, node = await crowd.traffic(), await crowd.at(plan.place)
             async with (
                 traffic.running(),
-                crowd.call(await crowd.at(plan.place)) as callers,
-                crowd.failure(plan.outage, plan.place, plan.after_s) as node,
+                crowd.call(node) as callers,
+                crowd.failure(plan.outage, node, plan.after_s),
             ):
                 had_room = callers[0].host == node.host
                 await (asyncio.sleep(plan.lasts_s) if plan.lasts_s else traffic.flows(node))
+                if not 0 < plan.lasts_s < GAP_S:
+                    await hear(callers, *(each.host for each in nodes if each is not node))
     except TimeoutError as error:
         raise AssertionError(f"no end of {plan!r}\n{traffic}") from error
     here = traffic.lost([node])
     details = f"{node.data.name} messages={len(traffic.posts)} sessions_lost_there={here}"
     gap_s = max(each.gap_s for each in callers)
-    return Result(traffic.pause_s(node), gap_s, traffic.lost(nodes) - here, had_room, details)
+    lost = traffic.lost(nodes) - here + sum(each.returns for each in callers)
+    return Result(traffic.pause_s(node), gap_s, lost, had_room, details)
 
 
 @pytest.mark.timeout(300)
-@pytest.mark.parametrize("seed", [0, 4, 5], ids=lambda seed: f"{seed} {Plan.draw(seed)}")
+@pytest.mark.parametrize("seed", [0, 3, 4, 5], ids=lambda seed: f"{seed} {Plan.draw(seed)}")
 async def test_a_failure_loses_and_doubles_no_message(crowd: Crowd, seed: int) -> None:
     """The freeze and the cut outlast the lease, so the owner returns after it was replaced."""
     await run(crowd, Plan.draw(seed))
