@@ -73,7 +73,8 @@ async def serve_door(config: Config, worker: Worker) -> None:
         gateway = door.gateway
 
         async def go_on_with_calls() -> None:
-            if line.gap().complete:  # Otherwise all sessions identify again.
+            # An owner that ends in order saves the voice states, and they may have changed since.
+            if line.has_crashed and line.gap().complete:
                 await hand_in(gateway)
 
         door.hooks.append(go_on_with_calls)

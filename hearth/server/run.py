@@ -95,6 +95,9 @@ FINISH_S = 30.0
 DRAIN_S = 8.0
 """Time for running requests to finish when the server stops, or once nobody accepts connections."""
 
+COMMITS_S = 2.0
+"""Time for running commits when the server stops. A hung database must not delay other workers."""
+
 
 async def serve(
     config: Config,
@@ -252,7 +255,7 @@ async def serve(
             await world.backups.close()
         # Closing the log delivers the last events, which belong to the sessions that are saved.
         await world.log.close()
-        await world.end_commits()
+        await world.end_commits(COMMITS_S)
         if owner is not None:
             await owner.close()
         if member is None:

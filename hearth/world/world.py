@@ -3,6 +3,7 @@
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Iterable, Sequence
+from contextlib import suppress
 from weakref import WeakValueDictionary
 
 from msgspec import Struct
@@ -413,10 +414,11 @@ class World:
         if refused is not None:
             raise refused
 
-    async def end_commits(self) -> None:
+    async def end_commits(self, within_s: float) -> None:
         """Wait for running commits, and refuse later ones: saved sessions would miss them."""
         self._commits_ended = True
-        await self.tasks.wait("commit")
+        with suppress(TimeoutError):
+            await asyncio.wait_for(self.tasks.wait("commit"), within_s)
 
     async def _commit(
         self,

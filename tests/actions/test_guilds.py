@@ -333,6 +333,6 @@ async def test_a_stopping_server_finishes_commits_and_refuses_later_ones(house: 
         caller = asyncio.create_task(house.owner.commit(home, [renamed], [], []))
         await asyncio.sleep(0)
         caller.cancel()
-        await house.owner.end_commits()
+        await house.owner.end_commits(60)
     assert home.snapshot.the_guild.name == "Last"
     await house.refused(SHUTTING_DOWN, "update_guild", ANN, {"name": "Late"}, guild_id=GUILD)

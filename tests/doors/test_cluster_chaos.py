@@ -15,7 +15,7 @@ import pytest
 
 from tests import apart
 from tests.callers import hear
-from tests.outages import Crowd, Outage, kill, show, three_nodes, whole
+from tests.outages import Crowd, Outage, kill, show, three_nodes, undisturbed, whole
 from tests.s3_server import S3Server
 
 SEEDS = 200
@@ -66,7 +66,7 @@ class Result(NamedTuple):
     details: str
 
     def __str__(self) -> str:
-        times = f"pause_s={self.pause_s:.1f} gap_s={self.gap_s:.1f}"
+        times = f"pause_s={self.pause_s:.2f} gap_s={self.gap_s:.2f}"
         return f"{times} had_room={self.had_room} {self.details} elsewhere={self.lost}"
 
 
@@ -106,10 +106,19 @@ async def run(crowd: Crowd, plan: Plan) -> Result:
 
 
 @pytest.mark.timeout(300)
-@pytest.mark.parametrize("seed", [0, 3, 4, 5], ids=lambda seed: f"{seed} {Plan.draw(seed)}")
+@pytest.mark.parametrize("seed", [0, 4, 5], ids=lambda seed: f"{seed} {Plan.draw(seed)}")
 async def test_a_failure_loses_and_doubles_no_message(crowd: Crowd, seed: int) -> None:
     """The freeze and the cut outlast the lease, so the owner returns after it was replaced."""
     await run(crowd, Plan.draw(seed))
+
+
+@pytest.mark.timeout(300)
+async def test_a_call_leaves_a_node_that_is_killed(crowd: Crowd) -> None:
+    async def attempt() -> None:
+        result = await run(crowd, Plan.draw(3))
+        assert (result.had_room, result.lost) == (True, 0)
+
+    await undisturbed(crowd.nodes, attempt)
 
 
 @pytest.mark.soak

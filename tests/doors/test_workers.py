@@ -14,6 +14,7 @@ from hearth.server.run import LATE_S
 from tests.callers import Caller, calling, hear
 from tests.doors.conftest import Den
 from tests.harness import Client, Gateway, Server, until
+from tests.voicebot import VoiceBot
 
 WORKERS = 3
 
@@ -191,6 +192,34 @@ async def test_a_caller_who_leaves_between_two_owners_stays_out(den: Den) -> Non
         await until(lambda: staying.bot is not before)
         told = await leaving.bot.own_state()
         assert told["channel_id"] is None
+
+
+async def test_a_voice_socket_gets_a_close_code_if_the_owner_crashes(den: Den) -> None:
+    made = await den.ann.post(f"/guilds/{den.guild}/channels", {"name": "talk", "type": 2})
+    owner, bot = owner_of(den.server), VoiceBot(den.ann, den.guild)
+    await den.ann.connect()
+    await bot.join(int(made.body["id"]))
+    while not elsewhere(den.server, owner, [await bot.dial()]):
+        await bot.socket.close()
+    os.kill(owner, signal.SIGKILL)
+    assert await bot.closed() == 4014
+    await bot.close()
+    await until(lambda: owner not in workers(den.server) and len(workers(den.server)) == WORKERS)
+    await crowd(den, 1)
+
+
+async def test_a_disconnection_between_two_owners_lasts(den: Den) -> None:
+    """The request waits for the next owner, while the caller's worker has the old voice state."""
+    owner = owner_of(den.server)
+    async with call_beside(den, owner, 2) as (caller, _):
+        os.kill(owner, signal.SIGTERM)
+        await until(lambda: owner not in workers(den.server))
+        place, ann = f"/guilds/{den.guild}", den.ann
+        done = await ann.patch(f"{place}/members/{caller.client.id}", {"channel_id": None})
+        assert done.status == 200
+        await den.say(ann, "after")
+        await caller.client.event("MESSAGE_CREATE")
+        assert (await ann.get(f"{place}/voice-states/{caller.client.id}")).status == 404
 
 
 async def test_sessions_survive_the_end_of_the_owner(den: Den) -> None:

@@ -84,9 +84,14 @@ class Voices:
         finally:
             self._leaving.remove((session.id, key))
 
-    def is_leaving(self, state: VoiceState) -> bool:
-        """Return whether a request to end this voice state waits for the owner."""
-        return (state.session, state.home_id) in self._leaving
+    def staying(self) -> set[tuple[str, int]]:
+        """Return session ID and home of each place in voice that a new owner should continue.
+
+        Places with an open request to leave are forgotten: that owner finds nothing to end.
+        """
+        for session_id, key in self._leaving:
+            self._places.get(session_id, {}).pop(key, None)
+        return {(session_id, key) for session_id, keys in self._places.items() for key in keys}
 
     def forget(self, session: Session) -> list[int]:
         """Forget a session that has ended; return the homes where its user is in voice."""

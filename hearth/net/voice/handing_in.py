@@ -12,11 +12,10 @@ from hearth.net.voice.asking import ask
 
 async def hand_in(gateway: Gateway, node: str | None = None) -> None:
     """Hand in the voice states of this worker's sessions, and those in the rooms of `node`."""
+    staying = gateway.hub.voices.staying()
 
     def is_ours(state: VoiceState) -> bool:
-        is_here = state.node == node or state.session in gateway.sessions
-        # A request to leave reaches the new owner first, and finds nothing to end.
-        return is_here and not gateway.hub.voices.is_leaving(state)
+        return state.node == node or (state.session, state.home_id) in staying
 
     ours = [
         replace(kept, states=states)

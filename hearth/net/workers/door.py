@@ -93,6 +93,10 @@ class Line:
         """Looks for the next owner, and compares all copies with it."""
         self._comparing: asyncio.Task[None] | None = None
         self._closing = False
+        self._held_by: Wire | None = None
+        """The wire of the last owner that has announced its end."""
+        self.has_crashed = False
+        """Whether the owner before the present one ended without announcing it."""
         self._damaged: list[tuple[int, int]] = []
         self.metrics: Callable[[], str] = str
         """Returns the metrics of this process."""
@@ -334,6 +338,7 @@ class Line:
                 self.revoke(commit)
         elif kind is Kind.HOLD:
             self._up.clear()
+            self._held_by = wire
             self.tasks.start(self._hold(wire, number), name="hold")
         elif kind is Kind.METRICS:
             wire.say(Kind.ANSWER, self.metrics().encode(), number)
@@ -383,6 +388,7 @@ class Line:
         if wire is not self._wire:
             return
         self._up.clear()
+        self.has_crashed = wire is not self._held_by
         if self._comparing is not None:
             self._comparing.cancel()  # It would wait for answers of the owner that has ended.
         if self._task is None and not self._closing and self._compare is not None:
