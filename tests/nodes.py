@@ -34,11 +34,14 @@ KEY = "the-secret-of-this-cluster"
 
 _HANG = """
 import runpy, signal, sys, time
-signal.signal(signal.SIGUSR1, lambda *_: time.sleep(3600))
+signal.signal(signal.SIGVTALRM, lambda *_: time.sleep(3600))
 sys.argv = sys.argv[3:]
 runpy.run_module("hearth", run_name="__main__")
 """
-"""Runs `python -m hearth` with a signal that stops the event loop, but no other thread."""
+"""Runs `python -m hearth` with a signal that stops the event loop, but no other thread.
+
+Hearth must not use this signal itself.
+"""
 
 
 class Node(Server):
@@ -91,7 +94,7 @@ class Node(Server):
 
     def hang(self) -> None:
         """Stop the event loop of the node's member for an hour."""
-        os.kill(self.member(), signal.SIGUSR1)
+        os.kill(self.member(), signal.SIGVTALRM)
 
     def member(self) -> int:
         """Return the ID of the process that can become the owner."""

@@ -170,8 +170,11 @@ async def test_a_node_that_hangs_is_replaced(nodes: list[Node]) -> None:
         await linked(nodes)
     export = await export_with(talk.ann)
     await until(lambda: all(has_indexed(each, "heron") for each in nodes))
-    (await owner(nodes)).hang()
+    hung = await owner(nodes)
+    starts = hung.log.read_text().count("this node starts again")
+    hung.hang()
     await talk.say("three")
+    await until(lambda: hung.log.read_text().count("this node starts again") > starts)
     await linked(nodes)
     for node in nodes:
         assert b"heron two" in await downloaded(talk.ann, node, export)
