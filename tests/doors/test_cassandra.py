@@ -6,6 +6,7 @@ import random
 import secrets
 import shutil
 import signal
+import time
 from collections.abc import AsyncIterator, Iterator
 from contextlib import closing
 from pathlib import Path
@@ -20,6 +21,7 @@ from hearth.store.cassandra.line import Line
 from tests import cassandra
 from tests.command import hearth
 from tests.conformance.cable import Cable
+from tests.coturn import free_port
 from tests.harness import Client, Server, until, until_yes
 from tests.sizes import size
 
@@ -279,6 +281,25 @@ def test_a_keyspace_that_cannot_be_used_stops_the_start(server: Server, tmp_path
     for name in ("key", "messages.cassandra"):
         shutil.copy(server.data / name, lost)
     assert "metadata.db is empty or missing, but there are messages" in refusal(lost, own)
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(300)
+def test_a_wrong_password_stops_the_start(tmp_path: Path) -> None:
+    cassandra.require_programs()
+    port, host = free_port(), "127.0.0.1"
+    more = "authenticator: PasswordAuthenticator\n"
+    node = cassandra.start_node(tmp_path, host, port, free_port(), [host], more)
+    try:
+        while not cassandra.accepts(port):
+            assert node.poll() is None, (tmp_path / "output").read_text()
+            time.sleep(0.1)
+        for who in ("cassandra:secret@", ""):
+            said = refusal(tmp_path / "data", f"cassandra://{who}{host}:{port}/hearth")
+            assert "Compare the user and the password" in said
+    finally:
+        node.kill()
+        node.wait()
 
 
 async def test_a_directory_that_was_replaced_does_not_start(server: Server, ann: Client) -> None:
