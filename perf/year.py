@@ -54,9 +54,9 @@ from hearth.store.blobs_disk import DiskBlobs
 from hearth.store.directory.directory import SqlDirectory
 from hearth.store.key import secret_key
 from hearth.store.messages.log import LmdbLog
-from hearth.world.upkeep import check
+from hearth.world.upkeep import CONSUMERS, check
 
-FORMAT = 2
+FORMAT = 3
 """Raise this number when the data changes."""
 
 NODE = 1
@@ -515,6 +515,9 @@ async def _follow(data: Path, dice: random.Random, made: Year, rooms: list[Room]
         for consumer in (unread, attachments):
             while await consumer.step(world):
                 pass
+        # The others have nothing to do in this year, but would read it during a measurement.
+        for name in CONSUMERS:
+            await world.directory.consume(name, world.log.last_row(), [], [])
         await search.catch_up(world)
         for room in rooms:
             last = world.log.last_id(room.id)
