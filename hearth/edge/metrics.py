@@ -121,6 +121,7 @@ _COMBINED: Mapping[str, Callable[[float, float], float]] = {
     "hearth_loop_lag_minute_seconds": max,
     "hearth_loop_lag_seconds": max,
     "hearth_ready": min,
+    "hearth_worker_crashes_total": max,
 }
 """The metrics that are not added when several processes report them."""
 

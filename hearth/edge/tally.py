@@ -36,3 +36,8 @@ def columns(count: int) -> list[Column]:
     """Return a column for each of `count` processes that this process will fork."""
     memory = memoryview(mmap.mmap(-1, 4 * count * SLOTS)).cast("I")
     return [Column(memory, number) for number in range(count)]
+
+
+def shared_number() -> memoryview:
+    """Return one number, at index 0, that this process shares with those that it will fork."""
+    return memoryview(mmap.mmap(-1, 4)).cast("I")

@@ -19,7 +19,7 @@ from itertools import count
 from msgspec import Struct
 
 from hearth.edge.parent import end_with
-from hearth.edge.tally import Column, columns
+from hearth.edge.tally import Column, columns, shared_number
 from hearth.net.listen import close_unix, inherited, shared_sockets
 from hearth.server import restart, succession
 from hearth.server.succession import Legacy, Running
@@ -69,6 +69,8 @@ class Worker(Struct):
     """The open HTTP connections of each address, in all workers."""
     sessions: Column
     """The open gateway connections of each address, in all workers."""
+    crashes: memoryview
+    """The number of workers that have ended with an error, at index 0."""
     others: int
     """The number of the other workers that run already."""
     told: int
@@ -160,6 +162,7 @@ class Crew:
         # While a place has two workers, they count in one column each.
         most = 2 * len(self._places)
         self._requests, self._sessions = columns(most), columns(most)
+        self._crashes = shared_number()
         self._failures = 0
 
     def run(self, ready: Callable[[Sequence[str]], None]) -> int:
@@ -269,9 +272,8 @@ class Crew:
                     # The owner takes signals once it can stop in order: see `run.Stop`.
                     signal.pthread_sigmask(signal.SIG_UNBLOCK, _SIGNALS)
                 replaces = any(each.place == place for each in self._running.values())
-                worker = Worker(
-                    place, number, self._places[place], requests, sessions, others, told, replaces
-                )
+                counts = requests, sessions, self._crashes
+                worker = Worker(place, number, self._places[place], *counts, others, told, replaces)
                 code = self._work(worker)
         except Exception:
             logger.exception("worker failed worker=%d", number)
@@ -313,6 +315,7 @@ class Crew:
             "worker ended worker=%d code=%d lived_s=%.0f",
             worker.number, os.waitstatus_to_exitcode(status), lived_s,
         )  # fmt: skip
+        self._crashes[0] += bool(status)
         self._failures = self._failures + 1 if lived_s < CALM_S else 0
         if self._failures > MOST_FAILURES:
             return

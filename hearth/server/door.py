@@ -114,7 +114,7 @@ class Door:
         # The owner counts all calls.
         whole = Whole(lambda who: None, line.unready, line.report)
         self.rest, self.http = doors(config, world, gateway, metrics, whole, worker)
-        count_worker(metrics, world, gateway, self.http)
+        count_worker(metrics, world, gateway, self.http, worker)
         self.http.media = hand_over(config.server.data / MEDIA_SOCKET)
         copies = Copies(world, gateway, line, VOICE_S)
 

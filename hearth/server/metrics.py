@@ -12,18 +12,25 @@ from hearth.net.gateway.connection import Gateway
 from hearth.net.rest.serve import Rest
 from hearth.net.rest.sockets import HttpServer
 from hearth.net.voice.door import VoiceDoor
+from hearth.server.crew import Worker
 from hearth.store.directory import SqlDirectory
 from hearth.store.messages.log import LmdbLog
 from hearth.world.world import World
 
 
-def count_worker(metrics: Metrics, world: World, gateway: Gateway, server: HttpServer) -> None:
+def count_worker(
+    metrics: Metrics, world: World, gateway: Gateway, server: HttpServer, worker: Worker | None
+) -> None:
     """Show the sessions, connections and memory of this process."""
     errors, lag = Errors(), Lag()
     logging.getLogger().addHandler(errors)
 
     gauge = partial(_read, metrics, "gauge")
     counter = partial(_read, metrics, "counter")
+    gauge("hearth_workers", "Processes that serve clients.",
+          lambda: int(worker is None or bool(worker.sockets)))  # fmt: skip
+    counter("hearth_worker_crashes_total", "Processes that ended with an error and were replaced.",
+            lambda: 0 if worker is None else worker.crashes[0])  # fmt: skip
     gauge("hearth_sessions", "Gateway sessions, including disconnected ones that can be resumed.",
           lambda: len(gateway.sessions))  # fmt: skip
     gauge("hearth_gateway_connections", "Open gateway connections.",

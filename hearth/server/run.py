@@ -172,7 +172,7 @@ async def serve(
         )
         rest, http = doors(config, world, gateway, metrics, whole, worker)
         rest.setup = None if setup is None else setup.answer
-        count_worker(metrics, world, gateway, http)
+        count_worker(metrics, world, gateway, http, worker)
         count_stores(metrics, world, rest)
         ways = open_ways(config, world)
         machine = world.machine = ThisMachine(live, world, whole.report)

@@ -8,6 +8,7 @@ from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from pathlib import Path
 from typing import Any
 
+import aiohttp
 import pytest
 
 from hearth.server.run import LATE_S
@@ -67,6 +68,13 @@ def _links(pid: int) -> list[str]:
             with suppress(OSError):
                 found.append(os.readlink(each))
     return found
+
+
+async def metric(server: Server, name: str) -> int:
+    """Return one metric of the whole server."""
+    async with aiohttp.request("GET", f"{server.url}/metrics") as answer:
+        lines = (await answer.text()).splitlines()
+    return next(int(each.split()[1]) for each in lines if each.startswith(f"{name} "))
 
 
 async def crowd(den: Den, count: int) -> list[Gateway]:
@@ -143,6 +151,7 @@ async def test_a_killed_worker_takes_only_its_own_sessions(den: Den) -> None:
     sessions = await crowd(den, 12)
     victim = min({*workers(den.server)} - {owner_of(den.server)})
     left = elsewhere(den.server, victim, sessions)
+    crashes = await metric(den.server, "hearth_worker_crashes_total")
     os.kill(victim, signal.SIGKILL)
     await until(lambda: all(each.socket.closed for each in sessions if each not in left))
     await until(lambda: len(workers(den.server)) == WORKERS and victim not in workers(den.server))
@@ -151,6 +160,8 @@ async def test_a_killed_worker_takes_only_its_own_sessions(den: Den) -> None:
     for each in left:
         assert (await each.event("MESSAGE_CREATE"))["content"] == "after"
     assert await crowd(den, 6)
+    assert await metric(den.server, "hearth_worker_crashes_total") == crashes + 1
+    assert await metric(den.server, "hearth_workers") == WORKERS
 
 
 @asynccontextmanager
