@@ -50,11 +50,14 @@ Deed = Callable[[Client], Awaitable[object]]
 
 
 @contextmanager
-def _cluster(*, apart: bool, roles: tuple[str, ...] = ()) -> Generator[list[Node]]:
+def running(
+    *, apart: bool = False, roles: tuple[str, ...] = (), **env: Any
+) -> Generator[list[Node]]:
+    """Run three nodes during the block. A failure names their errors."""
     with tempfile.TemporaryDirectory() as place:
         s3 = S3Server(Path(place))
         try:
-            with three_nodes(Path(place), s3, apart=apart, roles=roles) as nodes:
+            with three_nodes(Path(place), s3, apart=apart, roles=roles, **env) as nodes:
                 yield nodes
         except (AssertionError, ExceptionGroup, OSError) as error:
             logs = "".join(each.read_text() for each in Path(place).glob("node*.log"))
@@ -78,7 +81,7 @@ async def _pause_s(crowd: Crowd, outage: Outage, place: int) -> float:
 @row(*FAILURES)
 def outage(scale: Scale) -> list[Figure]:
     found: dict[str, Values] = {key: [] for key in FAILURES}
-    with _cluster(apart=True) as nodes:
+    with running(apart=True) as nodes:
         crowd = Crowd(nodes)
         for key in [*FAILURES] * ((scale.rounds + 1) // 2):
             found[key].append(asyncio.run(_pause_s(crowd, *FAILURES[key])))
@@ -191,6 +194,6 @@ class Costs:
 
 @row(*(f"cluster.{deed}.{of}" for deed in DEEDS for of in ("owner", "door")), "cluster.further")
 def cluster(scale: Scale) -> list[Figure]:
-    with _cluster(apart=False, roles=("jobs", "gateway,rest", "gateway,rest")) as nodes:
+    with running(roles=("jobs", "gateway,rest", "gateway,rest")) as nodes:
         found = asyncio.run(Costs(nodes, scale).measure())
     return [Figure(key, spread(its, 0), "", None) for key, its in found.items()]

@@ -230,6 +230,18 @@ NAMES = {
     "cluster.further": Name(
         "cluster", "one message at a time", "CPU of the owner per further worker", "µs"
     ),
+    **{
+        f"jobs.{job}{part}": Name("cluster", scenario, measure, unit)
+        for job, scenario in (
+            ("search", "a search that finds 10,000 messages"),
+            ("preview", "a message with a link, and its preview with a picture"),
+            ("push", "a test notification"),
+        )
+        for part, measure, unit in (
+            (".alone", "CPU of the only node with `jobs`", "ms"),
+            ("", "CPU of the owner's node, with a second one / without", "×"),
+        )
+    },
     "scroll": Name(
         "web client", "fast scroll through 12,000 messages", "frames in time / blank page", "×"
     ),

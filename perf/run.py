@@ -28,6 +28,7 @@ import gaps
 import harness
 import imports
 import interactions
+import jobs
 import loading
 import media
 import notified
@@ -62,6 +63,7 @@ MODULES = (
     console,
     automod,
     gaps,
+    jobs,
     loading,
     media,
     notified,

@@ -453,8 +453,8 @@ class Cluster(Struct, frozen=True, kw_only=True):
 
     roles: NodeRoles = ("gateway", "rest", "voice", "jobs")
     """The [tasks](grow.md#roles) of this node: `gateway` keeps the connections of clients, `rest`
-    takes requests and files, and `voice` carries calls. A node with `jobs` can become the owner,
-    which also runs all background jobs."""
+    takes requests and files, and `voice` carries calls. Nodes with `jobs` share searches, link
+    previews and notifications, and one of them is the owner."""
 
     region: Region | None = None
     """The place of this machine. Voice channels can choose a region for their calls."""

@@ -56,7 +56,7 @@ class Document(Struct, frozen=True, gc=False, array_like=True):
     words: str
 
 
-class Wanted(Struct, frozen=True, kw_only=True):
+class Wanted(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """A search in these channels of one home, between the IDs `above` and `below`.
 
     A result has all `phrases`, one tag of each group in `any_of`, and none of `none_of`.

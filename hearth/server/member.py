@@ -39,8 +39,9 @@ from hearth.server.crew import LEAVE_S
 from hearth.server.engines import check_engines
 from hearth.server.health import Watch
 from hearth.server.jobs import every
+from hearth.server.node_jobs import open_helpers
 from hearth.server.patience import patiently
-from hearth.server.standby import stand_by
+from hearth.server.standby import Standby
 from hearth.server.status import WORK, Telling, ahead_of, status_of
 from hearth.server.upgrades import expire_daily
 from hearth.server.waiting_sessions import WaitingSessions
@@ -104,6 +105,7 @@ class Member:
         """The slot, once this node owns it."""
         self._follower: Follower | None = None
         self._standby = Tasks()
+        self._index: Standby | None = None
         self.watch = Watch(
             self._data, config.storage.reserve_bytes, willing="jobs" in cluster.roles
         )
@@ -118,7 +120,7 @@ class Member:
         self._admin_door: AdminDoor | None = None
         self._other_owner: Node | None = None
         self._owner: ClusterOwner | None = None
-        self._guided = Guided(self._data / GUIDE_SOCKET)
+        self._guided = Guided(self._data / GUIDE_SOCKET, self._search)
         self._prepared = False
         """Whether the data directory belongs to the server."""
         self._too_late = False
@@ -159,7 +161,8 @@ class Member:
         # With a current copy, this node can take over within a second.
         self._follower = follow_messages(self._data, storage.messages, storage.map_size_bytes)
         self.watch.follower = self._follower
-        self._standby.start(stand_by(self._config, self._follower.confirmed), name="standby")
+        self._index = Standby(self._config, self._follower.confirmed)
+        self._standby.start(self._index.run(), name="standby")
 
     async def own(self) -> None:
         """Wait until this node owns the server, and prepare the data directory."""
@@ -184,7 +187,7 @@ class Member:
 
     def owner(self, world: World, gateway: Gateway, path: Path, **more: Any) -> ClusterOwner:
         """Return the owner that the workers of all nodes reach from now on."""
-        owner = ClusterOwner(world, gateway, path, self._address, **more)
+        owner = ClusterOwner(world, gateway, path, self._address, open_helpers(world), **more)
         self._owner = owner
         self.services.offer(SERVICE, lambda node: owner.accept())
         return owner
@@ -286,6 +289,13 @@ class Member:
         return await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(work, self._loop))
 
     # The thread of the cluster
+
+    async def _search(self, job: bytes) -> bytes:
+        """Answer a job for the search index, which belongs to the event loop of the server."""
+        if self._index is None:
+            return b""
+        answer = asyncio.run_coroutine_threadsafe(self._index.answer(job), self._server_loop)
+        return await asyncio.wrap_future(answer)
 
     async def _join(self, again: bool) -> None:
         storage = self._config.storage
@@ -438,7 +448,8 @@ class Member:
         if valid := node.lease.is_valid(now()):
             self._lease_by = 0.0
         at = owner.address if self._prepared else None
-        self._guided.tell(View(at, owner.epoch, not valid and now() > self._lease_by))
+        cut_off = not valid and now() > self._lease_by
+        self._guided.tell(View(at, owner.epoch, cut_off, searches=True))
         found = (each for each in node.gossip.running if each.address == at and not owner.here)
         self._other_owner = next(found, None)
 

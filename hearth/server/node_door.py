@@ -4,8 +4,9 @@ import asyncio
 import logging
 import os
 import secrets
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from contextlib import AsyncExitStack
+from functools import partial
 from typing import cast
 
 from hearth.config import Config
@@ -22,6 +23,7 @@ from hearth.net.cluster.roles import Roles
 from hearth.server.crew import Worker
 from hearth.server.door import Door, open_world
 from hearth.server.member import address_of, name_of
+from hearth.server.node_jobs import NodeJobs
 from hearth.server.node_voice import NodeVoice
 from hearth.server.run import (
     OWNER_SOCKET,
@@ -65,6 +67,9 @@ async def serve_node_door(
         world.tasks.start(line.watch(lambda: len(gateway.sessions)), name="watch")
         world.tasks.start(keep_presences(gateway, line), name="digests")
         _count(door.metrics, line)
+        endings: list[Callable[[], Awaitable[None]]] = [partial(_leave, door, line, voice)]
+        if line.me.helps:
+            endings.append(NodeJobs(world, line, door.metrics).close)
         # Until now, signals end this process at once: it has no clients yet.
         stop = Stop(worker, always_alone=True)
         listeners = await listen(config, door.http, certificate_of(config, world.tasks), worker)
@@ -79,9 +84,9 @@ async def serve_node_door(
 
         await stop.wait()
         logger.info("draining worker=%d connections=%d", worker.number, len(gateway.connections))
-        # Both at once: a proxy may cut all connections soon after the port is closed.
+        # All at once: a proxy may cut all connections soon after the port is closed.
         await asyncio.gather(
-            finish_requests(door.http, door.rest, listeners, stop), _leave(door, line, voice)
+            finish_requests(door.http, door.rest, listeners, stop), *(end() for end in endings)
         )
 
 
@@ -102,6 +107,7 @@ async def _connect(config: Config, worker: Worker, waits: Callable[[str], None])
         worker.number,
         len(migrations()),
         calls=calls,
+        helps=worker.place == 1 and "jobs" in cluster.roles,
     )
     guide = Guide(data / GUIDE_SOCKET, name, Key(cluster.key))
     line = NodeLine(data / OWNER_SOCKET, me, guide, MemoryBus(), tasks)

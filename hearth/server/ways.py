@@ -3,8 +3,12 @@
 import logging
 from urllib.parse import urlsplit
 
+from msgspec import Struct
+
 from hearth.actions.notifications.devices import Results
 from hearth.config import Config
+from hearth.core.ports.helpers import NoHelper
+from hearth.core.ports.ways import Device, Notice, Sent
 from hearth.net.outside.fcm import read_account
 from hearth.net.outside.orders import Begin
 from hearth.net.outside.sender import Sender
@@ -15,6 +19,27 @@ logger = logging.getLogger(__name__)
 
 def open_ways(config: Config, world: World) -> Sender:
     """Fill `world.ways` with the push services. Close the returned sender at the end."""
+    sender, names = open_sender(config, world)
+    world.ways |= dict.fromkeys(names, Results(world).of(_Shared(world, sender)))
+    return sender
+
+
+class _Shared(Struct):
+    """Sends through another node if one helps, and otherwise through `own`."""
+
+    world: World
+    own: Sender
+
+    async def send(self, device: Device, notice: Notice) -> Sent:
+        """Send a notification to one device."""
+        try:
+            return await self.world.helpers.send(device, notice)
+        except NoHelper:
+            return await self.own.send(device, notice)
+
+
+def open_sender(config: Config, world: World) -> tuple[Sender, list[str]]:
+    """Return the sender of this process, and the names of the ways that it knows."""
     push, account = config.push, None
     if push.fcm_account is not None:
         try:
@@ -35,12 +60,7 @@ def open_ways(config: Config, world: World) -> Sender:
             level=logging.getLogger("hearth").getEffectiveLevel(),
         )
 
-    sender = Sender(begin)
-    way = Results(world).of(sender)
-    world.ways["web_push"] = world.ways["unified_push"] = way
-    if account is not None:
-        world.ways["gcm"] = way
-    return sender
+    return Sender(begin), ["web_push", "unified_push", *(() if account is None else ("gcm",))]
 
 
 def push_contact(config: Config) -> str | None:

@@ -6,12 +6,8 @@ from typing import Any
 import pytest
 from aiohttp import web
 
-from hearth.actions.messages.previews import (
-    PAGE_BYTES,
-    PAGES_OF_PERSON,
-    PICTURE_SIDE,
-    LinkPreviews,
-)
+from hearth.actions.messages.page_reader import PAGE_BYTES, PICTURE_SIDE, PageReader
+from hearth.actions.messages.previews import PAGES_OF_PERSON, LinkPreviews
 from hearth.core.models.messages import MessageFlag
 from hearth.core.permissions import P
 from hearth.net.outside.addresses import Outside
@@ -80,7 +76,7 @@ def look_up(host: str) -> list[str]:
 def shown(house: House, site: Site) -> "Shown":
     """Turn previews on, with this machine as an allowed host."""
     outside = Outside([site.url.removeprefix("http://")], look_up)
-    previews = LinkPreviews(house.owner, WebClient(outside))
+    previews = LinkPreviews(house.owner, PageReader(house.owner, WebClient(outside)))
     house.owner.preview_links = previews.add
     return Shown(house, previews)
 

@@ -9,6 +9,7 @@ import pytest
 from PIL import Image
 
 from hearth.actions.messages.consumers import unread
+from hearth.actions.messages.page_reader import PageReader
 from hearth.actions.messages.previews import LinkPreviews
 from hearth.actions.notifications.telling import told_of
 from hearth.actions.webhooks.pictures import OWN_BYTES
@@ -361,7 +362,7 @@ async def test_messages_keep_the_picture_that_they_were_posted_with(
     assert site.asked == []
 
     web = WebClient(Outside([site.url.removeprefix("http://")], look_up))
-    world.webhooks.download = LinkPreviews(world, web).picture
+    world.webhooks.download = LinkPreviews(world, PageReader(world, web)).picture
     # A message does not wait long for its picture, so read the picture before.
     assert await world.webhooks.download(outside, hook.id)
     fetched = await picture(outside)

@@ -223,3 +223,25 @@ async def test_the_search_index_of_a_follower_never_sees_the_last_row(nodes: Nod
         assert (seen.get(1, id), await seen.channels()) == (record, [1])
         # An index that is further ahead is of other messages, and must be built again.
         assert [n for n in range(10) if seen.is_unconfirmed(n)] == [seen.end() + 1]
+
+
+async def test_the_owner_confirms_the_last_row_but_not_one_that_it_replaces(nodes: Nodes) -> None:
+    log = await nodes.own(nodes.first, 1)
+    assert await put(log, 1) is None
+    n, at = last_row()
+    unconfirmed = encode_changes({(MESSAGES, message_key.pack(1, 9)): b"no"})
+    cassandra.line().all(WRITE, (0, n + 1, at, unconfirmed, 1, at))
+    follower = await asyncio.to_thread(nodes.follow, nodes.second)
+    await until(lambda: follower.row == n + 1 and follower.fault is None)
+    seen = follower.confirmed
+    seen.confirm((n + 1, at + 1))  # The row that will replace it.
+    assert await seen.page(1, 10, after=0) == [b"1"]
+    assert await put(log, 2) is None
+    assert log.confirmed() == last_row()
+
+    def shows_all() -> bool:
+        seen.confirm(log.confirmed())
+        return seen.end() == log.last_row()
+
+    await until(shows_all)
+    assert await seen.page(1, 10, after=0) == [b"2", b"1"]

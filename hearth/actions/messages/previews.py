@@ -7,27 +7,21 @@ is lost in a crash is not made up for: the link still works.
 import asyncio
 import logging
 import re
-from collections.abc import AsyncIterator
 from urllib.parse import urldefrag, urlsplit
 
-from msgspec import UNSET
 from msgspec.structs import replace
 
 from hearth.actions.messages.attachments import delete_files, rows_of_message
+from hearth.actions.messages.page_reader import PageReader
 from hearth.actions.messages.reading import load_named, message_of, referenced_by
 from hearth.core.errors import Refused
 from hearth.core.events.messages import MessageUpdate
-from hearth.core.media import content_of
-from hearth.core.models.attachments import Attachment
-from hearth.core.models.embeds import WEB, EmbedObject, EmbedProviderObject, url_problem
+from hearth.core.models.embeds import WEB, url_problem
 from hearth.core.models.messages import Message
 from hearth.core.operations import SYSTEM
 from hearth.core.permissions import P, resolve
-from hearth.core.ports.blobs import NoBlob, TooLarge
-from hearth.core.ports.failures import StorageFull
+from hearth.core.ports.helpers import NoHelper
 from hearth.core.ports.message_log import Entry, Kind, Missing
-from hearth.core.ports.pictures import BadPicture
-from hearth.core.ports.web import Answer, Unreachable, Web
 from hearth.core.previews import Preview, missing_previews, with_previews
 from hearth.core.record import encode
 from hearth.world.home import Home
@@ -36,20 +30,8 @@ from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
 
-PAGE_BYTES = 512 << 10
-"""Maximum bytes that are read of a page. Title and picture stand at its beginning."""
-
-PICTURE_BYTES = 8 << 20
-"""Maximum size of a picture. Larger ones are left out."""
-
-PICTURE_SIDE = 800
-"""Maximum width and height of the picture of a page, in pixels. It is stored in this size."""
-
-AT_ONCE = 16
-"""Maximum pages that are read at the same time."""
-
 MOST_WAITING = 100
-"""Maximum messages that wait for previews. Further messages get none."""
+"""Maximum messages that wait for previews, for each node that reads. Further ones get none."""
 
 KEEP_S, FAILED_S = 1800.0, 120.0
 """Time for which the preview of a page is used again, and for which a failed page is left alone."""
@@ -60,40 +42,37 @@ MOST_KEPT = 1000
 PAGES_OF_PERSON, PAGES_OF_HOST = 120, 600
 """Maximum pages that are read in an hour for one author, and from one host."""
 
-_HTML = ("text/html", "application/xhtml+xml")
-_BODY = re.compile(rb"<body[\s>]", re.IGNORECASE)
 _DISCORD = re.compile(r"https://(\w+\.)?discord(app)?\.com/channels/")
-_FAILURES = (Unreachable, BadPicture, TooLarge, NoBlob, StorageFull)
 
 
 class LinkPreviews:
     """Reads the pages behind links. One for each process; `add` is `World.preview_links`."""
 
-    def __init__(self, world: World, web: Web) -> None:
+    def __init__(self, world: World, reader: PageReader) -> None:
         self._world = world
-        self._web = web
+        self._reader = reader
         self.waiting = 0
         """Messages whose links are being read."""
-        self._turns = asyncio.Semaphore(AT_ONCE)
-        self._picture_turn = asyncio.Semaphore(1)
-        """Leaves a process that reads pictures to the uploads of people."""
         self._known: dict[str, tuple[float, asyncio.Task[Preview | None]]] = {}
         """Pages by their URL, each with the time at which it is read again."""
 
     def add(self, home: Home, message: Message) -> None:
         """Start to read the links of a message that have no preview yet. Returns at once."""
         urls = [url for url in missing_previews(message) if not self._is_here(url)]
-        if not urls or self.waiting >= MOST_WAITING or not self._may_embed(home, message):
+        if not urls or self._is_full() or not self._may_embed(home, message):
             return
         self.waiting += 1
         self._world.tasks.start(self._add(message, urls), name=f"previews-{message.id}")
 
     async def picture(self, url: str, author_id: int) -> bytes | None:
         """Return the blob of the picture at a URL, or None. This is `Webhooks.download`."""
-        if url_problem(url, WEB) or self._is_here(url) or self.waiting >= MOST_WAITING:
+        if url_problem(url, WEB) or self._is_here(url) or self._is_full():
             return None
         preview = await self._preview(url, author_id)
         return None if preview is None or preview.picture is None else preview.picture.blob
+
+    def _is_full(self) -> bool:
+        return self.waiting >= MOST_WAITING * self._world.helpers.working()
 
     def _is_here(self, url: str) -> bool:
         """Return whether a link leads to a place in Hearth. The client shows these as cards."""
@@ -196,79 +175,10 @@ class LinkPreviews:
 
     async def _read(self, url: str) -> Preview | None:
         """Read a page; return None if it has nothing to show."""
-        preview = None
         try:
-            async with self._turns:
-                preview = await self._read_page(url)
-        except _FAILURES as failure:
-            logger.debug("no preview reason=%s", type(failure).__name__)
+            preview = await self._world.helpers.preview(url)
+        except NoHelper:
+            preview = await self._reader.read(url)
         if preview is None and url in self._known:
             self._known[url] = self._world.clock.now() + FAILED_S, self._known[url][1]
         return preview
-
-    async def _read_page(self, url: str) -> Preview | None:
-        async with self._web.get(url) as answer:
-            kind = answer.content_type.partition(";")[0].strip().lower()
-            if kind.startswith("image/"):
-                picture = await self._store(answer, small=False)
-                return Preview(EmbedObject(type="image", url=url), picture)
-            if kind not in _HTML:
-                return None
-            head = await _head(answer.chunks)
-        async with self._picture_turn:
-            page = await self._world.pictures.page(head, answer.content_type, answer.url)
-        picture = await self._picture(page.picture, page.picture_text) if page.picture else None
-        if not (page.title or page.description or picture):
-            return None
-        embed = EmbedObject(
-            type="article" if page.large and picture else "link",
-            url=url,
-            title=page.title or UNSET,
-            description=page.description or UNSET,
-            color=UNSET if page.color is None else page.color,
-            provider=EmbedProviderObject(name=page.site) if page.site else UNSET,
-        )
-        return Preview(embed, picture)
-
-    async def _picture(self, url: str, description: str) -> Attachment | None:
-        """Return the picture of a page, or None if it cannot be shown."""
-        try:
-            async with self._web.get(url) as answer:
-                picture = await self._store(answer, small=True)
-        except _FAILURES as failure:
-            logger.debug("no picture reason=%s", type(failure).__name__)
-            return None
-        return replace(picture, description=description or None)
-
-    async def _store(self, answer: Answer, *, small: bool) -> Attachment:
-        """Store a picture without its metadata. `small` reduces it to the size that is shown."""
-        world = self._world
-        blob = await world.blobs.put(answer.chunks, PICTURE_BYTES)
-        async with self._picture_turn:
-            if small:
-                pictures = world.pictures
-                key = await pictures.variant(blob.hash, "webp", PICTURE_SIDE, moving=False)
-                blob = await world.blobs.put(pictures.cache.read(key), PICTURE_BYTES)
-            blob, content = await world.pictures.clean(blob.hash)
-        ending = (content.content_type or "").partition("/")[2]
-        file = Attachment(
-            id=0,
-            filename=f"preview.{ending}",
-            size=blob.size,
-            blob=blob.hash,
-            **content_of(content),
-        )
-        if not world.settings.media.takes(file.filename, file.content_type):
-            raise BadPicture("This server does not allow files of this type.")
-        return file
-
-
-async def _head(chunks: AsyncIterator[bytes]) -> bytes:
-    """Return the beginning of a page, up to its `<body>` if that comes early enough."""
-    data = bytearray()
-    async for chunk in chunks:
-        start = max(len(data) - 6, 0)
-        data += chunk
-        if len(data) >= PAGE_BYTES or _BODY.search(data, start):
-            break
-    return bytes(data[:PAGE_BYTES])

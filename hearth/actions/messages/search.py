@@ -24,6 +24,7 @@ from hearth.core.models.search import (
 from hearth.core.models.threads import own_memberships
 from hearth.core.operations import operation
 from hearth.core.permissions import P
+from hearth.core.ports.helpers import NoHelper
 from hearth.core.ports.message_log import Attached
 from hearth.core.search import wanted
 from hearth.core.thread_access import moderates, visible_threads
@@ -95,7 +96,12 @@ async def _search(here: InGuild, query: ChannelSearchQuery, channels: Sequence[i
         indexed = await search.count()
         raise Refused(INDEX_NOT_READY, {"documents_indexed": indexed, "retry_after": RETRY_S})
     asked = wanted(query, here.home.key, channels)
-    hits = Hits((), 0) if asked is None else await search.find(asked)
+    hits = Hits((), 0)
+    if asked is not None:
+        try:
+            hits = await world.helpers.find(asked, indexing.row, here.who.user_id)
+        except NoHelper:
+            hits = await search.find(asked)
     ids = sorted({channel_id for channel_id, _ in hits.found})
     snapshot = await world.threads.including(here.snapshot, ids)
     threads = [thread for thread in map(snapshot.thread, ids) if thread is not None]
@@ -152,6 +158,7 @@ class Rebuilding(msgspec.Struct):
 @operation()
 async def rebuild_search(here: AsOperator) -> Rebuilding:
     """Clear the search index. The server rebuilds it at once, or at its next start."""
+    await here.world.helpers.clear_search()
     return Rebuilding(await clear(here.world))
 
 

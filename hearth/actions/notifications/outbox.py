@@ -6,6 +6,7 @@ never makes a queue longer than the channels with news.
 
 import asyncio
 import logging
+from collections import Counter
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from typing import Literal
@@ -27,7 +28,7 @@ LOOKUPS = 8
 """Maximum people whose devices are read at the same time."""
 
 LANE = 16
-"""Maximum requests to one push service at the same time."""
+"""Maximum requests to one push service at the same time, for each node that sends."""
 
 LANE_EACH = 4
 """Maximum requests to one push service at the same time for the devices of one person."""
@@ -88,8 +89,7 @@ class Lane(Struct, eq=False):
 
     def next(self) -> tuple[int, str] | None:
         """Return the request that is sent next, or None."""
-        people = list(self.busy.values())
-        full = {each for each in people if people.count(each) >= LANE_EACH}
+        full = {each for each, count in Counter(self.busy.values()).items() if count >= LANE_EACH}
         for key, (device, _) in self.waiting.items():
             if key not in self.busy and device.user_id not in full:
                 return key
@@ -224,7 +224,7 @@ class Outbox:
                 _join(before[1], parcel)
                 self._end(before[1])
             lane.waiting[device.id, parcel.notice.tag] = device, parcel
-            if lane.running < LANE:
+            if lane.running < LANE * self._world.helpers.working():
                 lane.running += 1
                 self._world.tasks.start(self._run(device.way, lane), name="push")
 

@@ -1,7 +1,7 @@
-"""The connection inside a node: its member tells the workers where the owner is."""
+"""The connection inside a node: its member tells the workers where the owner is, and searches."""
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from pathlib import Path
 from typing import TypeVar
@@ -10,10 +10,11 @@ import msgspec
 from msgspec import Struct
 
 from hearth.core.cluster.nodes import Address
+from hearth.edge.tasks import Tasks
 from hearth.net.cluster.key import Key
 from hearth.net.cluster.services import reach
 from hearth.net.workers.relay import listen, remove
-from hearth.net.workers.wire import Kind, Wire
+from hearth.net.workers.wire import Gone, Kind, Wire
 
 P = TypeVar("P", bound=asyncio.Protocol)
 
@@ -30,6 +31,8 @@ class View(Struct, frozen=True):
     epoch: int = 0
     cut_off: bool = False
     """Whether this node reaches no majority of the nodes that vote."""
+    searches: bool = False
+    """Whether the member takes jobs for its search index."""
 
 
 class Load(Struct, frozen=True):
@@ -41,10 +44,11 @@ class Load(Struct, frozen=True):
 
 
 class Guided:
-    """The member's side: the workers that are connected at `path`."""
+    """The member's side: the workers that are connected at `path`. `do` answers their jobs."""
 
-    def __init__(self, path: Path) -> None:
-        self._path = path
+    def __init__(self, path: Path, do: Callable[[bytes], Awaitable[bytes]]) -> None:
+        self._path, self._do = path, do
+        self._tasks = Tasks()
         self._server: asyncio.Server | None = None
         self.view: View | None = None
         self.loads: dict[Wire, Load] = {}
@@ -68,9 +72,19 @@ class Guided:
                 wire.flush()
 
     def _heard(self, wire: Wire, kind: Kind, number: int, data: bytes) -> None:
+        if kind is Kind.JOB:
+            self._tasks.start(self._answer(wire, number, data), name="job")
+            return
         if wire not in self.loads and self.view is not None:
             wire.say(Kind.VIEW, msgspec.msgpack.encode(self.view))
         self.loads[wire] = msgspec.msgpack.decode(data, type=Load)
+
+    async def _answer(self, wire: Wire, number: int, data: bytes) -> None:
+        said = b""
+        try:
+            said = await self._do(data)
+        finally:
+            wire.say(Kind.ANSWER, said, number)
 
     def _gone(self, wire: Wire) -> None:
         self.loads.pop(wire, None)
@@ -108,6 +122,13 @@ class Guide:
         """Tell the member how this worker is."""
         if self._wire is not None:
             self._wire.say(Kind.LOAD, msgspec.msgpack.encode(load))
+
+    async def ask(self, job: bytes) -> bytes:
+        """Return the member's answer to a job, or nothing."""
+        if self._wire is not None and self.view.searches:
+            with suppress(Gone):
+                return await self._wire.ask(Kind.JOB, job)
+        return b""
 
     async def reach(self, address: Address, service: str, make: Callable[[], P]) -> P:
         """Open a link to a service of any node; return its protocol. Raises OSError."""

@@ -53,6 +53,8 @@ class NodeLine(Line):
         """Set while this worker cannot serve, because it is cut off or has no owner for long."""
         self.parted: list[Callable[[], None]] = []
         """Called when `apart` is set."""
+        self.job: Callable[[Wire, int, bytes], None] = _decline
+        """Takes a job of the owner, with the number of its question."""
         self.lag_s: float | None = None
         self._position: Position | None = None
         self._welcome: Welcome | None = None
@@ -207,6 +209,8 @@ class NodeLine(Line):
     def _heard(self, wire: Wire, kind: Kind, number: int, data: bytes) -> None:
         if kind is Kind.HEADS:
             self.log.learn(_decode(data, type=list[Head]))
+        elif kind is Kind.JOB:
+            self.job(wire, number, data)
         elif kind is Kind.LOGGED:
             batch = _decode(data, type=Logged)
             self.log.learn(batch.heads)
@@ -222,3 +226,7 @@ class NodeLine(Line):
         assert self._position is not None
         self._position.frames += 1
         self._position.row = row or self._position.row
+
+
+def _decline(wire: Wire, number: int, data: bytes) -> None:
+    wire.say(Kind.ANSWER, b"", number)

@@ -19,6 +19,7 @@ from hearth.core.operations import OPERATIONS, Principal
 from hearth.core.visibility import Views
 from hearth.net.cluster.feed import Feed, Position
 from hearth.net.cluster.heads import head_of
+from hearth.net.cluster.helpers import NodeHelpers
 from hearth.net.cluster.missed import Missed, missed
 from hearth.net.gateway.connection import Gateway
 from hearth.net.workers.moves import LEAVE_S
@@ -60,6 +61,8 @@ class Joining(Struct, frozen=True):
     """The part of the feed that the worker has. None for a new worker."""
     calls: tuple[str, ...] = ()
     """The operations that the worker calls by itself."""
+    helps: bool = False
+    """Whether the worker does jobs for an owner on another node."""
 
 
 class Welcome(Struct):
@@ -85,6 +88,7 @@ class ClusterOwner(Owner):
         gateway: Gateway,
         path: Path,
         address: Address,
+        helpers: NodeHelpers,
         *,
         migrations: int,
         count: Callable[[Principal], None],
@@ -103,7 +107,7 @@ class ClusterOwner(Owner):
         assert isinstance(world.bus, Feed)
         feed = self._feed = world.bus
         feed.log = world.log
-        self._address = address
+        self._address, self._helpers = address, helpers
         self._first_row = feed.position.row = world.log.last_row()
         self._began = world.clock.now()
         self._ending = False
@@ -186,6 +190,8 @@ class ClusterOwner(Owner):
             wire.say(kind, data)
         wire.worker, self.workers[wire], self._wires[wire] = worker.number, worker, None
         self._digests[wire] = 0
+        if worker.helps and worker.address != self._address:
+            self._helpers.add(worker.name, wire)
         logger.info("worker joined node=%s worker=%d", worker.name, worker.number)
         told = self._told(complete=frames is not None)
         position = replace(feed.position if frames is None else position)
@@ -209,6 +215,7 @@ class ClusterOwner(Owner):
     def _gone(self, wire: Wire) -> None:
         self.workers.pop(wire, None)
         self._digests.pop(wire, None)
+        self._helpers.remove(wire)
         super()._gone(wire)
 
     # Sessions

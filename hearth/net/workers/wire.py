@@ -73,6 +73,8 @@ class Kind(IntEnum):
     """A person has no connection to this worker any more."""
     READ = 26
     """Read the message log: the frame of `reads`."""
+    JOB = 27
+    """Do a job for the owner of a cluster: the frame of `net/cluster/jobs.py`."""
 
 
 _KINDS = {int(kind): kind for kind in Kind}

@@ -67,6 +67,7 @@ class Cluster:
         """
         self._line = line
         self._position = position
+        self.confirmed = position.n, position.at
         self._epoch = epoch
         self._owns = owns
         self._counter = 0
@@ -99,7 +100,7 @@ class Cluster:
                 self._recent.add(txn, row.n, row.at, position.journal, stored)
                 txn.put(POSITION, msgspec.msgpack.encode(position), db=self._meta)
         if row is not None and position is not None:
-            self._position = position
+            self._position, self.confirmed = position, (position.n, position.at)
             self._settler.add(row)
 
     def begin(self) -> "Any":

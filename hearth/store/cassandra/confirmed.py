@@ -1,4 +1,4 @@
-"""Reads the copy of a follower without its last row, which the owner can still replace."""
+"""Reads the copy of a follower without its last row, as long as the owner can still replace it."""
 
 import threading
 from collections.abc import Generator, Iterable
@@ -29,6 +29,8 @@ class ConfirmedLog:
         self._before: Before = {}
         """The values that the row at `_position` has replaced."""
         self._end = self._last = 0
+        self._at = self._confirmed = 0, 0
+        """The number and time of the copy's last row, and of the last one that was confirmed."""
 
     def use(self, tables: Tables | None) -> None:
         """Read these tables from now on. Afterwards, the earlier ones can be closed."""
@@ -44,6 +46,12 @@ class ConfirmedLog:
         """Return whether the copy has row `n` of the journal, but does not show it yet."""
         with self._reading():
             return self._end < n <= self._last
+
+    def confirm(self, at: tuple[int, int]) -> None:
+        """Show the last row too, if it has this number and time: the owner knows that it stays."""
+        with self._reading():
+            if at == self._at:
+                self._confirmed, self._before, self._end = at, {}, self._last
 
     def subscribe(self, committed: Committed) -> None:
         """Do nothing: this process writes no batches."""
@@ -101,7 +109,8 @@ class ConfirmedLog:
         undo = None if stored is None else msgspec.msgpack.decode(stored, type=Undo)
         self._position, self._before = position, {}
         self._end = self._last = last.journal
-        if undo is not None and undo.position == last:
+        self._at = last.n, last.at
+        if undo is not None and undo.position == last and self._at != self._confirmed:
             self._before = {(table, key): value for table, key, value in undo.values}
             self._end = undo.before.journal
 

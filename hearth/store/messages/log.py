@@ -143,6 +143,11 @@ class LmdbLog(LogReads):
         is_silent = upstream is not None and upstream.is_silent
         return is_silent or isinstance(self._writer.low, StorageAway)
 
+    def confirmed(self) -> tuple[int, int]:
+        """Return `Upstream.confirmed`. This log must be a copy."""
+        assert self._upstream is not None
+        return self._upstream.confirmed
+
     def refusal(self) -> str | None:
         """Return why this machine takes no new messages now; None if it does."""
         full = self._writer.low or self._writer.full

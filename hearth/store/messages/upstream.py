@@ -24,6 +24,9 @@ class Upstream(Protocol):
     is_silent: bool
     """Whether the last request had no answer. Every thread may look."""
 
+    confirmed: tuple[int, int]
+    """The number and the time of the last transaction that is stored. Every thread may look."""
+
     def join(self, tables: "Tables") -> None:
         """Accompany the log with these tables from now on."""
         ...

@@ -129,6 +129,7 @@ async def _step(world: World) -> tuple[int, bool]:
         if changes.rows:
             progress, documents = replace(progress, cursor=changes.cursor), changes.documents
             await search.put([*documents.values()], changes.gone, progress, bulk=changes.bulk)
+        indexing.row = progress.cursor
         if changes.more and indexing.since is None:
             indexing.since = since
         if progress.built:

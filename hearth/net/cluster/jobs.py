@@ -1,0 +1,60 @@
+"""The jobs that the owner hands to other nodes, as they travel over a wire (decision 0125).
+
+An empty answer means that the node has not done the job.
+"""
+
+from collections.abc import Callable
+
+import msgspec
+from msgspec import Struct
+
+from hearth.core.ports.ways import Device, Notice
+from hearth.core.search import Wanted
+
+
+class _Job(Struct, gc=False, forbid_unknown_fields=True):
+    """A job. A node declines one with a field that its version does not know."""
+
+
+class Find(_Job, tag="search"):
+    """Search an index of this `format` that has the journal up to `row`. The answer is `Hits`."""
+
+    wanted: Wanted
+    format: int
+    row: int
+    confirmed: tuple[int, int]
+    """The number and the time of the last change that the owner has stored in Cassandra."""
+
+
+class ClearSearch(_Job, tag="clear_search"):
+    """Build the search index again."""
+
+
+class ReadPage(_Job, tag="preview"):
+    """Read a page. The answer is a `Preview`, or None."""
+
+    url: str
+    rules: bytes
+    """A hash of the owner's settings for previews. A node with other settings declines."""
+
+
+class Push(_Job, tag="push"):
+    """Send a notification. The answer is `Sent`."""
+
+    device: Device
+    notice: Notice
+    rules: bytes
+    """A hash of the owner's settings for notifications."""
+
+
+Job = Find | ClearSearch | ReadPage | Push
+
+_decode: Callable[[bytes], Job] = msgspec.msgpack.Decoder(Job).decode
+
+
+def job_of(data: bytes) -> Job | None:
+    """Return the job in a frame, or None if this version does not know it."""
+    try:
+        return _decode(data)
+    except msgspec.ValidationError:
+        return None

@@ -1,0 +1,221 @@
+"""Another node with the role `jobs` searches, reads pages and sends notifications for the owner."""
+
+import asyncio
+import os
+import signal
+from collections.abc import AsyncIterator, Iterator
+from itertools import count
+
+import aiohttp
+import pytest
+from aiohttp import web
+
+from tests.doors.conftest import Den
+from tests.harness import own_port, until, until_yes
+from tests.nodes import Node, linked, owner
+from tests.outages import away, three_nodes, undisturbed, whole
+from tests.pictures import still
+from tests.push_service import Browser, PushService, listening
+from tests.s3_server import S3Server
+
+pytestmark = pytest.mark.timeout(300)
+
+_numbers = count()
+
+
+@pytest.fixture(scope="module")
+def port() -> int:
+    """Return the port of the pages and of the push service."""
+    return own_port()
+
+
+@pytest.fixture(scope="module")
+def nodes(
+    tmp_path_factory: pytest.TempPathFactory, s3: S3Server, port: int
+) -> Iterator[list[Node]]:
+    with three_nodes(
+        tmp_path_factory.mktemp("jobs"),
+        s3,
+        roles=("jobs", "jobs", "gateway,rest"),
+        HEARTH_PREVIEWS_ENABLED="true",
+        HEARTH_OUTSIDE_ALLOWED_HOSTS=f"127.0.0.1:{port}",
+    ) as made:
+        yield made
+
+
+async def _page(request: web.Request) -> web.Response:
+    if request.match_info["name"] == "cat.png":
+        return web.Response(body=still(), content_type="image/png")
+    tags = "<title>Cats</title><meta property=og:image content=cat.png>"
+    return web.Response(text=tags, content_type="text/html")
+
+
+class Jobs:
+    """Two people at the node without `jobs`, who cause one job at a time."""
+
+    def __init__(self, nodes: list[Node], service: PushService) -> None:
+        self.nodes, self.service = nodes, service
+        self.den = Den(nodes[2])
+
+    async def helper(self) -> Node:
+        await linked(self.nodes)
+        return self.nodes[self.nodes[0] is await owner(self.nodes)]
+
+    async def done(self, job: str) -> float:
+        """Return how many jobs of a kind the helper has done."""
+        done = await (await self.helper()).metric(f'hearth_cluster_jobs_total{{job="{job}"}}')
+        assert done is not None
+        return done
+
+    async def found(self, word: str) -> list[str] | None:
+        """Return the texts that bob finds, or None if the index is not ready."""
+        got = await self.den.bob.get(f"/guilds/{self.den.guild}/messages/search?content={word}")
+        if got.status == 202:
+            return None
+        assert got.body["total_results"] >= len(got.body["messages"])
+        return [each["content"] for [each] in got.body["messages"]]
+
+    async def finds(self, word: str, *texts: str) -> None:
+        async def is_so() -> bool:
+            return await self.found(word) == [*texts]
+
+        await until_yes(is_so)
+
+    async def helper_finds(self, word: str, *texts: str) -> None:
+        """Wait until the helper has answered a search with these texts."""
+
+        async def is_so() -> bool:
+            before = await self.done("search")
+            return await self.found(word) == [*texts] and await self.done("search") > before
+
+        await until_yes(is_so)
+
+    async def preview(self) -> None:
+        """Post a new link, and check its preview."""
+        link = f"{self.service.url}/pages/{next(_numbers)}"
+        sent = await self.den.say(self.den.ann, link)
+        place = f"/channels/{self.den.channel}/messages/{sent['id']}"
+
+        async def embeds() -> list[dict]:
+            return (await self.den.ann.get(place)).body["embeds"]
+
+        await until_yes(embeds)
+        [embed] = await embeds()
+        assert (embed["title"], embed["url"]) == ("Cats", link)
+        path = embed["thumbnail"]["proxy_url"].split("/", 3)[3]
+        async with aiohttp.request("GET", f"{self.nodes[2].url}/{path}") as picture:
+            assert (picture.status, picture.content_type) == (200, "image/webp")
+
+    async def push(self) -> None:
+        """Register a new person's device, and check the test notification."""
+        cat, browser = await asyncio.to_thread(self.den.member, "cat"), Browser()
+        address = self.service.subscribe()
+        device = {"provider": "web_push", "keys": browser.keys, "token": address}
+        assert (await cat.post("/users/@me/devices", device)).status == 204
+        [sent] = (await cat.post("/users/@me/devices/test", {})).body
+        assert sent["result"] == "sent"
+        while not address.endswith((posted := self.service.posted.get_nowait())[0]):
+            pass  # An earlier notification can arrive twice.
+        assert browser.read(posted[2])["notification"]["tag"] == "test"
+
+
+@pytest.fixture
+async def jobs(nodes: list[Node], port: int) -> AsyncIterator[Jobs]:
+    await whole(nodes)
+    service = PushService()
+    service.app.router.add_get("/pages/{name}", _page)
+    async with listening(service.app, port) as service.url:
+        made = await asyncio.to_thread(Jobs, nodes, service)
+        yield made
+        for each in made.den.clients:
+            await each.close()
+
+
+async def test_another_node_searches_only_what_the_person_may_read(jobs: Jobs) -> None:
+    den = jobs.den
+    hidden = {"id": str(den.guild), "type": 0, "deny": "1024"}
+    body = {"name": "staff", "permission_overwrites": [hidden]}
+    staff = (await den.ann.post(f"/guilds/{den.guild}/channels", body)).body["id"]
+    assert (await den.ann.post(f"/channels/{staff}/messages", {"content": "plum"})).status == 200
+    # No row of the journal follows this message, so only the owner knows that it stays.
+    sent = await den.say(den.ann, "plum cake")
+    await jobs.helper_finds("plum", "plum cake")
+    await den.ann.call(
+        "PATCH", f"/channels/{den.channel}/messages/{sent['id']}", json={"content": "pear cake"}
+    )
+    await jobs.helper_finds("pear", "pear cake")
+    assert await jobs.found("plum") == []
+
+
+async def test_the_index_of_every_node_is_rebuilt(jobs: Jobs) -> None:
+    await jobs.den.say(jobs.den.ann, "quince")
+    await jobs.helper_finds("quince", "quince")
+    builds = [each.log.read_text().count("search index built") for each in jobs.nodes[:2]]
+    await asyncio.to_thread(jobs.nodes[2].operate, "rebuild_search")
+    for node, before in zip(jobs.nodes, builds, strict=False):
+        await until(lambda: node.log.read_text().count("search index built") > before)  # noqa: B023
+    await jobs.helper_finds("quince", "quince")
+
+
+@pytest.mark.parametrize("job", ["preview", "push"])
+async def test_another_node_sends_the_request(jobs: Jobs, job: str) -> None:
+    async def attempt() -> None:
+        before = await jobs.done(job)
+        await getattr(jobs, job)()
+        await (await jobs.helper()).shows(f'hearth_cluster_jobs_total{{job="{job}"}}', before + 1)
+
+    await undisturbed(jobs.nodes, attempt)
+
+
+async def test_the_owner_does_the_jobs_of_a_node_that_hangs(jobs: Jobs) -> None:
+    await jobs.den.say(jobs.den.ann, "cherry")
+    await jobs.helper_finds("cherry", "cherry")
+    async with away(await jobs.helper(), "freeze"):
+        await asyncio.gather(jobs.finds("cherry", "cherry"), jobs.preview(), jobs.push())
+    await jobs.helper_finds("cherry", "cherry")
+
+
+@pytest.mark.soak
+async def test_only_one_search_waits_for_an_index_that_hangs(jobs: Jobs) -> None:
+    await jobs.den.say(jobs.den.ann, "lime")
+    await jobs.helper_finds("lime", "lime")
+    serving, helper = await owner(jobs.nodes), await jobs.helper()
+    await serving.shows("hearth_search_lag", 0)  # The helper's index can be ahead.
+    log = serving.log
+    before, member = log.read_text().count("job not done in time"), helper.member()
+    helper.hang()  # Its gossip goes on.
+    try:
+        assert [await jobs.found("lime") for _ in range(5)] == [["lime"]] * 5
+        assert log.read_text().count("job not done in time") == before + 1
+    finally:
+        os.kill(member, signal.SIGKILL)
+    await jobs.helper_finds("lime", "lime")
+
+
+@pytest.mark.soak
+async def test_a_node_with_other_settings_declines(jobs: Jobs) -> None:
+    helper = await jobs.helper()
+    usual = dict(helper.env)
+    async with away(helper, "stop"):
+        helper.env |= {"HEARTH_PREVIEWS_ENABLED": "false", "HEARTH_PUSH_CONTENT": "never"}
+    try:
+        await jobs.preview()
+        await jobs.push()
+        assert (await jobs.done("preview"), await jobs.done("push")) == (0, 0)
+    finally:
+        async with away(helper, "stop"):
+            helper.env = usual
+
+
+@pytest.mark.soak
+async def test_a_former_owner_helps(jobs: Jobs) -> None:
+    """Its index has the last row of the journal already."""
+    await jobs.den.say(jobs.den.ann, "fig")
+    await jobs.helper_finds("fig", "fig")
+    first = await owner(jobs.nodes)
+    async with away(first, "stop"):
+        await jobs.finds("fig", "fig")
+    assert await jobs.helper() is first
+    await jobs.helper_finds("fig", "fig")
+    await jobs.preview()
+    assert await jobs.done("preview") == 1
