@@ -28,6 +28,9 @@ PEOPLE = 64
 TIMES = {"search": 4, "preview": 1, "push": 6}
 """Jobs of each person in a round. A person can get 60 notifications in a minute."""
 
+PREVIEW_S = 30.0
+"""Timeout for the next preview."""
+
 
 class Jobs:
     """People at the third node. Of the other two, one is the owner, and one can help."""
@@ -36,9 +39,12 @@ class Jobs:
         self.nodes, self.scale = nodes, scale
         self.den = Den(nodes[2])
         self.people = [self.den.member("cat") for _ in range(scale.of(PEOPLE, 4))]
+        self.away = {each: self.den.person("dan") for each in self.people}
+        """The people with devices. They are no members, so messages cause no notifications."""
         self.service, self._pages = PushService(), count()
-        self._previews: dict[str, asyncio.Event] = {}
-        """Set for each message once it has its preview."""
+        self._previews: set[str] = set()
+        """The messages whose preview bob has got."""
+        self._listening = asyncio.Lock()
         self._picture = noise(600, 400)
         self.service.app.router.add_get("/pages/{name}", self._page)
 
@@ -52,7 +58,7 @@ class Jobs:
     async def fill(self, who: Client) -> None:
         keys, token = Browser().keys, self.service.subscribe()
         device = {"provider": "web_push", "keys": keys, "token": token}
-        assert (await who.post("/users/@me/devices", device)).status == 204
+        assert (await self.away[who].post("/users/@me/devices", device)).status == 204
         for number in range(self.scale.of(MESSAGES, 100) // len(self.people)):
             await self.den.say(who, f"Is the meeting on day {number} in the usual place?")
 
@@ -65,18 +71,15 @@ class Jobs:
 
     async def preview(self, who: Client) -> None:
         sent = await self.den.say(who, f"{self.service.url}/pages/{next(self._pages)}")
-        await self._previews.setdefault(sent["id"], asyncio.Event()).wait()
+        async with self._listening:
+            while sent["id"] not in self._previews:
+                update = await self.den.bob.event("MESSAGE_UPDATE", PREVIEW_S)
+                assert "thumbnail" in update["embeds"][0]
+                self._previews.add(update["id"])
 
     async def push(self, who: Client) -> None:
-        [sent] = (await who.post("/users/@me/devices/test", {})).body
+        [sent] = (await self.away[who].post("/users/@me/devices/test", {})).body
         assert sent["result"] == "sent", sent
-
-    async def _listen(self) -> None:
-        await self.den.bob.connect()
-        while True:
-            update = await self.den.bob.event("MESSAGE_UPDATE")
-            assert "thumbnail" in update["embeds"][0]
-            self._previews.setdefault(update["id"], asyncio.Event()).set()
 
     async def cpu_ms(self, job: str) -> float:
         """Return the CPU time of all processes on the owner's machine for one job."""
@@ -99,7 +102,6 @@ class Jobs:
         helper = self.nodes[1]
         async with listening(self.service.app, port) as self.service.url:
             await asyncio.gather(*map(self.fill, self.people))
-            listening_task = asyncio.create_task(self._listen())
             try:
                 for order in rounds(self.scale.rounds, ["helped", "alone"]):
                     for way in order:
@@ -107,11 +109,12 @@ class Jobs:
                             await self._start_helper()
                         elif helper.process is not None:
                             await asyncio.to_thread(helper.stop)
+                        await self.den.bob.connect()
                         for job in JOBS:
                             found[job, way].append(await self.cpu_ms(job))
+                        await self.den.bob.close()
                         say(f"  {way}: " + ", ".join(f"{found[j, way][-1]:.2f} ms" for j in JOBS))
             finally:
-                listening_task.cancel()
                 for each in self.den.clients:
                     await each.close()
         return found
