@@ -88,7 +88,7 @@ class PushService:
         self.channels: dict[str, web.WebSocketResponse | None] = {}
         self.url = ""
         self.app = web.Application()
-        self.app.add_routes([web.get("/ws", self._talk), web.post("/push/{channel}", self._push)])
+        self.app.add_routes([web.get("/ws", self._talk), web.post("/push/{channel}", self.push)])
 
     def subscribe(self) -> str:
         """Return the address of a new subscription."""
@@ -96,7 +96,8 @@ class PushService:
         self.channels[channel] = None
         return f"{self.url}/push/{channel}"
 
-    async def _push(self, request: web.Request) -> web.StreamResponse:
+    async def push(self, request: web.Request) -> web.StreamResponse:
+        """Answer the request for the channel in its path."""
         channel, body = request.match_info["channel"], await request.read()
         if channel in self.silent:
             self.held.set()

@@ -25,6 +25,12 @@ _NEEDED = {
 }
 """The effect if no node has a role."""
 
+_RULES = (
+    ("makes no link previews", "[outside], [previews] and file types in [media]"),
+    ("sends no notifications", "[outside] and [push]"),
+)
+"""The effect if a part of `Work.rules` differs, and the settings behind it."""
+
 ASK_S = 40.0
 """Time for the node to answer. A database that is away can delay the answer."""
 
@@ -111,7 +117,27 @@ def find(status: Status, expected: tuple[str, ...]) -> list[Finding]:
         text = f"This node lacks messages: {status.copy}"
         todo = "It can take over later than others. If this lasts, run `hearth doctor messages`."
         found.append(Finding("messages", "warning", text, todo))
-    return found + _unable(status) + _links(status) + _roles(status) + _counters(status)
+    checks = _unable, _links, _roles, _counters, _jobs
+    return found + [each for check in checks for each in check(status)]
+
+
+def _jobs(status: Status) -> list[Finding]:
+    """Name the nodes that decline jobs because their settings differ from the owner's."""
+    rules = {each: each.work.rules for each in status.nodes if each.work and each.work.rules}
+    owner = next((each for each in rules if each.address == status.owner), None)
+    if owner is None:
+        return []
+    return [
+        Finding(
+            "jobs",
+            "warning",
+            f"{node.name} {effect}, because its settings differ from those of {owner.name}.",
+            f"Set the same {settings} on all nodes with the role jobs, and restart them.",
+        )
+        for node, its in rules.items()
+        for (effect, settings), one, other in zip(_RULES, its, rules[owner], strict=True)
+        if one != other
+    ]
 
 
 def _counters(status: Status) -> list[Finding]:
@@ -136,7 +162,10 @@ def _links(status: Status) -> list[Finding]:
             todo = "Allow TCP with this port between all nodes, and update Hearth there."
         elif each.work.lag_s is None and status.owner is not None:
             text = f"{each.name} does not reach the owner, so it serves nobody."
-            todo = f"Update the owner if it is older, and allow TCP from there to {status.owner}."
+            todo = (
+                "If it has just started, wait a few seconds. Otherwise, update the owner if it is"
+                f" older, and allow TCP from there to {status.owner}."
+            )
         elif (lag_s := each.work.lag_s or 0.0) > LAG_S:
             text = f"{each.name} gets events {lag_s:.1f} s late."
             todo = "If all nodes are late, give the owner a machine of its own. Else add workers."

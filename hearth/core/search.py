@@ -40,7 +40,7 @@ _EMBED_TYPES = {"gifv": "gif"}
 _FILES = {"image": "image", "video": "video", "audio": "sound"}
 
 
-class Phrase(Struct, frozen=True):
+class Phrase(Struct, frozen=True, forbid_unknown_fields=True):
     """Words that stand side by side. With `prefix`, the last one may be longer."""
 
     words: tuple[str, ...]

@@ -76,6 +76,8 @@ class Worker(Struct):
     told: int
     replaces: bool = False
     """Whether another worker serves on the same sockets until this one is up."""
+    is_last: bool = False
+    """Whether no worker has a higher place."""
 
     def say(self, line: str) -> None:
         """Tell the launcher something before `up`. A launcher that must stop does not listen."""
@@ -274,6 +276,7 @@ class Crew:
                 replaces = any(each.place == place for each in self._running.values())
                 counts = requests, sessions, self._crashes
                 worker = Worker(place, number, self._places[place], *counts, others, told, replaces)
+                worker.is_last = place == len(self._places) - 1
                 code = self._work(worker)
         except Exception:
             logger.exception("worker failed worker=%d", number)

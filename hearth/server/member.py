@@ -281,7 +281,8 @@ class Member:
         copy_s = None if self._follower is None else self._follower.lag_s
         sessions = sum(each.sessions for each in loads)
         copy_s, counters = copy_s and round(copy_s, 2), self._config.storage.counters is not None
-        work = Work(cluster.roles, cluster.region, sessions, lag_s, copy_s, counters)
+        rules = next((each.rules for each in loads if each.rules), None)
+        work = Work(cluster.roles, cluster.region, sessions, lag_s, copy_s, counters, rules)
         return msgspec.msgpack.encode(work)
 
     async def _there(self, work: Coroutine[Any, Any, T]) -> T:

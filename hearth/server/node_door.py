@@ -107,7 +107,7 @@ async def _connect(config: Config, worker: Worker, waits: Callable[[str], None])
         worker.number,
         len(migrations()),
         calls=calls,
-        helps=worker.place == 1 and "jobs" in cluster.roles,
+        helps=worker.is_last and "jobs" in cluster.roles,
     )
     guide = Guide(data / GUIDE_SOCKET, name, Key(cluster.key))
     line = NodeLine(data / OWNER_SOCKET, me, guide, MemoryBus(), tasks)

@@ -12,6 +12,9 @@ import msgspec
 
 from hearth.config import Config
 from hearth.core.errors import Refused
+from hearth.core.ports.failures import StorageFull
+from hearth.core.ports.web import NotConnected
+from hearth.core.push_faults import FAULTS
 from hearth.edge.metrics import Metrics
 from hearth.net.cluster.helpers import NodeHelpers, Rules
 from hearth.net.cluster.jobs import ClearSearch, Find, Job, Push, ReadPage, job_of
@@ -26,6 +29,9 @@ from hearth.world.world import World
 
 FINISH_S = 2.0
 """Time for running jobs when a worker ends. The owner repeats those that take longer."""
+
+FRESH_S = 3.0
+"""Maximum age of a notification's job. The owner may have given an older one up."""
 
 
 def open_helpers(world: World) -> NodeHelpers:
@@ -63,12 +69,12 @@ class NodeJobs:
         live = live_settings(world)
         self._world, self._guide = world, line.guide
         self._rules = _rules_of(world)
-        self._reader = reader_of(live.config, world)
+        self._reader = reader_of(live.config, world, strict=True)
         self._sender, self._ways = open_sender(live.at_start, world)
         self._done = Counter({"search": 0, "preview": 0, "push": 0})
         self._closing = False
         live.hooks.append(self._follow)
-        line.job = self._take
+        line.job, line.rules = self._accept, self._shown_rules
         metrics.read_each(
             "hearth_cluster_jobs_total", "counter", "Jobs that this node has done for the owner.",
             lambda: {f'job="{name}"': count for name, count in self._done.items()},
@@ -81,11 +87,14 @@ class NodeJobs:
             await asyncio.wait_for(self._world.tasks.wait("job"), FINISH_S)
         await self._sender.close()
 
+    def _shown_rules(self) -> tuple[str, str]:
+        return self._rules.previews[:4].hex(), self._rules.push[:4].hex()
+
     def _follow(self, before: Config, now: Config) -> None:
         if before.previews != now.previews:
-            self._reader = reader_of(now, self._world)
+            self._reader = reader_of(now, self._world, strict=True)
 
-    def _take(self, wire: Wire, number: int, data: bytes) -> None:
+    def _accept(self, wire: Wire, number: int, data: bytes) -> None:
         job = None if self._closing else job_of(data)
         if job is None:
             wire.say(Kind.ANSWER, b"", number)
@@ -93,23 +102,31 @@ class NodeJobs:
             self._world.tasks.start(self._answer(wire, number, job, data), name="job")
 
     async def _answer(self, wire: Wire, number: int, job: Job, data: bytes) -> None:
-        said = b""
+        kind, said = Kind.FAILED, b""
         try:
-            with suppress(Refused):  # This node has lost the owner, or a storage server.
-                said = await self._do(job, data)
+            with suppress(NotConnected, Refused, StorageFull):
+                kind, said = Kind.ANSWER, await self._do(job, data)
         finally:
-            wire.say(Kind.ANSWER, said, number)
-        if said and (name := str(job.__struct_config__.tag)) in self._done:
-            self._done[name] += 1
+            wire.say(kind, said, number)
+        if said and job.name in self._done:
+            self._done[job.name] += 1
 
     async def _do(self, job: Job, data: bytes) -> bytes:
-        """Return the packed result of a job, or nothing if the owner must do it."""
+        """Return the packed result of a job, or nothing to decline it."""
         match job:
             case Find() | ClearSearch():
                 return await self._guide.ask(data)  # The member has the index.
             case ReadPage() if job.rules == self._rules.previews:
                 return msgspec.msgpack.encode(await self._reader.read(job.url))
-            case Push() if job.rules == self._rules.push and job.device.way in self._ways:
-                return msgspec.msgpack.encode(await self._sender.send(job.device, job.notice))
+            case Push() if job.rules == self._rules.push:
+                return await self._push(job)
             case _:
                 return b""
+
+    async def _push(self, job: Push) -> bytes:
+        if job.device.way not in self._ways or self._world.clock.wall() > job.asked_at + FRESH_S:
+            return b""
+        sent = await self._sender.send(job.device, job.notice)
+        if sent.reason == FAULTS["unreachable"]:
+            raise NotConnected
+        return msgspec.msgpack.encode(sent)

@@ -29,11 +29,11 @@ def open_previews(config: Config, world: World) -> None:
         world.preview_links, world.webhooks.download = lambda home, message: None, None
 
 
-def reader_of(config: Config, world: World) -> PageReader:
+def reader_of(config: Config, world: World, *, strict: bool = False) -> PageReader:
     """Return a reader of the pages that these settings allow."""
     outside = Outside(
         config.outside.allowed_hosts,
         refused=config.previews.refused_domains,
         proxy=config.outside.proxy,
     )
-    return PageReader(world, WebClient(outside))
+    return PageReader(world, WebClient(outside), strict=strict)

@@ -42,7 +42,7 @@ FAILED_S = 30.0
 """Seconds between two attempts after an error."""
 
 CURRENT_S, LOOK_S = 0.6, 0.02
-"""Time for which a search waits until the index is current, and the interval at which it looks."""
+"""Time for which a search waits until the index is current, and the polling interval."""
 
 
 class Standby:
@@ -88,7 +88,7 @@ class Standby:
         return b""
 
     async def _is_current(self, indexing: Indexing, job: Find) -> bool:
-        """Return whether the index has all that the owner's index has, now or in a moment."""
+        """Return whether the index has all rows of the owner's index. Wait at most `CURRENT_S`."""
         latest = time.monotonic() + CURRENT_S
         self._log.confirm(job.confirmed)
         while indexing.ready and not indexing.renewing:

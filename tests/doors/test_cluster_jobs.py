@@ -3,14 +3,19 @@
 import asyncio
 import os
 import signal
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncGenerator, AsyncIterator, Iterator
+from contextlib import asynccontextmanager
+from functools import partial
 from itertools import count
 
 import aiohttp
 import pytest
 from aiohttp import web
 
+from hearth.server.node_jobs import FRESH_S
+from tests.command import hearth
 from tests.doors.conftest import Den
+from tests.doors.personal_data import has_indexed
 from tests.harness import own_port, until, until_yes
 from tests.nodes import Node, linked, owner
 from tests.outages import away, three_nodes, undisturbed, whole
@@ -106,29 +111,50 @@ class Jobs:
         async with aiohttp.request("GET", f"{self.nodes[2].url}/{path}") as picture:
             assert (picture.status, picture.content_type) == (200, "image/webp")
 
-    async def push(self) -> None:
-        """Register a new person's device, and check the test notification."""
+    async def push(self, path: str = "push") -> None:
+        """Check the test notification of a new device, whose address has this path."""
         cat, browser = await asyncio.to_thread(self.den.member, "cat"), Browser()
-        address = self.service.subscribe()
+        address = self.service.subscribe().replace("/push/", f"/{path}/")
         device = {"provider": "web_push", "keys": browser.keys, "token": address}
         assert (await cat.post("/users/@me/devices", device)).status == 204
         [sent] = (await cat.post("/users/@me/devices/test", {})).body
         assert sent["result"] == "sent"
-        while not address.endswith((posted := self.service.posted.get_nowait())[0]):
-            pass  # An earlier notification can arrive twice.
-        assert browser.read(posted[2])["notification"]["tag"] == "test"
+        channel, _, body = self.service.posted.get_nowait()
+        assert address.endswith(channel)
+        assert browser.read(body)["notification"]["tag"] == "test"
 
 
 @pytest.fixture
 async def jobs(nodes: list[Node], port: int) -> AsyncIterator[Jobs]:
     await whole(nodes)
     service = PushService()
-    service.app.router.add_get("/pages/{name}", _page)
+    failures = [web.Response(status=503)]
+
+    async def fail_once(request: web.Request) -> web.StreamResponse:
+        return failures.pop() if failures else await service.push(request)
+
+    service.app.add_routes(
+        [web.get("/pages/{name}", _page), web.post("/fails-once/{channel}", fail_once)]
+    )
     async with listening(service.app, port) as service.url:
         made = await asyncio.to_thread(Jobs, nodes, service)
         yield made
         for each in made.den.clients:
             await each.close()
+
+
+@asynccontextmanager
+async def helper_with(jobs: Jobs, **env: str) -> AsyncGenerator[None]:
+    """Run the helper with other settings during the block."""
+    helper = await jobs.helper()
+    usual = dict(helper.env)
+    async with away(helper, "stop"):
+        helper.env |= env
+    try:
+        yield
+    finally:
+        async with away(helper, "stop"):
+            helper.env = usual
 
 
 async def test_another_node_searches_only_what_the_person_may_read(jobs: Jobs) -> None:
@@ -145,6 +171,16 @@ async def test_another_node_searches_only_what_the_person_may_read(jobs: Jobs) -
     )
     await jobs.helper_finds("pear", "pear cake")
     assert await jobs.found("plum") == []
+
+
+async def test_another_node_finds_all_that_the_owner_has_indexed(jobs: Jobs) -> None:
+    await jobs.helper_finds("sloe")
+    for word in ("damson", "medlar", "rowan"):
+        await jobs.den.say(jobs.den.ann, word)
+        serving = await owner(jobs.nodes)
+        await until(partial(has_indexed, serving, word))
+        await serving.shows("hearth_search_lag", 0)
+        assert await jobs.found(word) == [word]
 
 
 async def test_the_index_of_every_node_is_rebuilt(jobs: Jobs) -> None:
@@ -170,9 +206,25 @@ async def test_another_node_sends_the_request(jobs: Jobs, job: str) -> None:
 async def test_the_owner_does_the_jobs_of_a_node_that_hangs(jobs: Jobs) -> None:
     await jobs.den.say(jobs.den.ann, "cherry")
     await jobs.helper_finds("cherry", "cherry")
+    pushed = await jobs.done("push")
     async with away(await jobs.helper(), "freeze"):
-        await asyncio.gather(jobs.finds("cherry", "cherry"), jobs.preview(), jobs.push())
+        stale = asyncio.sleep(FRESH_S + 1)
+        await asyncio.gather(jobs.finds("cherry", "cherry"), jobs.preview(), jobs.push(), stale)
     await jobs.helper_finds("cherry", "cherry")
+    await jobs.push()  # The old job would have run before this one.
+    await (await jobs.helper()).shows('hearth_cluster_jobs_total{job="push"}', pushed + 1)
+    assert jobs.service.posted.empty()
+
+
+async def test_the_owner_tries_again_if_another_node_gets_no_answer(jobs: Jobs) -> None:
+    await jobs.push("fails-once")
+
+
+@pytest.mark.soak
+async def test_the_owner_reads_the_page_if_the_disk_of_another_node_is_full(jobs: Jobs) -> None:
+    async with helper_with(jobs, HEARTH_STORAGE_RESERVE_BYTES=str(1 << 45)):
+        await jobs.preview()
+        assert await jobs.done("preview") == 0
 
 
 @pytest.mark.soak
@@ -192,19 +244,19 @@ async def test_only_one_search_waits_for_an_index_that_hangs(jobs: Jobs) -> None
     await jobs.helper_finds("lime", "lime")
 
 
-@pytest.mark.soak
 async def test_a_node_with_other_settings_declines(jobs: Jobs) -> None:
-    helper = await jobs.helper()
-    usual = dict(helper.env)
-    async with away(helper, "stop"):
-        helper.env |= {"HEARTH_PREVIEWS_ENABLED": "false", "HEARTH_PUSH_CONTENT": "never"}
-    try:
+    async with helper_with(jobs, HEARTH_PREVIEWS_ENABLED="false", HEARTH_PUSH_CONTENT="never"):
         await jobs.preview()
         await jobs.push()
         assert (await jobs.done("preview"), await jobs.done("push")) == (0, 0)
-    finally:
-        async with away(helper, "stop"):
-            helper.env = usual
+        name, asked = (await jobs.helper()).data.name, jobs.nodes[2]
+        doctor = partial(hearth, "doctor", "cluster", "--data", asked.data, **asked.env)
+
+        async def is_named() -> bool:
+            said = (await asyncio.to_thread(doctor)).stdout
+            return f"{name} makes no link previews" in said and f"{name} sends no notif" in said
+
+        await until_yes(is_named)
 
 
 @pytest.mark.soak

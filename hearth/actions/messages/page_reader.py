@@ -1,4 +1,4 @@
-"""Reads the page behind a link, and stores its picture. No message is needed for this."""
+"""Reads the page behind a link, and stores its picture."""
 
 import asyncio
 import logging
@@ -14,7 +14,7 @@ from hearth.core.models.embeds import EmbedObject, EmbedProviderObject
 from hearth.core.ports.blobs import NoBlob, TooLarge
 from hearth.core.ports.failures import StorageFull
 from hearth.core.ports.pictures import BadPicture
-from hearth.core.ports.web import Answer, Unreachable, Web
+from hearth.core.ports.web import Answer, NotConnected, Unreachable, Web
 from hearth.core.previews import Preview
 from hearth.world.world import World
 
@@ -38,10 +38,13 @@ _FAILURES = (Unreachable, BadPicture, TooLarge, NoBlob, StorageFull)
 
 
 class PageReader:
-    """Reads pages through `web`, with the files and pictures of `world`."""
+    """Reads pages through `web`, with the files and pictures of `world`.
 
-    def __init__(self, world: World, web: Web) -> None:
-        self._world = world
+    A `strict` reader raises `NotConnected` and `StorageFull`, because another machine may succeed.
+    """
+
+    def __init__(self, world: World, web: Web, *, strict: bool = False) -> None:
+        self._world, self._strict = world, strict
         self._web = web
         self._turns = asyncio.Semaphore(AT_ONCE)
         self._picture_turn = asyncio.Semaphore(1)
@@ -53,6 +56,8 @@ class PageReader:
             async with self._turns:
                 return await self._read_page(url)
         except _FAILURES as failure:
+            if self._strict and isinstance(failure, NotConnected | StorageFull):
+                raise
             logger.debug("no preview reason=%s", type(failure).__name__)
             return None
 
@@ -86,6 +91,8 @@ class PageReader:
             async with self._web.get(url) as answer:
                 picture = await self._store(answer, small=True)
         except _FAILURES as failure:
+            if self._strict and isinstance(failure, StorageFull):
+                raise
             logger.debug("no picture reason=%s", type(failure).__name__)
             return None
         return replace(picture, description=description or None)

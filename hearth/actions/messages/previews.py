@@ -72,7 +72,7 @@ class LinkPreviews:
         return None if preview is None or preview.picture is None else preview.picture.blob
 
     def _is_full(self) -> bool:
-        return self.waiting >= MOST_WAITING * self._world.helpers.working()
+        return self.waiting >= MOST_WAITING * self._world.helpers.node_count()
 
     def _is_here(self, url: str) -> bool:
         """Return whether a link leads to a place in Hearth. The client shows these as cards."""

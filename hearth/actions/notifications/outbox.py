@@ -224,7 +224,7 @@ class Outbox:
                 _join(before[1], parcel)
                 self._end(before[1])
             lane.waiting[device.id, parcel.notice.tag] = device, parcel
-            if lane.running < LANE * self._world.helpers.working():
+            if lane.running < LANE * self._world.helpers.node_count():
                 lane.running += 1
                 self._world.tasks.start(self._run(device.way, lane), name="push")
 

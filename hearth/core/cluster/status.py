@@ -18,6 +18,8 @@ class Work(Struct, frozen=True):
     """The age of the node's copy of the messages. None if it follows none."""
     counters: bool = False
     """Whether the node keeps counters in Valkey."""
+    rules: tuple[str, str] | None = None
+    """Checksums of the node's settings for previews and for notifications, if it does jobs."""
 
 
 class Seen(Struct, frozen=True):

@@ -13,7 +13,7 @@ class NoHelper(Exception):
 class Helpers:
     """The other nodes with the role `jobs`. This base class is for a server that has none."""
 
-    def working(self) -> int:
+    def node_count(self) -> int:
         """Return the number of machines that do jobs. Without helpers, that is this one."""
         return 1
 

@@ -5,7 +5,7 @@ from typing import Literal, Protocol
 from msgspec import Struct
 
 
-class Notice(Struct, frozen=True, gc=False, kw_only=True):
+class Notice(Struct, frozen=True, gc=False, kw_only=True, forbid_unknown_fields=True):
     """One notification. On a device, it replaces the earlier one with the same `tag`."""
 
     tag: str
@@ -32,7 +32,7 @@ class Notice(Struct, frozen=True, gc=False, kw_only=True):
         return self.kind in ("mention", "dm", "call", "reminder", "test")
 
 
-class Device(Struct, frozen=True, gc=False, kw_only=True):
+class Device(Struct, frozen=True, gc=False, kw_only=True, forbid_unknown_fields=True):
     """A device that a person registered, with the address that its push service gave it.
 
     The address and `auth` are secrets: anybody who knows them can send to the device.

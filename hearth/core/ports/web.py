@@ -11,6 +11,10 @@ class Unreachable(Exception):
     """The address gives no answer that can be used. The text says why."""
 
 
+class NotConnected(Unreachable):
+    """The request got no answer at all. The reason can be the network of this machine."""
+
+
 class Answer(Struct, gc=False, kw_only=True):
     """The answer of another server. `url` is the address after all redirects.
 

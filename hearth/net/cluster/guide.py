@@ -1,4 +1,7 @@
-"""The connection inside a node: its member tells the workers where the owner is, and searches."""
+"""The connection inside a node: its member tells the workers where the owner is.
+
+The member also answers their jobs for its search index.
+"""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -41,6 +44,8 @@ class Load(Struct, frozen=True):
     sessions: int = 0
     lag_s: float | None = None
     """The time that the owner's last answer took, behind all events. None without an owner."""
+    rules: tuple[str, str] | None = None
+    """`Work.rules`, if this worker does jobs."""
 
 
 class Guided:

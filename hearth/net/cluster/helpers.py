@@ -2,15 +2,17 @@
 
 import asyncio
 import logging
+import time
 from collections.abc import Callable
 from contextlib import suppress
+from hashlib import blake2b
 from math import inf
 from typing import Any
-from zlib import crc32
 
 import msgspec
-from msgspec import Struct
+from msgspec import Struct, field
 
+from hearth.actions.messages.page_reader import AT_ONCE
 from hearth.core.models.search import Hits
 from hearth.core.ports.helpers import Helpers, NoHelper
 from hearth.core.ports.ways import Device, Notice, Sent
@@ -21,10 +23,10 @@ from hearth.net.workers.wire import Gone, Kind, Wire
 
 logger = logging.getLogger(__name__)
 
-FIND_S, PREVIEW_S, PUSH_S = 2.0, 30.0, 15.0
+FIND_S, PREVIEW_S, PUSH_S = 2.0, 30.0, 25.0
 """Time for another node to do a job. Then the owner does it too."""
 
-REST_S = 2.0
+PAUSE_S = 2.0
 """Time for which a node gets no jobs of a kind that it has declined."""
 
 
@@ -42,8 +44,42 @@ class _Helper(Struct, eq=False):
 
     name: str
     wire: Wire
-    rests: dict[type[Job], float] = {}
-    """Until when the worker gets no jobs of each kind, in monotonic seconds."""
+    paused_until: dict[type[Job], float] = {}
+    """When the worker gets jobs of each kind again, in monotonic seconds."""
+    pages: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(AT_ONCE))
+    """Lets further pages wait in the owner, so that waiting does not count as being late."""
+
+    def accepts(self, kind: type[Job]) -> bool:
+        """Return whether the worker gets jobs of this kind now."""
+        return self.paused_until.get(kind, 0.0) <= time.monotonic()
+
+    def pause(self, kind: type[Job], seconds: float = PAUSE_S) -> None:
+        """Give the worker no jobs of this kind for a while."""
+        self.paused_until[kind] = time.monotonic() + seconds
+
+    async def ask(self, job: Job, within_s: float, answer: Any) -> Any:
+        """Return the worker's result, which has the type `answer`. Raises `NoHelper`."""
+        kind = type(job)
+        if not self.accepts(kind):
+            raise NoHelper
+        try:
+            asked = self.wire.ask(Kind.JOB, msgspec.msgpack.encode(job))
+        except Gone:
+            raise NoHelper from None
+        await asyncio.wait((asked,), timeout=within_s)
+        if not asked.done():
+            # The node may hang, so it gets no more of these jobs until it answers.
+            logger.warning("job not done in time node=%s job=%s", self.name, job.name)
+            self.pause(kind, inf)
+            asked.add_done_callback(lambda _: self.pause(kind))
+            raise NoHelper
+        if asked.exception() is not None:
+            raise NoHelper
+        try:
+            return msgspec.msgpack.decode(asked.result(), type=answer)
+        except msgspec.DecodeError:  # The node has declined, or has another version.
+            self.pause(kind)
+            raise NoHelper from None
 
 
 class NodeHelpers(Helpers):
@@ -52,11 +88,10 @@ class NodeHelpers(Helpers):
     def __init__(self, rules: Rules, confirmed: Callable[[], tuple[int, int]]) -> None:
         self._rules, self._confirmed = rules, confirmed
         self._helpers: dict[Wire, _Helper] = {}
-        self._now = asyncio.get_running_loop().time
 
-    def working(self) -> int:
+    def node_count(self) -> int:
         """See the port."""
-        return len(self._helpers) or 1
+        return len({each.name for each in self._helpers.values()}) or 1
 
     def add(self, name: str, wire: Wire) -> None:
         """Give jobs to a worker of the node `name` from now on."""
@@ -69,57 +104,31 @@ class NodeHelpers(Helpers):
     async def find(self, wanted: Wanted, row: int, user_id: int) -> Hits:
         """See the port. A person's pages of results all come from one index."""
         job = Find(wanted, self._rules.search, row, self._confirmed())
-        return await self._hand(job, user_id.to_bytes(8), FIND_S, Hits)
+        return await self._choose(Find, user_id).ask(job, FIND_S, Hits)
 
     async def preview(self, url: str) -> Preview | None:
         """See the port."""
-        job = ReadPage(url, self._rules.previews)
-        return await self._hand(job, url.encode(), PREVIEW_S, Preview | None)
+        helper = self._choose(ReadPage, url)
+        async with helper.pages:
+            return await helper.ask(ReadPage(url, self._rules.previews), PREVIEW_S, Preview | None)
 
     async def send(self, device: Device, notice: Notice) -> Sent:
         """See the port. One node has all devices of a person, because it counts their requests."""
-        job = Push(device, notice, self._rules.push)
-        return await self._hand(job, device.user_id.to_bytes(8), PUSH_S, Sent)
+        job = Push(device, notice, self._rules.push, time.time())
+        return await self._choose(Push, device.user_id).ask(job, PUSH_S, Sent)
 
     async def clear_search(self) -> None:
         """See the port."""
 
         async def clear(helper: _Helper) -> None:
             with suppress(NoHelper):
-                await self._ask(helper, ClearSearch(), FIND_S)
+                await helper.ask(ClearSearch(), FIND_S, int)
 
         await asyncio.gather(*map(clear, self._helpers.values()))
 
-    async def _hand(self, job: Job, key: bytes, within_s: float, answer: Any) -> Any:
-        """Return the answer of the node that `key` chooses."""
-        now, kind = self._now(), type(job)
-        willing = [each for each in self._helpers.values() if each.rests.get(kind, 0.0) <= now]
-        if not willing:
+    def _choose(self, kind: type[Job], key: int | str) -> _Helper:
+        """Return the node for `key` by rendezvous hash: a node that leaves moves only its keys."""
+        available = [each for each in self._helpers.values() if each.accepts(kind)]
+        if not available:
             raise NoHelper
-        said = await self._ask(willing[crc32(key) % len(willing)], job, within_s)
-        try:
-            return msgspec.msgpack.decode(said, type=answer)
-        except msgspec.ValidationError:  # The node has another version.
-            raise NoHelper from None
-
-    async def _ask(self, helper: _Helper, job: Job, within_s: float) -> bytes:
-        kind = type(job)
-
-        def rest(_: object = None) -> None:
-            helper.rests[kind] = self._now() + REST_S
-
-        try:
-            asked = helper.wire.ask(Kind.JOB, msgspec.msgpack.encode(job))
-        except Gone:
-            raise NoHelper from None
-        await asyncio.wait((asked,), timeout=within_s)
-        if not asked.done():
-            # The node may hang, so it gets no more of these jobs until it answers.
-            logger.warning("job not done in time node=%s job=%s", helper.name, kind.__name__)
-            helper.rests[kind] = inf
-            asked.add_done_callback(rest)
-            raise NoHelper
-        if asked.exception() is not None or not asked.result():
-            rest()
-            raise NoHelper
-        return asked.result()
+        return max(available, key=lambda each: blake2b(f"{each.name} {key}".encode()).digest())

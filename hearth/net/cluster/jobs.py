@@ -1,6 +1,6 @@
 """The jobs that the owner hands to other nodes, as they travel over a wire (decision 0125).
 
-An empty answer means that the node has not done the job.
+An empty answer declines the job. `Kind.FAILED` means that the node has tried it in vain.
 """
 
 from collections.abc import Callable
@@ -14,6 +14,11 @@ from hearth.core.search import Wanted
 
 class _Job(Struct, gc=False, forbid_unknown_fields=True):
     """A job. A node declines one with a field that its version does not know."""
+
+    @property
+    def name(self) -> str:
+        """The kind of this job, as logs and metrics show it."""
+        return str(self.__struct_config__.tag)
 
 
 class Find(_Job, tag="search"):
@@ -45,6 +50,8 @@ class Push(_Job, tag="push"):
     notice: Notice
     rules: bytes
     """A hash of the owner's settings for notifications."""
+    asked_at: float
+    """The owner's Unix time. A node that was frozen must not replace newer notifications."""
 
 
 Job = Find | ClearSearch | ReadPage | Push

@@ -55,6 +55,8 @@ class NodeLine(Line):
         """Called when `apart` is set."""
         self.job: Callable[[Wire, int, bytes], None] = _decline
         """Takes a job of the owner, with the number of its question."""
+        self.rules: Callable[[], tuple[str, str] | None] = lambda: None
+        """Returns `Work.rules`, if this worker does jobs."""
         self.lag_s: float | None = None
         self._position: Position | None = None
         self._welcome: Welcome | None = None
@@ -76,7 +78,7 @@ class NodeLine(Line):
                 self.lag_s = now() - began if self._up.is_set() else None
             except Refused:
                 self.lag_s = None
-            self.guide.report(Load(sessions(), self.lag_s))
+            self.guide.report(Load(sessions(), self.lag_s, self.rules()))
             await asyncio.sleep(LOOK_S)
 
     async def unready(self) -> str | None:

@@ -3,9 +3,9 @@
 from collections.abc import AsyncGenerator
 from contextlib import aclosing, asynccontextmanager
 
-from aiohttp import ClientError, ClientResponse, ClientTimeout
+from aiohttp import ClientConnectorError, ClientError, ClientResponse, ClientTimeout
 
-from hearth.core.ports.web import Answer, Unreachable
+from hearth.core.ports.web import Answer, NotConnected, Unreachable
 from hearth.net.outside.addresses import Outside
 
 WAIT_S = 5.0
@@ -20,6 +20,8 @@ HEADERS = {
     # Unpacking needs memory and time, so it is left to the process that reads pages.
     "Accept-Encoding": "identity",
 }
+
+_NO_CONNECTION = ClientConnectorError, TimeoutError
 
 
 class WebClient:
@@ -39,7 +41,8 @@ class WebClient:
                 # aiohttp's limit includes the last answer.
                 response = await session.get(url, max_redirects=REDIRECTS + 1)
             except (ClientError, TimeoutError, OSError, ValueError) as error:
-                raise Unreachable(str(error) or type(error).__name__) from error
+                kind = NotConnected if isinstance(error, _NO_CONNECTION) else Unreachable
+                raise kind(str(error) or type(error).__name__) from error
             try:
                 if response.status != 200:
                     raise Unreachable(f"The server answers with status {response.status}.")

@@ -48,7 +48,7 @@ class ConfirmedLog:
             return self._end < n <= self._last
 
     def confirm(self, at: tuple[int, int]) -> None:
-        """Show the last row too, if it has this number and time: the owner knows that it stays."""
+        """Show the last row too, if it has the number and time that the owner has confirmed."""
         with self._reading():
             if at == self._at:
                 self._confirmed, self._before, self._end = at, {}, self._last
