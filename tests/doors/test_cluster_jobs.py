@@ -138,6 +138,7 @@ async def jobs(nodes: list[Node], port: int) -> AsyncIterator[Jobs]:
     )
     async with listening(service.app, port) as service.url:
         made = await asyncio.to_thread(Jobs, nodes, service)
+        await made.den.say(made.den.ann, "Hello")  # A node opens its index with the second row.
         yield made
         for each in made.den.clients:
             await each.close()
@@ -174,7 +175,8 @@ async def test_another_node_searches_only_what_the_person_may_read(jobs: Jobs) -
 
 
 async def test_another_node_finds_all_that_the_owner_has_indexed(jobs: Jobs) -> None:
-    await jobs.helper_finds("sloe")
+    await jobs.den.say(jobs.den.ann, "sloe")
+    await jobs.helper_finds("sloe", "sloe")
     for word in ("damson", "medlar", "rowan"):
         await jobs.den.say(jobs.den.ann, word)
         serving = await owner(jobs.nodes)
