@@ -33,7 +33,6 @@ from hearth.net.proxies import Proxies, is_here
 from hearth.net.rest.serve import Rest, http_logger
 from hearth.net.rest.sockets import Counts, HttpServer
 from hearth.net.tls import Certificate
-from hearth.net.workers.owner import Owner, OwnerBus
 from hearth.net.workers.relay import VOICE_SOCKET
 from hearth.server import restart
 from hearth.server.backup_schedule import start_backups
@@ -62,6 +61,7 @@ from hearth.world.limits import Everywhere
 from hearth.world.world import World
 
 if TYPE_CHECKING:
+    from hearth.net.workers.owner import Owner
     from hearth.server.member import Member
     from hearth.server.setup import Setup
 
@@ -126,7 +126,7 @@ async def serve(
             share,
             config.server.data,
         )
-    bus = MemoryBus() if worker is None else OwnerBus() if member is None else member.feed()
+    bus, make_owner = _sharing(worker, member)
     async with AsyncExitStack() as stack:
         limit_s = inf if member is None else OWNER_S
         world = await entered(
@@ -150,8 +150,8 @@ async def serve(
         live.hooks.append(lambda before, now: gateway.rescale(now.limits.scale))
         count, refusal = Everywhere(world).count, log_refusal(world)
         owner = None
-        if worker is not None:
-            owner = (Owner if member is None else member.owner)(
+        if worker is not None and make_owner is not None:
+            owner = make_owner(
                 world,
                 gateway,
                 data / OWNER_SOCKET,
@@ -262,6 +262,19 @@ async def serve(
             await save_sessions(config, gateway, 0)
         else:
             await member.waiting.save(gateway)
+
+
+def _sharing(
+    worker: Worker | None, member: "Member | None"
+) -> "tuple[MemoryBus, Callable[..., Owner] | None]":
+    """Return the bus of this process, and the maker of its side for other workers."""
+    if worker is None:
+        return MemoryBus(), None
+    if member is not None:
+        return member.feed(), member.owner
+    from hearth.net.workers.owner import Owner, OwnerBus  # One process needs none of its modules.
+
+    return OwnerBus(), Owner
 
 
 class Stop(asyncio.Event):

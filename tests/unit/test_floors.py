@@ -221,3 +221,14 @@ def test_short_commands_import_few_modules() -> None:
     assert "hearth.commands.operator" in loaded
     heavy = {"aiohttp", "asyncio", "lmdb", "PIL", "hearth.server", "hearth.actions.all"}
     assert heavy & {*loaded} == set()
+
+
+def test_one_process_imports_nothing_of_a_cluster() -> None:
+    """The default server must not pay for workers, nodes and storage servers."""
+    code = "import sys, hearth.cli, hearth.commands.workers, hearth.server.run; print(*sys.modules)"
+    loaded = subprocess.check_output([sys.executable, "-c", code], text=True).split()
+    assert "hearth.actions.all" in loaded
+    drivers = "psycopg", "acsylla", "redis", "obstore"
+    ours = "net.cluster", "net.workers.owner", "net.workers.door", "store.cassandra", "server.node"
+    unused = *drivers, *(f"hearth.{each}" for each in ours)
+    assert [each for each in loaded if each.startswith(unused)] == []
