@@ -19,6 +19,7 @@ from hearth.edge.tasks import Tasks
 from hearth.net.cluster.feed import Feed
 from hearth.net.cluster.guide import Guide, Guided, View
 from hearth.net.cluster.key import Key
+from hearth.net.cluster.helpers import NodeHelpers, Rules
 from hearth.net.cluster.line import NodeLine
 from hearth.net.cluster.owner import ClusterOwner, Joining
 from hearth.net.gateway.connection import Gateway
@@ -39,7 +40,7 @@ class Follower:
 
     def __init__(self, group: "Followers", number: int, migrations: int) -> None:
         self.group, path = group, group.folder / f"{number}.sock"
-        self.member = Guided(path)
+        self.member = Guided(path, lambda job: asyncio.sleep(0, b""))
         me = Joining(f"node{number}", HERE, ("gateway",), "", number, migrations)
         line = self.line = NodeLine(group.path, me, Guide(path, me.name, KEY), MemoryBus(), Tasks())
         self.world = group.make_world(line.log, line.bus, line, line.tasks)
@@ -110,6 +111,7 @@ class Followers:
             Gateway(world, scale=1000.0),
             self.path,
             HERE,
+            NodeHelpers(Rules(0, b"", b""), lambda: (0, 0)),
             migrations=migrations,
             count=lambda who: None,
             metrics=str,
