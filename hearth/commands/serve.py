@@ -9,6 +9,7 @@ from hearth.commands.first_start import offers_setup, serve_with_setup
 from hearth.commands.ownership import acting_for_owner
 from hearth.commands.settings import failures, own_settings, settings
 from hearth.edge import logs
+from hearth.edge.memory import importing
 
 
 @click.command()
@@ -23,14 +24,15 @@ from hearth.edge import logs
 def serve(config: Path | None, data: str | None, listen: tuple[str, ...]) -> None:
     """Run the server until SIGTERM or SIGINT."""
     # These modules take a second to load, and other commands do not need them.
-    from hearth.commands.workers import serve_with_workers, workers_of
-    from hearth.server.going_back import carry_out, complete
-    from hearth.server.remains import wait_for_remains
-    from hearth.server.restart import ask, is_going_back, restarting
-    from hearth.server.run import run
-    from hearth.server.run import serve as serve_until_stopped
-    from hearth.server.succession import is_successor, is_trial
-    from hearth.server.upgrades import require_expected_data
+    with importing():
+        from hearth.commands.workers import serve_with_workers, workers_of
+        from hearth.server.going_back import carry_out, complete
+        from hearth.server.remains import wait_for_remains
+        from hearth.server.restart import ask, is_going_back, restarting
+        from hearth.server.run import run
+        from hearth.server.run import serve as serve_until_stopped
+        from hearth.server.succession import is_successor, is_trial
+        from hearth.server.upgrades import require_expected_data
 
     given = config, data, ",".join(listen) or None
     chosen = settings(*given)

@@ -2,13 +2,25 @@
 
 import ctypes
 import gc
-from collections.abc import Callable
+from collections.abc import Callable, Generator
+from contextlib import contextmanager
 
 YOUNG, NEVER = 12_000, 1_000_000
 """Thresholds of the collector. The messages that an import has in work stay below the first one."""
 
 MANY = 2
 """Collect after this many automatic passes, to keep the pause at a few milliseconds."""
+
+
+@contextmanager
+def importing() -> Generator[None]:
+    """Collect nothing during the block, and ignore its objects from then on: modules stay."""
+    gc.disable()
+    try:
+        yield
+    finally:
+        gc.freeze()
+        gc.enable()
 
 
 def calm() -> None:
