@@ -18,8 +18,8 @@ from hearth.core.ports.processes import Alone
 from hearth.edge.tasks import Tasks
 from hearth.net.cluster.feed import Feed
 from hearth.net.cluster.guide import Guide, Guided, View
-from hearth.net.cluster.key import Key
 from hearth.net.cluster.helpers import NodeHelpers, Rules
+from hearth.net.cluster.key import Key
 from hearth.net.cluster.line import NodeLine
 from hearth.net.cluster.owner import ClusterOwner, Joining
 from hearth.net.gateway.connection import Gateway
