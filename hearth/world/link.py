@@ -136,8 +136,8 @@ def pack_snapshot(snapshot: Snapshot | None, n: int) -> bytes:
     """Return a snapshot with its number as bytes, for a process that starts to follow the home."""
     if snapshot is None:
         return _encode(None)
-    members = snapshot.members
-    users = {i: user for i, user in snapshot.users.items() if i in members}
+    known = snapshot.users  # All users of this process.
+    users = {i: known[i] for i in snapshot.members if i in known}
     return _encode(msgspec.structs.replace(snapshot, users=users, joined=None, n=n))
 
 
