@@ -13,4 +13,4 @@ class Spreading:
         self.waiting: dict[int, list[PresenceChange]] = {}
         """The changes for each guild that must be loaded first, in order."""
         self.loads = Batches[int](tasks, "presences", MOST_TOGETHER, in_turn=True)
-        """These guilds. They load one after the other, because a bot can have thousands."""
+        """These guilds. They load a few at a time, because a bot can have thousands."""

@@ -39,6 +39,9 @@ from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
 
+LOADS = 8
+"""Maximum guilds that load at once for their presences. Guilds with messages wait behind them."""
+
 _PLAIN = PresencePut()
 
 
@@ -141,8 +144,8 @@ async def _spread(world: World, changes: list[PresenceChange]) -> None:
 
 
 async def _load(world: World, guild_ids: list[int]) -> None:
-    for guild_id in guild_ids:
-        await _announce(world, guild_id)
+    for start in range(0, len(guild_ids), LOADS):
+        await asyncio.gather(*(_announce(world, each) for each in guild_ids[start : start + LOADS]))
 
 
 async def _announce(world: World, guild_id: int) -> None:
@@ -224,6 +227,14 @@ async def presence_of(world: World, user_id: int) -> Presence | None:
         return None if home is None else merge(user_id, home.presences)
     operation = OPERATIONS["find_presence"]
     return (await call(world, operation, SYSTEM, {"user_id": user_id})).value
+
+
+async def presences_of(world: World, user_ids: Sequence[int]) -> dict[int, Presence | None]:
+    """Return `presence_of` by user. Questions to another process travel together."""
+    if world.alone or len(user_ids) < 2:
+        return {each: await presence_of(world, each) for each in user_ids}
+    found = await asyncio.gather(*(presence_of(world, each) for each in user_ids))
+    return dict(zip(user_ids, found, strict=True))
 
 
 @operation()

@@ -14,7 +14,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.people.acks import unread
-from hearth.actions.people.presences import presence_of
+from hearth.actions.people.presences import presences_of
 from hearth.actions.people.settings import settings_in, shown_notification_settings
 from hearth.core.errors import Refused
 from hearth.core.events.social import friend_presence
@@ -80,7 +80,7 @@ async def load(world: World, user_id: int, homes: list[Home], found: Entering) -
         settings=settings_in(personal),
         notifications=shown_notification_settings(world, personal, guild_ids),
         read_states=await unread(world, user_id, personal, homes, channel_ids),
-        presences={each: await presence_of(world, each) for each in found.watchers},
+        presences=await presences_of(world, found.watchers),
     )
 
 

@@ -36,9 +36,16 @@ class _Channels(Table[Channel]):
 CHANNELS = _Channels(Channel, "channels", ids=["id"])
 
 
+def _homes_of(connection: Connection, channel_ids: list[int]) -> dict[int, int]:
+    condition, ids = connection.among("id", channel_ids)
+    source = f"FROM channels WHERE {condition}"
+    return {
+        row[0]: row[1] for row in connection.bulk(["id", "coalesce(guild_id, id)"], source, [ids])
+    }
+
+
 class ChannelQueries(Queries):
     """Reads of channels."""
 
     async def home_of(self, channel_id: int) -> int | None:
-        statement = "SELECT coalesce(guild_id, id) FROM channels WHERE id = ?"
-        return await self._value(statement, channel_id)
+        return await self._database.read_for(_homes_of, channel_id)

@@ -56,6 +56,11 @@ from hearth.store.sql.migrate import migrate, migrations
 from hearth.store.sql.sqlite import Sqlite
 
 
+def _homes(connection: Connection, keys: list[int]) -> dict[int, Snapshot]:
+    found = guilds.snapshots(connection, keys)
+    return found | private.snapshots(connection, {*keys} - found.keys())
+
+
 class SqlDirectory(
     AccountQueries,
     ApplicationQueries,
@@ -141,10 +146,7 @@ class SqlDirectory(
         await self._database.write(step)
 
     async def home(self, key: int) -> Snapshot | None:
-        def read(connection: Connection) -> Snapshot | None:
-            return guilds.snapshot(connection, key) or private.snapshot(connection, key)
-
-        return await self._database.read(read, one_moment=True)
+        return await self._database.read_for(_homes, key, one_moment=True)
 
     async def check(self) -> list[str]:
         return await self._database.read(check.faults, one_moment=True)

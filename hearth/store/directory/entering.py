@@ -7,6 +7,8 @@ waits for the interpreter. One statement therefore reads for many people.
 from collections.abc import Iterable
 from functools import partial
 
+from msgspec.structs import replace
+
 from hearth.core.models.entering import Caller, Entering
 from hearth.core.models.settings import Personal
 from hearth.store.directory.accounts import ACCOUNTS
@@ -84,6 +86,34 @@ def _kinds(parts: list[str], connection: Connection, user_ids: list[int]) -> dic
 
 _found = partial(_kinds, _FOUND)
 
+Wanted = tuple[int, frozenset[int]]
+"""A user, and the kinds of rows to read."""
+
+
+def _rest(connection: Connection, wanted: list[Wanted]) -> dict[Wanted, Entering]:
+    """Return everything but the lists of IDs."""
+
+    def having(*some: int) -> list[int]:
+        return [user_id for user_id, kinds in wanted if not kinds.isdisjoint(some)]
+
+    private = private_channels(connection, having(_PRIVATE))
+    accounts = ACCOUNTS.by(connection, "user_id", having(_ACCOUNT))
+    addresses = MAIL_ADDRESSES.by(connection, "user_id", having(_ADDRESS))
+    own = personal(connection, having(_TIES, _OTHERS), archived=False)
+    watching = watchers(connection, having(_TIES, _PRIVATE))
+    return {
+        (i, kinds): Entering(
+            guild_ids=[],
+            private=private.get(i, []),
+            account=next(iter(accounts[i]), None),
+            mfa=_FACTOR in kinds,
+            address=next(iter(addresses[i]), None),
+            personal=own.get(i, Personal()),
+            watchers=watching.get(i, []),
+        )
+        for i, kinds in wanted
+    }
+
 
 class EnteringQueries(Queries):
     """Reads for log-ins."""
@@ -97,26 +127,10 @@ class EnteringQueries(Queries):
         guild_ids = found.get(_GUILDS, [])
         if found.keys() <= {_GUILDS}:
             return Entering(guild_ids=guild_ids)
-
-        def read(connection: Connection) -> Entering:
-            mine = "user_id = ?", (user_id,)
-            has_ties, has_private = _TIES in found, _PRIVATE in found and not bot
-            return Entering(
-                guild_ids=guild_ids,
-                private_ids=found.get(_PRIVATE, []),
-                private=private_channels(connection, user_id) if has_private else [],
-                account=ACCOUNTS.one(connection, *mine) if _ACCOUNT in found else None,
-                mfa=_FACTOR in found,
-                address=MAIL_ADDRESSES.one(connection, *mine) if _ADDRESS in found else None,
-                personal=(
-                    personal(connection, user_id, archived=False)
-                    if has_ties or _OTHERS in found
-                    else Personal()
-                ),
-                watchers=watchers(connection, user_id) if has_ties or has_private else [],
-            )
-
-        return await self._database.read(read, one_moment=True)
+        kinds = frozenset(found) - ({_PRIVATE} if bot else set[int]())
+        rest = await self._database.read_for(_rest, (user_id, kinds), one_moment=True)
+        assert rest is not None
+        return replace(rest, guild_ids=guild_ids, private_ids=found.get(_PRIVATE, []))
 
     async def memberships(self, user_ids: Iterable[int], *, private: bool) -> list[tuple[int, int]]:
         wanted, (column, table) = list(user_ids), _LISTS[_PRIVATE if private else _GUILDS]
@@ -133,9 +147,7 @@ class EnteringQueries(Queries):
 
         def read(connection: Connection) -> dict[int, tuple[list[int], list[int]]]:
             found = {i: Kinds() for i in wanted} | _kinds(_AUDIENCE, connection, wanted)
-            return {
-                i: (kinds.get(_GUILDS, []), watchers(connection, i) if _TIES in kinds else [])
-                for i, kinds in found.items()
-            }
+            watching = watchers(connection, [i for i, kinds in found.items() if _TIES in kinds])
+            return {i: (kinds.get(_GUILDS, []), watching.get(i, [])) for i, kinds in found.items()}
 
         return await self._database.read(read)

@@ -4,11 +4,14 @@ from collections.abc import Iterable
 from typing import TypeVar
 
 from hearth.core.models.automod import AutomodRule
+from hearth.core.models.channels import Channel
 from hearth.core.models.emojis import Emoji
 from hearth.core.models.guilds import Guild, Snapshot
 from hearth.core.models.roles import Role
+from hearth.core.models.scheduled_events import ACTIVE, ScheduledEvent
 from hearth.core.models.sounds import Sound
 from hearth.core.models.stickers import Sticker
+from hearth.core.models.webhooks import Webhook
 from hearth.store.directory.automod import AUTOMOD_RULES
 from hearth.store.directory.channels import CHANNELS, IS_DELETED
 from hearth.store.directory.emojis import EMOJIS
@@ -16,7 +19,7 @@ from hearth.store.directory.members import of_guild
 from hearth.store.directory.oauth import INTEGRATIONS
 from hearth.store.directory.queries import Queries
 from hearth.store.directory.roles import ROLES
-from hearth.store.directory.scheduled_events import open_events
+from hearth.store.directory.scheduled_events import SCHEDULED_EVENTS
 from hearth.store.directory.sounds import SOUNDS
 from hearth.store.directory.stickers import STICKERS
 from hearth.store.directory.tables import Table
@@ -26,7 +29,7 @@ from hearth.store.sql.database import Connection
 
 GUILDS = Table(Guild, "guilds", ids=["id"])
 
-Part = TypeVar("Part", AutomodRule, Role, Emoji, Sticker, Sound)
+Part = TypeVar("Part", AutomodRule, Role, Emoji, Sticker, Sound, Channel, Webhook, ScheduledEvent)
 
 _GUILD_OF = {
     **dict.fromkeys(("channels", "roles", "emojis", "stickers", "webhooks"), "guild_id"),
@@ -36,46 +39,49 @@ _GUILD_OF = {
 """Tables whose IDs appear in addresses or as keys of homes, with the guild of a row."""
 
 
-def snapshot(connection: Connection, guild_id: int) -> Snapshot | None:
-    """Return a whole guild, each table in order of its IDs."""
-    guild = GUILDS.one(connection, "id = ?", (guild_id,))
-    if guild is None:
-        return None
+def snapshots(connection: Connection, ids: list[int]) -> dict[int, Snapshot]:
+    """Return whole guilds by ID, each table in order of its IDs."""
+    guilds = GUILDS.by(connection, "id", ids)
 
-    def parts(table: Table[Part]) -> dict[int, Part]:
-        rows = table.many(connection, "WHERE guild_id = ? ORDER BY id", (guild_id,))
-        return {row.id: row for row in rows}
+    def parts(table: Table[Part], condition: str = "") -> dict[int, dict[int, Part]]:
+        rows = table.by(connection, "guild_id", guilds, f"{condition} ORDER BY id")
+        return {key: {row.id: row for row in rows[key]} for key in guilds}
 
-    members, users = of_guild(connection, guild_id)
-    webhooks = WEBHOOKS.few(connection, "WHERE guild_id = ? ORDER BY id", (guild_id,))
-    integrations = INTEGRATIONS.few(connection, "WHERE guild_id = ? ORDER BY bot_id", (guild_id,))
-    rest = f"WHERE guild_id = ? AND archived = 0 AND NOT {IS_DELETED} ORDER BY id"
-    rows = CHANNELS.many(connection, rest, (guild_id,))
-    channels = {row.id: row for row in rows if not row.is_thread}
-    active = [row for row in rows if row.is_thread and row.parent_id in channels]
-    return Snapshot(
-        guild=guild,
-        channels=channels,
-        threads={each.channel.id: each for each in with_parts(connection, active)},
-        roles=parts(ROLES),
-        members=members,
-        users=users,
-        presences={},
-        integrations={each.bot_id: each for each in integrations},
-        emojis=parts(EMOJIS),
-        stickers=parts(STICKERS),
-        automod_rules=parts(AUTOMOD_RULES),
-        sounds=parts(SOUNDS),
-        scheduled_events=open_events(connection, guild_id),
-        webhooks={each.id: each for each in webhooks if each.channel_id in channels},
-    )
+    places = parts(CHANNELS, f"AND archived = 0 AND NOT {IS_DELETED}")
+    roles, rules, webhooks = parts(ROLES), parts(AUTOMOD_RULES), parts(WEBHOOKS)
+    emojis, stickers, sounds = parts(EMOJIS), parts(STICKERS), parts(SOUNDS)
+    events = parts(SCHEDULED_EVENTS, f"AND status <= {int(ACTIVE)}")
+    integrations = INTEGRATIONS.by(connection, "guild_id", guilds, "ORDER BY bot_id")
+    found: dict[int, Snapshot] = {}
+    for key, (guild,) in guilds.items():
+        members, users = of_guild(connection, key)
+        rows = places[key].values()
+        channels = {row.id: row for row in rows if not row.is_thread}
+        active = [row for row in rows if row.is_thread and row.parent_id in channels]
+        found[key] = Snapshot(
+            guild=guild,
+            channels=channels,
+            threads={each.channel.id: each for each in with_parts(connection, active)},
+            roles=roles[key],
+            members=members,
+            users=users,
+            presences={},
+            integrations={each.bot_id: each for each in integrations[key]},
+            emojis=emojis[key],
+            stickers=stickers[key],
+            automod_rules=rules[key],
+            sounds=sounds[key],
+            scheduled_events=events[key],
+            webhooks={i: each for i, each in webhooks[key].items() if each.channel_id in channels},
+        )
+    return found
 
 
 class GuildQueries(Queries):
     """Reads of guilds."""
 
     async def guild(self, guild_id: int) -> Snapshot | None:
-        return await self._database.read(lambda c: snapshot(c, guild_id), one_moment=True)
+        return await self._database.read_for(snapshots, guild_id, one_moment=True)
 
     async def guild_ids(self) -> list[int]:
         return await self._ids("id", "FROM guilds ORDER BY id")

@@ -45,6 +45,8 @@ def of_guild(connection: Connection, guild_id: int) -> tuple[dict[int, Member], 
             row[width + _ID] = after
             members[after] = member_of(row[:width])
             users[after] = USERS.struct_of(row[width:])
+        if len(rows) < _PAGE:
+            break
     return members, users
 
 

@@ -3,7 +3,6 @@
 from hearth.core.models.scheduled_events import ACTIVE, Attendance, ScheduledEvent
 from hearth.store.directory.queries import Queries
 from hearth.store.directory.tables import Table
-from hearth.store.sql.database import Connection
 
 SCHEDULED_EVENTS = Table(ScheduledEvent, "scheduled_events", ids=["id"])
 ATTENDANCES = Table(Attendance, "attendances", ["event_id", "user_id", "occurrence_id"])
@@ -14,12 +13,6 @@ _ATTENDING = (
     " AND own.occurrence_id = ? AND own.user_id = attendances.user_id))"
 )
 """Selects those who said yes to an occurrence, or to its series and nothing to the occurrence."""
-
-
-def open_events(connection: Connection, guild_id: int) -> dict[int, ScheduledEvent]:
-    """Return the scheduled and active events of a guild by ID."""
-    rest = "WHERE guild_id = ? AND status <= ? ORDER BY id"
-    return {each.id: each for each in SCHEDULED_EVENTS.few(connection, rest, (guild_id, ACTIVE))}
 
 
 class ScheduledEventQueries(Queries):

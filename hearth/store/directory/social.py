@@ -12,7 +12,7 @@ from hearth.core.models.settings import (
 from hearth.core.models.social import Note, Relationship, RelationshipType
 from hearth.store.directory.queries import Queries
 from hearth.store.directory.reads import READ_STATES
-from hearth.store.directory.tables import Table
+from hearth.store.directory.tables import Stored, Table
 from hearth.store.sql.database import Connection
 
 RELATIONSHIPS = Table(Relationship, "relationships", ["user_id", "other_id"])
@@ -32,45 +32,62 @@ DISMISSED_MENTIONS = Table(DismissedMention, "dismissed_mentions", ["user_id", "
 FRIEND, BLOCKED = int(RelationshipType.FRIEND), int(RelationshipType.BLOCKED)
 
 
-def watchers(connection: Connection, user_id: int) -> list[int]:
-    """Return the users who see a user's presence outside guilds."""
+def watchers(connection: Connection, user_ids: list[int]) -> dict[int, list[int]]:
+    """Return the users who see each user's presence outside guilds."""
+    if not user_ids:
+        return {}
+    wanted, ids = connection.among("me.user_id", user_ids)
     source = (
-        "FROM (SELECT other_id AS id FROM relationships WHERE user_id = ? AND type = ?"
-        " UNION SELECT p.user_id FROM recipients me"
+        "FROM (SELECT me.user_id AS seen, other_id AS id FROM relationships me"  # noqa: S608
+        f" WHERE {wanted} AND type = ? UNION SELECT me.user_id, p.user_id FROM recipients me"
         " JOIN channels c ON c.id = me.channel_id AND c.pair IS NOT NULL"
         " JOIN recipients p ON p.channel_id = me.channel_id AND p.user_id <> me.user_id"
-        " WHERE me.user_id = ? AND me.open = 1 AND p.open = 1"
+        f" WHERE {wanted} AND me.open = 1 AND p.open = 1"
         " AND NOT EXISTS (SELECT 1 FROM relationships b WHERE b.type = ?"
         " AND (b.user_id = me.user_id AND b.other_id = p.user_id"
         " OR b.user_id = p.user_id AND b.other_id = me.user_id))) AS others ORDER BY id"
     )
-    parameters = user_id, FRIEND, user_id, BLOCKED
-    return [row[0] for row in connection.bulk(["id"], source, parameters)]
+    found: dict[int, list[int]] = {}
+    for seen, id in connection.bulk(["seen", "id"], source, (ids, FRIEND, ids, BLOCKED)):
+        found.setdefault(seen, []).append(id)
+    return found
 
 
 # This form uses the small index channels_unarchived, and reads no row of an archived thread.
-_ACTIVE = (
-    "WHERE user_id = ? AND EXISTS"
-    " (SELECT 1 FROM channels WHERE id + 0 = +channel_id AND archived = 0) ORDER BY 1, 2"
-)
+_ACTIVE = "AND EXISTS (SELECT 1 FROM channels WHERE id + 0 = +channel_id AND archived = 0)"
 
 
-def personal(connection: Connection, user_id: int, *, archived: bool = True) -> Personal:
-    """Return everything stored about a user's view of others and of notifications.
+def personal(
+    connection: Connection, user_ids: list[int], *, archived: bool = True
+) -> dict[int, Personal]:
+    """Return everything stored about each user's view of others and of notifications.
 
     Without `archived`, the read states of archived threads are left out.
     """
-    # Each of these tables begins with the columns of its key.
-    mine = "WHERE user_id = ? ORDER BY 1, 2", (user_id,)
-    return Personal(
-        relationships=RELATIONSHIPS.many(connection, *mine),
-        notes=NOTES.many(connection, *mine),
-        settings=SETTINGS.few(connection, *mine),
-        notification_settings=NOTIFICATION_SETTINGS.many(connection, *mine),
-        read_states=READ_STATES.many(connection, mine[0] if archived else _ACTIVE, (user_id,)),
-        pin_acks=PIN_ACKS.many(connection, *mine),
-        dismissed_mentions=DISMISSED_MENTIONS.many(connection, *mine),
+
+    def rows(table: Table[Stored], condition: str = "") -> dict[int, list[Stored]]:
+        # Each of these tables begins with the columns of its key.
+        return table.by(connection, "user_id", user_ids, f"{condition} ORDER BY 1, 2")
+
+    ties, notes, settings = rows(RELATIONSHIPS), rows(NOTES), rows(SETTINGS)
+    notifying, pins, dismissed = (
+        rows(NOTIFICATION_SETTINGS),
+        rows(PIN_ACKS),
+        rows(DISMISSED_MENTIONS),
     )
+    read = rows(READ_STATES, "" if archived else _ACTIVE)
+    return {
+        i: Personal(
+            relationships=ties[i],
+            notes=notes[i],
+            settings=settings[i],
+            notification_settings=notifying[i],
+            read_states=read[i],
+            pin_acks=pins[i],
+            dismissed_mentions=dismissed[i],
+        )
+        for i in user_ids
+    }
 
 
 class SocialQueries(Queries):
@@ -91,7 +108,7 @@ class SocialQueries(Queries):
         return await self._value(statement, other, FRIEND, one, FRIEND) is not None
 
     async def watchers(self, user_id: int) -> list[int]:
-        return await self._database.read(lambda c: watchers(c, user_id))
+        return await self._database.read_for(watchers, user_id) or []
 
     async def notes(self, user_id: int) -> list[Note]:
         return await self._many(NOTES, "WHERE user_id = ? ORDER BY other_id", user_id)
@@ -126,4 +143,4 @@ class SocialQueries(Queries):
         return await self._database.read(read)
 
     async def personal(self, user_id: int) -> Personal:
-        return await self._database.read(lambda c: personal(c, user_id), one_moment=True)
+        return await self._database.read(lambda c: personal(c, [user_id])[user_id], one_moment=True)

@@ -1,6 +1,7 @@
 """Conversion between Structs and rows of SQL tables, derived from the fields of each Struct."""
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from functools import cache
 from itertools import chain
 from types import UnionType
@@ -140,6 +141,18 @@ class Table(Generic[Stored]):
         """Return the rows of a long answer. The table must have no column of bytes."""
         rows: list[Row] = [*connection.bulk(self.columns, f"FROM {self.name} {rest}", parameters)]
         return [self.struct_of(row) for row in rows]
+
+    def by(
+        self, connection: Connection, column: str, ids: Collection[int], rest: str = ""
+    ) -> defaultdict[int, list[Stored]]:
+        """Return the rows for each of `ids` in `column`. `rest` follows this condition."""
+        found = defaultdict[int, list[Stored]](list)
+        if ids:
+            condition, parameter = connection.among(column, ids)
+            read = self.few if bytes in self._kinds else self.many
+            for row in read(connection, f"WHERE {condition} {rest}", (parameter,)):
+                found[getattr(row, column)].append(row)
+        return found
 
     def _upsert(self, marks: Mapping[type, str], size: int) -> str:
         """Return the statement that writes `size` rows. `marks` has a mark for each type."""

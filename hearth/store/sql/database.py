@@ -173,8 +173,14 @@ ForKeys = Callable[[Connection, list[K]], Mapping[K, T]]
 Want = tuple[Any, "asyncio.Future[Any]"]
 """A key, and the future for its value."""
 
+Found = tuple["asyncio.Future[Any]", Any, BaseException | None]
+"""A future, with its value or its error."""
+
 KEYS = 64
 """Maximum keys in one call of such a function."""
+
+LONG_KEYS = 16
+"""The same with `one_moment`. Such a key has many rows, and each waits for all others."""
 
 TOGETHER = 16
 """Reads that a thread does before it answers."""
@@ -224,8 +230,11 @@ class Database:
         self._write_idle = self._read_idle = _idle([writing])
         self._looks: list[Look] = []
         """Reads that begin with the next step of the event loop."""
-        self._wanted: dict[ForKeys[Any, Any], list[Want]] = {}
-        """The same for `read_for`."""
+        self._wanted: dict[tuple[ForKeys[Any, Any], Mode], list[Want]] = {}
+        """The same for `read_for`. While all threads work, these wait for further keys."""
+        self._is_due = False
+        self._free = max(1, len(reading))
+        """Threads without such reads. The number is negative if reads wait for a thread."""
         if reading:
             self._reader = ThreadPoolExecutor(len(reading), "sql-read")
             self._read_idle = _idle(reading)
@@ -254,24 +263,32 @@ class Database:
                 self._reader.submit(self._run, self._read_idle, fn, Mode.READ)
             )
         # Each statement can wait for the interpreter lock, so BEGIN is used only if needed.
-        loop = asyncio.get_running_loop()
-        answer: asyncio.Future[Any] = loop.create_future()
-        if not self._looks and not self._wanted:
-            loop.call_soon(self._look, loop)
+        answer = self._expect()
         self._looks.append((fn, answer))
         return await answer
 
-    async def read_for(self, fn: ForKeys[K, T], key: K) -> T | None:
+    async def read_for(self, fn: ForKeys[K, T], key: K, *, one_moment: bool = False) -> T | None:
         """Return the result of `fn` for one key, or None if it has none; see `read`.
 
-        One call of `fn` serves all who ask in the same step of the event loop.
+        One call of `fn` serves all who ask in the same step of the event loop, or while no thread
+        is free.
         """
+        answer, mode = self._expect(), Mode.READ if one_moment else Mode.LOOK
+        self._wanted.setdefault((fn, mode), []).append((key, answer))
+        try:
+            return await answer
+        except Unavailable:
+            raise
+        except Exception:  # noqa: BLE001 - the error can belong to a damaged row of another key
+            return (await self.read(lambda c: fn(c, [key]), one_moment=one_moment)).get(key)
+
+    def _expect(self) -> "asyncio.Future[Any]":
+        """Return the future for a read that begins with the next step of the event loop."""
         loop = asyncio.get_running_loop()
-        answer: asyncio.Future[Any] = loop.create_future()
-        if not self._looks and not self._wanted:
+        if not self._is_due:
+            self._is_due = True
             loop.call_soon(self._look, loop)
-        self._wanted.setdefault(fn, []).append((key, answer))
-        return await answer
+        return loop.create_future()
 
     @asynccontextmanager
     async def still(self) -> AsyncGenerator[None]:
@@ -295,36 +312,52 @@ class Database:
         """Return a copy of the data for a backup. Connecting blocks: call this in a thread."""
         return self._engine.instant()
 
-    def _look(self, loop: asyncio.AbstractEventLoop) -> None:
+    def _look(self, loop: asyncio.AbstractEventLoop, *, all_keys: bool = False) -> None:
         """Hand the reads of one step of the event loop to threads, a few at a time.
 
         Waking a thread costs more than a short read.
         """
-        looks, self._looks = self._looks, []
-        wanted, self._wanted = self._wanted, {}
-        for fn, wants in wanted.items():
-            for start in range(0, len(wants), KEYS):
-                looks.append(_look_for(loop, fn, wants[start : start + KEYS]))
+        looks, self._looks, self._is_due = self._looks, [], False
+        long: list[Look] = []
+        if all_keys or self._free > 0:
+            wanted, self._wanted = self._wanted, {}
+            for (fn, mode), wants in wanted.items():
+                to, most = (looks, KEYS) if mode is Mode.LOOK else (long, LONG_KEYS)
+                for start in range(0, len(wants), most):
+                    to.append(_look_for(loop, fn, wants[start : start + most]))
         for start in range(0, len(looks), TOGETHER):
-            try:
-                self._reader.submit(self._look_at, loop, looks[start : start + TOGETHER])
-            except RuntimeError as closed:
-                for _, answer in looks[start:]:
-                    answer.set_exception(closed)
-                return
+            self._submit(loop, looks[start : start + TOGETHER], Mode.LOOK)
+        for look in long:
+            self._submit(loop, [look], Mode.READ)
 
-    def _look_at(self, loop: asyncio.AbstractEventLoop, looks: list[Look]) -> None:
-        found: list[tuple[asyncio.Future[Any], Any, BaseException | None]] = []
+    def _submit(self, loop: asyncio.AbstractEventLoop, looks: list[Look], mode: Mode) -> None:
+        try:
+            self._reader.submit(self._look_at, loop, looks, mode)
+        except RuntimeError as closed:
+            _answer([(answer, None, closed) for _, answer in looks])
+        else:
+            self._free -= 1
+
+    def _look_at(self, loop: asyncio.AbstractEventLoop, looks: list[Look], mode: Mode) -> None:
+        found: list[Found] = []
         for fn, answer in looks:
             try:
-                found.append((answer, self._run(self._read_idle, fn, Mode.LOOK), None))
+                found.append((answer, self._run(self._read_idle, fn, mode), None))
             except Exception as error:  # noqa: BLE001
                 found.append((answer, None, error))
-        loop.call_soon_threadsafe(_answer, found)
+        loop.call_soon_threadsafe(self._looked, loop, found)
+
+    def _looked(self, loop: asyncio.AbstractEventLoop, found: list[Found]) -> None:
+        self._free += 1
+        _answer(found)
+        if self._wanted:
+            self._look(loop, all_keys=True)
 
     async def close(self) -> None:
         """Finish what is queued, then close every connection. May be called again."""
-        await asyncio.get_running_loop().run_in_executor(None, self._close)
+        loop = asyncio.get_running_loop()
+        self._look(loop, all_keys=True)
+        await loop.run_in_executor(None, self._close)
 
     async def _took_place(self, n: int) -> bool:
         """Wait until the engine knows whether a commit took place; False if this closes before."""
@@ -401,7 +434,7 @@ def _look_for(loop: asyncio.AbstractEventLoop, fn: ForKeys[Any, Any], wants: lis
     return lambda connection: fn(connection, keys), whole
 
 
-def _answer(found: Iterable[tuple["asyncio.Future[Any]", Any, BaseException | None]]) -> None:
+def _answer(found: Iterable[Found]) -> None:
     for answer, value, error in found:
         if answer.done():  # The caller was cancelled.
             continue
