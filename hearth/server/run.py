@@ -420,6 +420,8 @@ def doors(
         report=whole.report,
         unready=whole.unready,
         metrics_token=config.metrics.token,
+        # Reading the web client would delay each takeover in a cluster.
+        has_clients=config.cluster.address is None or not world.alone,
     )
     rest.trust = trust_of(config)
     server = HttpServer(

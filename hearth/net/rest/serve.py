@@ -45,7 +45,7 @@ from hearth.net.rest.reference import DOCUMENTS, unchanging
 from hearth.net.rest.refusals import note_request
 from hearth.net.rest.replies import Answer, headers_of, limit_lines, refusal
 from hearth.net.rest.sockets import Counts
-from hearth.net.rest.static import SHARE, Static
+from hearth.net.rest.static import DIST, SHARE, Static
 from hearth.net.rest.trust import Trust
 from hearth.world.gate import call
 from hearth.world.world import World
@@ -113,6 +113,7 @@ class Rest:
         report: Callable[[], Awaitable[str]],
         unready: Callable[[], Awaitable[str | None]],
         metrics_token: str | None = None,
+        has_clients: bool = True,
     ) -> None:
         self.world = world
         self.gateway = gateway
@@ -134,7 +135,8 @@ class Rest:
         self.trust = Trust()
         self.setup: Callable[[web.BaseRequest], Awaitable[web.Response]] | None = None
         """Answers the setup page while a new server has one."""
-        self._static = Static(bucket=None if world.direct is None else world.direct.origin)
+        bucket = None if world.direct is None else world.direct.origin
+        self._static = Static(DIST if has_clients else None, bucket=bucket)
         gateway.left = counts.leave
         self._public = public_url
         self._api = Api(world, count, self.client, self.gateway_url)

@@ -146,9 +146,9 @@ class File:
 class Static:
     """The files of the web client, read once. Without a build, a page says how to create one."""
 
-    def __init__(self, dist: Path = DIST, bucket: str | None = None) -> None:
+    def __init__(self, dist: Path | None = DIST, bucket: str | None = None) -> None:
         self._files: dict[str, File] = {}
-        if (dist / "index.html").exists():
+        if dist is not None and (dist / "index.html").exists():
             for path in sorted(dist.rglob("*")):
                 name = "/" + path.relative_to(dist).as_posix()
                 if path.is_file() and path.suffix in _KINDS:
