@@ -101,8 +101,22 @@ from hearth.core.models.welcome import (
 )
 from hearth.core.threads import CHANGING, memberships_ended, threads_after
 
+
+class Loaded(Struct, frozen=True, gc=False, array_like=True):
+    """The state in which an owner has read a home. It precedes the home's commits (decision 0126).
+
+    It travels alone in a commit of no home, which workers of earlier versions ignore.
+    """
+
+    key: int
+    n: int
+    fingerprint: bytes
+    counts: list[ThreadCount]
+
+
 Noun = (
-    Guild
+    Loaded
+    | Guild
     | Channel
     | ThreadMember
     | ThreadCount

@@ -14,7 +14,7 @@ from hearth.core.operations import ANY_SCOPE, Bearer, Created, Operation, Princi
 from hearth.core.ports.failures import Unavailable
 from hearth.core.ports.processes import Link, OwnerChanged
 from hearth.world.activity import DEEDS
-from hearth.world.home import Home
+from hearth.world.home import UNCONFIRMED, Home
 from hearth.world.limits import count_call
 from hearth.world.scopes import Params, Scope
 from hearth.world.voicing import settle
@@ -129,7 +129,8 @@ async def _read_anywhere(
     """
     if _copy_for(world, link, operation.scope, key, params) is not None:
         limit = await link.count(operation.name, who, dict(params))
-        if (home := _copy_for(world, link, operation.scope, key, params)) is not None:
+        home = _copy_for(world, link, operation.scope, key, params)
+        if home is not None and home.n != UNCONFIRMED:
             try:
                 return Reply(await _run(world, operation, home, who, params, sent, None), limit)
             except (OwnerChanged, Unavailable):
@@ -195,7 +196,7 @@ async def _home(world: World, operation: Operation, key: int) -> Home:
     if not key:
         return world.nowhere
     home = world.homes.get(key)
-    if home is None:
+    if home is None or home.n == UNCONFIRMED:
         home = await world.home(key) if operation.scope.holds_guild else world.user_home(key)
     home.touched = world.clock.now()
     return home

@@ -20,6 +20,9 @@ from hearth.core.voice import Ticket
 from hearth.world.automod import Watch
 from hearth.world.busy import Busy
 
+UNCONFIRMED = -2
+"""The number of a copy that was not compared with the present owner yet. No commit follows it."""
+
 
 class Surroundings(Protocol):
     """The part of the world that homes use."""

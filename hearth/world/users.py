@@ -6,6 +6,9 @@ from hearth.core.commits import Commit
 from hearth.core.models.users import User
 from hearth.core.ports.directory import Directory
 
+PORTION = 500
+"""Users that are read again at once."""
+
 
 class Users:
     """A cache of users. Commits keep it up to date; `loaded` is shared with all snapshots."""
@@ -33,5 +36,10 @@ class Users:
 
     async def read_again(self) -> None:
         """Read all users in memory again, because a commit may have been missed."""
-        for user in await self._directory.users(set(self.loaded)):
-            self.loaded[user.id] = user
+        ids = [*self.loaded]
+        for start in range(0, len(ids), PORTION):
+            before = {each: self.loaded[each] for each in ids[start : start + PORTION]}
+            for user in await self._directory.users(before):
+                # A commit during the read is newer.
+                if self.loaded[user.id] is before[user.id] and user != before[user.id]:
+                    self.loaded[user.id] = user

@@ -64,7 +64,7 @@ from hearth.world.command_lists import CommandLists
 from hearth.world.counters import Counters
 from hearth.world.counting import Counting
 from hearth.world.demand import Demand
-from hearth.world.home import Home
+from hearth.world.home import UNCONFIRMED, Home
 from hearth.world.importing import Importing
 from hearth.world.indexing import Indexing
 from hearth.world.interactions import Interactions
@@ -81,6 +81,9 @@ logger = logging.getLogger(__name__)
 
 IDLE_S = 1800.0
 """Seconds after which an unused home leaves memory."""
+
+LOADS = 64
+"""Maximum homes that one caller loads at once."""
 
 _EXPECTED = (Missing, Exists, TooMany)
 """Failures of the log that an operation answers with an error of its own."""
@@ -231,6 +234,10 @@ class World:
         """Called with each batch of the message log, before its events are published."""
         self.logged_hooks: list[Callable[[], None]] = []
         """Called after each batch of the message log."""
+        self.loaded: Callable[[Home], None] = lambda home: None
+        """Called with each home that has entered memory, before its first commit."""
+        self.confirm: Callable[[Home], Awaitable[None]] | None = None
+        """Confirm or drop an `UNCONFIRMED` copy."""
         self._loading: dict[int, asyncio.Future[Home]] = {}
         self._waiting: dict[int, list[Commit]] = {}
         """Commits that arrived while their home was loading."""
@@ -260,6 +267,9 @@ class World:
         """
         while True:
             home = self.homes.get(key)
+            if home is not None and home.n == UNCONFIRMED and self.confirm is not None:
+                await self.confirm(home)
+                continue
             if home is not None:
                 home.touched = self.clock.now()
                 return home
@@ -271,6 +281,12 @@ class World:
             if home.snapshot is None:
                 return home
             # Look again: a missed commit may have dropped the copy in the meantime.
+
+    async def load_homes(self, keys: Iterable[int]) -> None:
+        """Load homes side by side, so that they share statements and frames."""
+        missing = [key for key in keys if key not in self.homes]
+        for start in range(0, len(missing), LOADS):
+            await asyncio.gather(*map(self.home, missing[start : start + LOADS]))
 
     async def _load(self, key: int) -> Home:
         try:
@@ -287,6 +303,7 @@ class World:
                 home.n = self._last_n if link is None else snapshot.n
                 home.see(snapshot)
                 self.homes[key] = home
+                self.loaded(home)
             for commit in self._waiting.pop(key):
                 if link is None or commit.n > home.n:
                     self.receive(commit)

@@ -73,6 +73,13 @@ class Follower:
         await until(lambda: self.line._position == self.group.feed.position)
         await until(lambda: not any(each.unsent for each in self.gateway.sessions.values()))
 
+    async def confirmed(self) -> None:
+        """Wait until the worker has compared everything with the present owner."""
+        await self.mend()
+        await self.line.caught_up()
+        await self.line.tasks.wait("copies")
+        await self.mend()
+
     async def connect(self, user_id: int) -> Client:
         """Return a client of a person that the owner shows as online."""
         client = Client(self.gateway)
@@ -106,7 +113,7 @@ class Followers:
         log = LmdbLog(self.folder / "log", map_size_bytes=1 << 26, reserve_bytes=0, sync=False)
         world = self.world = self.make_world(log, self.feed, Alone(), tasks)
         self.inside.worlds.append(world)
-        owner = ClusterOwner(
+        owner = self.owner = ClusterOwner(
             world,
             Gateway(world, scale=1000.0),
             self.path,

@@ -10,13 +10,13 @@ import msgspec
 import pytest
 
 from hearth.core.errors import MISSING_ACCESS, Refused
+from hearth.core.fingerprints import STORED
 from hearth.core.models.channels import Channel, ChannelType
 from hearth.core.models.guilds import Snapshot
 from hearth.core.models.private import Recipient
 from hearth.core.models.threads import ThreadCount
 from hearth.core.operations import OPERATIONS, Principal, Reply
 from hearth.core.wire import decode_query
-from hearth.net.workers.copies import STORED
 from hearth.store.messages.log import LmdbLog
 from hearth.store.messages.reads import LogCopy
 from hearth.store.messages.tables import message_key
@@ -168,7 +168,7 @@ async def test_a_read_outlasts_a_broken_wire(group: Followers, worker: Follower)
 
 def test_each_part_of_a_snapshot_is_compared_with_a_new_owner() -> None:
     in_memory = {"presences", "voice_states", "voice_channels", "stages", "calls", "joined", "n"}
-    in_other_ways = {"users", "threads", "archived"}
+    in_other_ways = {"guild", "users", "threads", "archived"}
     assert set(Snapshot.__struct_fields__) == {*STORED, *in_memory, *in_other_ways}
 
 

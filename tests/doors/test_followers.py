@@ -158,6 +158,7 @@ async def test_a_private_channel_begins_while_a_worker_is_away(
             "two",
             "three",
         ]
+    await worker.confirmed()
     assert (INVALID_SESSION not in bob.ops()) == same_owner
 
 

@@ -28,7 +28,7 @@ async def missed(world: World, after: int, last: int) -> Missed | None:
     rows = await world.log.journal(after, last - after)
     if [row.n for row in rows] != [*range(after + 1, last + 1)]:
         return None
-    found = Missed()
+    found, keys = Missed(), set[int]()
     for kind, channel_id, message_id in (entry for row in rows for entry in row.entries):
         key = await world.home_of(channel_id)
         if key is None:
@@ -37,6 +37,9 @@ async def missed(world: World, after: int, last: int) -> Missed | None:
             found.homes.add(key)
         elif (event := _event(world.log, kind, channel_id, message_id)) is not None:
             found.commits.append(pack(Commit(key, 0, 0, tell=[event])))
+            keys.add(key)
+    # All events of the worker wait for these homes, so they load before those of its calls.
+    await world.load_homes(keys)
     return found
 
 

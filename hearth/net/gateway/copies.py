@@ -3,7 +3,7 @@
 If all homes are in this process, nothing is kept: each commit arrives together with its home.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from math import inf
 
 from hearth.core.commits import Commit
@@ -35,6 +35,8 @@ class PrivateCopies:
         self._arrivals = arrivals
         self.users: dict[int, set[int]] = {}
         """The users with sessions here, by private channel."""
+        self._keys: dict[int, set[int]] = {}
+        """The private channels in `users`, by user."""
         self._new: dict[int, list[tuple[Commit, dict[int, list[Session]]]]] = {}
         """The commits of new channels that are loading, each with the sessions at its time."""
 
@@ -47,25 +49,32 @@ class PrivateCopies:
             return
         if keys is None:
             keys = await self._world.directory.private_channel_ids(user_id)
+        keys = [key for key in keys if self._world.placement.link(key) is not None]
         for key in keys:
-            if self._world.placement.link(key) is not None:
-                self.users.setdefault(key, set()).add(user_id)
-                await self._world.home(key)
+            self._add(key, [user_id])
+        await self._world.load_homes(keys)
+        for key in keys:
+            await self._world.home(key)  # Its copy may be unconfirmed.
+
+    def _add(self, key: int, user_ids: Iterable[int]) -> None:
+        for user_id in user_ids:
+            self.users.setdefault(key, set()).add(user_id)
+            self._keys.setdefault(user_id, set()).add(key)
 
     def forget(self, user_id: int) -> None:
         """Drop the copies that only this user needed, after the user's last session has ended."""
-        for key, users in list(self.users.items()):
+        for key in self._keys.pop(user_id, ()):
+            users = self.users.get(key, set[int]())
             users.discard(user_id)
             if not users:
-                del self.users[key]
+                self.users.pop(key, None)
 
     def note(self, commit: Commit, moved: set[int]) -> None:
         """Note the users who joined or left a channel. Requests alone may have loaded its copy."""
         here = {i for i in moved if i in self._of_user}
-        if here and not self._world.alone and commit.home in self._world.homes:
-            self.users.setdefault(commit.home, set())
-        if commit.home in self.users:
-            self.users[commit.home] |= here
+        has_copy = not self._world.alone and commit.home in self._world.homes
+        if has_copy or commit.home in self.users:
+            self._add(commit.home, here)
 
     def lost(self, commit: Commit) -> list[Session]:
         """Return the sessions that must identify again, because a copy missed a commit."""
@@ -91,8 +100,8 @@ class PrivateCopies:
             return False
         if key not in self._new:
             self._world.tasks.start(self._begin(key), name="follow")
-        self.users.setdefault(key, set()).update(here)
-        sessions = {i: list(self._of_user.get(i, ())) for i in self.users[key]}
+        self._add(key, here)
+        sessions = {i: list(self._of_user.get(i, ())) for i in self.users.get(key, ())}
         self._new.setdefault(key, []).append((commit, sessions))
         return True
 

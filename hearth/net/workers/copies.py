@@ -1,31 +1,39 @@
-"""Compares the copies of a worker with the owner, after the worker was without one."""
+"""Compares the copies of a worker with the owner, after the worker was without one.
+
+Events do not wait for most copies: each is compared when the owner loads its home (decision 0126).
+"""
 
 import asyncio
 import logging
 import time
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
+from typing import TypeVar
 
 from msgspec.structs import replace
 
-from hearth.core.commits import Commit, apply
+from hearth.core.commits import Commit, Loaded, apply
+from hearth.core.fingerprints import fingerprint, stored_parts
 from hearth.core.models.guilds import Snapshot
-from hearth.core.models.private import Recipient
+from hearth.core.models.threads import Thread, ThreadCount
 from hearth.net.gateway.connection import Gateway
 from hearth.net.workers.door import Gap, Line
-from hearth.net.workers.leftovers import Leftovers, tell_here
-from hearth.world.home import Home
+from hearth.net.workers.leftovers import Leftovers, insist, tell_here
+from hearth.world.home import UNCONFIRMED, Home
 from hearth.world.world import World
+
+T = TypeVar("T")
 
 logger = logging.getLogger(__name__)
 
-STORED = (
-    *("guild", "channels", "roles", "members", "recipients", "integrations", "automod_rules"),
-    *("emojis", "stickers", "sounds", "scheduled_events", "webhooks"),
-)
-"""The parts of a snapshot that the owner had stored before it told anybody, without threads."""
-
 BATCH = 100
 """Homes that are compared at once, and sessions that are announced at once."""
+
+GUILDS = 8
+"""Guilds that the owner loads at once in the background. Guilds with messages wait behind them."""
+
+ARRIVE_S = 0.5
+"""Time in which the owner publishes a change that the database has already."""
 
 
 class Copies:
@@ -34,63 +42,69 @@ class Copies:
     def __init__(self, world: World, gateway: Gateway, line: Line, voice_s: float) -> None:
         self._world, self._gateway, self._line = world, gateway, line
         self._leftovers = Leftovers(world, gateway.hub.audience, line, voice_s)
+        self._finishing: asyncio.Task[None] | None = None
+        self._finished = asyncio.Event()
+        """Set while the owner has all sessions and guilds of this worker."""
+        self._doubts_users = False
+        """Whether users may have changed, or joined homes, although no commit said so."""
+        world.confirm = lambda home: self._confirm([home], is_urgent=True)
+        world.bus.subscribe(self._receive)
 
     async def compare(self) -> None:
         """Keep each copy in which nothing stored differs. The sessions of others identify again.
 
-        The owner's commits wait meanwhile, and are told afterwards.
+        The owner's commits wait until this returns. Most copies are still `UNCONFIRMED` then.
         """
         world, gateway, gap = self._world, self._gateway, self._line.gap()
         began = time.monotonic()
+        self._finished.clear()
+        if self._finishing is not None:
+            self._finishing.cancel()
         homes = [home for home in world.homes.values() if home.snapshot is not None]
         if gap.is_new or not gap.complete:
+            self._doubts_users = True
             await self._read_again()
-            await self._find_new_homes()
-        numbers: list[int | None] = []
-        for start in range(0, len(homes), BATCH):
-            batch = homes[start : start + BATCH]
-            numbers += await asyncio.gather(*(self._number(home, gap) for home in batch))
+        numbers = await self._numbers(homes, gap)
         # No await follows: the copies go on with this owner all together, or not at all.
-        for home, n in zip(homes, numbers, strict=True):
-            self._go_on(home, n)
+        for home in homes:
+            self._go_on(home, numbers.get(home.key, UNCONFIRMED if gap.is_new else home.n))
         for commit in gap.missed:
             if (home := world.homes.get(commit.home)) is not None:
                 tell_here(world, home, commit.tell)
         if gap.is_new:
-            self._leftovers.note(homes)
+            self._leftovers.note(homes, self._finished)
         self._line.compared()
-        world.tasks.start(announce(gateway, [*gateway.sessions]), name="announce")
+        later = [each for each in homes if each.key not in numbers]
+        self._finishing = world.tasks.start(self._finish(later), name="copies")
         logger.info(
             "new owner homes=%d differing=%d missed=%d sessions=%d seconds=%.2f",
-            len(homes), numbers.count(None), len(gap.missed), len(gateway.sessions),
+            len(homes), [*numbers.values()].count(None), len(gap.missed), len(gateway.sessions),
             time.monotonic() - began,
         )  # fmt: skip
 
+    # While commits wait
+
     async def _read_again(self) -> None:
-        """Read users and tokens, because an owner may have changed them without telling it."""
+        """Read the tokens, because an owner may have revoked them without telling it."""
         world, gateway = self._world, self._gateway
         world.tokens.clear()
         world.applications.clear()
         world.ties.clear()
-        await world.users.read_again()
         sessions = list(gateway.sessions.values())
         valid = await world.directory.token_hashes({each.user_id for each in sessions})
         for session in sessions:
             if session.token not in valid:
                 gateway.revoke(session)
 
-    async def _find_new_homes(self) -> None:
-        """Find homes without a copy here that users have joined, although no commit said so."""
-        world, hub = self._world, self._gateway.hub
-        for user_id, key in await world.directory.memberships(hub.of_user, private=False):
-            for session in hub.of_user.get(user_id, ()) if key not in world.homes else ():
-                hub.welcome_later(session, key)
-        private = await world.directory.memberships(hub.of_user, private=True)
-        for user_id, key in [each for each in private if each[1] not in hub.copies.users]:
-            saved = (noun for commit in self._line.held_of(key) for noun in commit.save)
-            if not any(isinstance(noun, Recipient) and noun.user_id == user_id for noun in saved):
-                for session in hub.of_user.get(user_id, ()):
-                    self._gateway.invalidate(session)
+    async def _numbers(self, homes: Sequence[Home], gap: Gap) -> dict[int, int | None]:
+        """Return `_number` of the copies that cannot wait for a fingerprint, by key."""
+        if gap.complete and self._line.has_fingerprints:
+            due = {*gap.unsure, *(each.home for each in gap.missed)}
+            homes = [each for each in homes if each.key in due]
+        numbers: list[int | None] = []
+        for batch in _batches(homes, BATCH):
+            numbers += await asyncio.gather(*(self._number(home, gap) for home in batch))
+        return {home.key: n for home, n in zip(homes, numbers, strict=True)}
 
     async def _number(self, home: Home, gap: Gap) -> int | None:
         """Return the number that the owner has for the state of a copy, or None if it differs."""
@@ -100,16 +114,9 @@ class Copies:
         if theirs is None or home.snapshot is None:
             return None
         held = [each for each in self._line.held_of(home.key) if 0 < each.n <= theirs.n]
-        ours = _after(home.snapshot, held)
-        if any(getattr(ours, name) != getattr(theirs, name) for name in STORED):
+        if stored_parts(_after(home.snapshot, held)) != stored_parts(theirs):
             return None
-        if _stored_threads(ours) != _stored_threads(theirs):
-            return None
-        home.snapshot.archived = theirs.archived  # Each owner loads its own.
-        home.snapshot.threads = {
-            id: replace(each, count=theirs.threads.get(id, each).count)
-            for id, each in home.snapshot.threads.items()
-        }
+        _take_threads(home.snapshot, [t.count for t in theirs.threads.values()], theirs.archived)
         return held[0].n - 1 if held else theirs.n
 
     def _go_on(self, home: Home, n: int | None) -> None:
@@ -123,10 +130,80 @@ class Copies:
             home.n = n
             home.doubt()  # The old owner may have stored messages without telling them.
 
+    # Afterwards
 
-def _stored_threads(snapshot: Snapshot) -> dict[int, object]:
-    """Return the active threads without their counters, which are no reason to log in again."""
-    return {id: (each.channel, each.members) for id, each in snapshot.threads.items()}
+    def _receive(self, commit: Commit) -> None:
+        """Compare a copy with the home that the owner has just loaded."""
+        loaded = None if commit.home or not commit.save else commit.save[0]
+        if not isinstance(loaded, Loaded) or not self._line.has_fingerprints:
+            return
+        home = self._world.homes.get(loaded.key)
+        # A copy with a higher number was made while this commit waited.
+        if home is None or home.snapshot is None or home.n > loaded.n:
+            return
+        if fingerprint(home.snapshot) == loaded.fingerprint:
+            _take_threads(home.snapshot, loaded.counts, {})
+            self._go_on(home, loaded.n)
+        else:
+            logger.info("copy differs home=%d", home.key)
+            self._go_on(home, None)
+
+    async def _confirm(self, homes: Sequence[Home], *, is_urgent: bool = False) -> None:
+        """Let the owner load homes. A copy that gets no fingerprint belongs to a deleted one."""
+        keys = [each.key for each in homes if each.key in self._world.homes]
+        await self._line.follow_again(keys, is_urgent=is_urgent)
+        for home in homes:
+            self._go_on(home, None if home.n == UNCONFIRMED else home.n)
+
+    async def _finish(self, homes: Sequence[Home]) -> None:
+        """Do everything that commits need not wait for, a little at a time."""
+        began, gateway = time.monotonic(), self._gateway
+        await self._line.calm()
+        await announce(gateway, [*gateway.sessions])
+        for user_ids in _batches([*gateway.hub.of_user] if self._doubts_users else [], BATCH):
+            await insist(partial(self._find_new_homes, user_ids))
+        for guilds in _batches([each for each in homes if each.views is not None], GUILDS):
+            await insist(partial(self._confirm, guilds))
+        self._finished.set()
+        if self._doubts_users:
+            await insist(self._world.users.read_again)
+            self._doubts_users = False
+        for private in _batches([each for each in homes if each.views is None], BATCH):
+            await insist(partial(self._confirm, private))
+        logger.info("copies confirmed homes=%d seconds=%.2f", len(homes), time.monotonic() - began)
+
+    async def _find_new_homes(self, user_ids: Sequence[int]) -> None:
+        """Find the homes that users have joined, although no commit said so."""
+        directory, hub = self._world.directory, self._gateway.hub
+
+        async def unknown() -> set[tuple[int, int]]:
+            found = await directory.memberships(user_ids, private=True)
+            return {(i, key) for i, key in found if i not in hub.copies.users.get(key, ())}
+
+        for user_id, key in await directory.memberships(user_ids, private=False):
+            for session in hub.of_user.get(user_id, ()):
+                hub.welcome_later(session, key)
+        if found := {each for each in await unknown() if each[0] in hub.of_user}:
+            await asyncio.sleep(ARRIVE_S)
+            await self._line.follow_again([], is_urgent=True)  # Its answer follows all commits.
+            for user_id, _ in found & await unknown():
+                for session in hub.of_user.get(user_id, ()):
+                    self._gateway.invalidate(session)
+
+
+def _batches(items: Sequence[T], size: int) -> Iterator[Sequence[T]]:
+    return (items[start : start + size] for start in range(0, len(items), size))
+
+
+def _take_threads(
+    snapshot: Snapshot, counts: Iterable[ThreadCount], archived: dict[int, Thread]
+) -> None:
+    """Use the owner's counters and archived threads, which are no reason to log in again."""
+    snapshot.archived = archived
+    theirs = {each.thread_id: each for each in counts}
+    snapshot.threads = {
+        id: replace(each, count=theirs.get(id, each.count)) for id, each in snapshot.threads.items()
+    }
 
 
 def _after(snapshot: Snapshot, commits: Iterable[Commit]) -> Snapshot:
@@ -140,8 +217,8 @@ def _after(snapshot: Snapshot, commits: Iterable[Commit]) -> Snapshot:
 
 async def announce(gateway: Gateway, session_ids: Sequence[str]) -> None:
     """Tell the owner the presences of sessions, in batches, so that messages need not wait."""
-    for start in range(0, len(session_ids), BATCH):
-        batch = map(gateway.sessions.get, session_ids[start : start + BATCH])
+    for some in _batches(session_ids, BATCH):
+        batch = map(gateway.sessions.get, some)
         present = [each for each in batch if each is not None and each.present]
         if told := [gateway.announce(each) for each in present]:
             await asyncio.wait(told)

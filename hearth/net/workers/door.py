@@ -3,6 +3,7 @@
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
@@ -11,6 +12,7 @@ from msgspec import Struct
 
 from hearth.core.commits import Commit, unpack
 from hearth.core.errors import INTERNAL, SHUTTING_DOWN, Refused
+from hearth.core.fingerprints import form
 from hearth.core.limits import Limit
 from hearth.core.models.attachments import Upload
 from hearth.core.models.guilds import Snapshot
@@ -18,7 +20,7 @@ from hearth.core.operations import OPERATIONS, Principal, Reply
 from hearth.core.ports.processes import OwnerChanged
 from hearth.edge.tasks import Tasks
 from hearth.net.workers.moves import Moves, Turn
-from hearth.net.workers.owner import Told
+from hearth.net.workers.owner import Follow, Told
 from hearth.net.workers.reads import Fetch
 from hearth.net.workers.wire import Failed, Gone, Kind, Wire
 from hearth.world import link
@@ -40,6 +42,9 @@ MOVE_S = 25.0
 
 STOP_S = 20.0
 """Time for which this worker waits until the owner has stopped."""
+
+CALM_S = 2.0
+"""Maximum time for which other work waits for the first calls to a new owner."""
 
 RETRY_S = 0.02
 
@@ -153,6 +158,12 @@ class Line:
         """Wait until no commit waits for `compare`."""
         await self._level.wait()
 
+    async def calm(self) -> None:
+        """Wait until the owner has answered the calls that have piled up, but not for long."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(CALM_S):
+                await self._wire.answered()
+
     def gap(self) -> Gap:
         """Return what happened while this worker had no owner."""
         return Gap(self.told.complete and not self._missed)
@@ -164,6 +175,30 @@ class Line:
     def compared(self) -> None:
         """Note that all copies go on with the present owner."""
         self._missed = False
+
+    @property
+    def has_fingerprints(self) -> bool:
+        """Whether the owner sends fingerprints that this version can compare."""
+        return self.told.form == form()
+
+    async def follow_again(self, keys: list[int], *, is_urgent: bool) -> None:
+        """Return once the fingerprints of these homes were on the bus. Raises `Refused`.
+
+        Deleted homes have none. Without `has_fingerprints`, `compare` has left nothing to do.
+        """
+        while True:
+            try:
+                async with asyncio.timeout(PATIENCE_S):
+                    while not (self._up.is_set() and self._level.is_set()):
+                        await self._wait()
+                        await self._level.wait()
+                if self.has_fingerprints:
+                    await self._wire.ask(Kind.FOLLOW, _encode(Follow(keys, is_urgent)))
+                return
+            except Gone:
+                await asyncio.sleep(RETRY_S)
+            except (Failed, TimeoutError):
+                raise Refused(SHUTTING_DOWN, headers={"Retry-After": "1"}) from None
 
     def unfollow(self, keys: Iterable[int]) -> None:
         """Let the owner forget that this worker follows these homes."""

@@ -4,7 +4,9 @@ Both live in memory. A new owner publishes those that go on again, which replace
 """
 
 import asyncio
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
+from functools import partial
+from itertools import repeat
 
 from hearth.actions.people.presences import presence_of
 from hearth.core.commits import IN_SNAPSHOT, Commit, Noun, apply
@@ -39,31 +41,34 @@ class Leftovers:
         """Users whom a former owner has shown as online."""
         self._waiting: asyncio.Task[None] | None = None
 
-    def note(self, homes: Sequence[Home]) -> None:
-        """Note what these copies hold before the first commit of a new owner."""
+    def note(self, homes: Sequence[Home], confirmed: asyncio.Event) -> None:
+        """Note what these copies hold before the first commit of a new owner.
+
+        Presences stay longer if the owner needs long until all copies are `confirmed`.
+        """
         if self._waiting is not None:
             self._waiting.cancel()
         for shown in self._audience.online_friends, self._audience.online_in_ready:
             self._doubted |= shown
             shown.clear()
         voice, presences = [*_held(homes, _VOICE)], [*_held(homes, ("presences",))]
-        self._waiting = self._world.tasks.start(self._wait(voice, presences), name="leftovers")
+        waiting = self._wait(voice, presences, confirmed)
+        self._waiting = self._world.tasks.start(waiting, name="leftovers")
 
-    async def _wait(self, voice: Sequence[Left], presences: Sequence[Left]) -> None:
+    async def _wait(
+        self, voice: Sequence[Left], presences: Sequence[Left], confirmed: asyncio.Event
+    ) -> None:
         await self._line.caught_up()
         await asyncio.sleep(self._voice_s)
         self._remove(voice)
+        await confirmed.wait()
         await asyncio.sleep(ABSENT_S - self._voice_s)
         removed = self._remove(presences)
         self._doubted.update(each.user_id for each in removed if isinstance(each, Presence))
         self._doubted -= self._audience.online_friends
         for user_id in [*self._doubted]:
-            while user_id in self._doubted:
-                try:
-                    await self._tell_friends(user_id)
-                    self._doubted.remove(user_id)
-                except (Refused, Unavailable):
-                    await asyncio.sleep(RETRY_S)
+            await insist(partial(self._tell_friends, user_id))
+            self._doubted.remove(user_id)
 
     async def _tell_friends(self, user_id: int) -> None:
         """Show a user as offline to the friends here, unless the owner has a presence for them."""
@@ -89,6 +94,15 @@ class Leftovers:
         return [noun for _, noun in found]
 
 
+async def insist(work: Callable[[], Awaitable[None]]) -> None:
+    """Repeat `work` until the database and the owner answer."""
+    while True:
+        try:
+            return await work()
+        except (Refused, Unavailable):
+            await asyncio.sleep(RETRY_S)
+
+
 def tell_here(world: World, home: Home, tell: Sequence[Event], delete: Sequence[Noun] = ()) -> None:
     """Change a copy and tell its sessions, in this process only. The copy keeps its number."""
     commit = Commit(home.key, 0, home.n, (), delete, tell)
@@ -102,7 +116,8 @@ def tell_here(world: World, home: Home, tell: Sequence[Event], delete: Sequence[
 def _held(homes: Iterable[Home], tables: Sequence[str]) -> Iterator[Left]:
     for home in homes:
         for table in tables if home.snapshot is not None else ():
-            yield from ((home, noun) for noun in getattr(home.snapshot, table).values())
+            if held := getattr(home.snapshot, table):
+                yield from zip(repeat(home), held.values())
 
 
 def _ending(noun: Noun) -> list[Event]:

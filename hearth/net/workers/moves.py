@@ -236,7 +236,7 @@ class Moves:
         over = asyncio.Event()
         self._moving |= dict.fromkeys(moving, over)
         try:
-            await self._move(moving.values())
+            await self._move([*moving.values()])
         finally:
             for each in moving:
                 del self._moving[each]
@@ -244,17 +244,20 @@ class Moves:
         for each in others:
             await self._settled(each)
 
-    async def _move(self, found: Iterable[SavedSession]) -> None:
+    async def _move(self, found: Sequence[SavedSession]) -> None:
         hub = self._gateway.hub
         coming: dict[str, _Coming] = {}
         with ExitStack() as watched:
-            for one in found:
-                session = rebuild(one, ())
-                arrival = watched.enter_context(hub.arrivals.watch(session))
+
+            async def prepare(one: SavedSession, session: Session, arrival: Arrival) -> None:
                 homes = await hub.open(session, one.guilds)
-                await hub.world.load_users([one.user_id])
                 await hub.copies.follow(one.user_id)
                 coming[one.id] = _Coming(session, homes, arrival)
+
+            sessions = [rebuild(one, ()) for one in found]
+            arrivals = [watched.enter_context(hub.arrivals.watch(each)) for each in sessions]
+            await hub.world.load_users(one.user_id for one in found)
+            await asyncio.gather(*map(prepare, found, sessions, arrivals))
             self._coming |= coming
             turn = Turn([*coming], self._number)
             try:

@@ -2,20 +2,24 @@
 
 import asyncio
 import logging
+import time
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from functools import partial
+from itertools import islice
 from pathlib import Path
 from weakref import WeakSet
 
 import msgspec
 from msgspec import Struct
 
+from hearth.actions.messages.consumers.follow import rest
 from hearth.actions.messages.consumers.unread import catch_up
-from hearth.core.commits import Commit, pack
+from hearth.core.commits import Commit, Loaded, pack
 from hearth.core.errors import UNAUTHORIZED, Refused
+from hearth.core.fingerprints import fingerprint, form
 from hearth.core.models.guilds import Snapshot
-from hearth.core.models.presence import SessionPresences
+from hearth.core.models.presence import MOST_TOGETHER, SessionPresence, SessionPresences
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal
 from hearth.edge.metrics import merged
 from hearth.net.gateway.connection import ABSENT_S, Gateway
@@ -27,6 +31,7 @@ from hearth.net.workers.wire import Failed, Gone, Kind, Wire
 from hearth.world import link
 from hearth.world.bus import MemoryBus
 from hearth.world.gate import call
+from hearth.world.home import Home
 from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
@@ -67,6 +72,15 @@ class Told(Struct, array_like=True):
     """Whether the worker gets every commit of this owner."""
     migrations: int = 0
     """The number of migrations of the owner's version. Owners that answer no reads send none."""
+    form: bytes = b""
+    """The form of the owner's fingerprints, if it sends any."""
+
+
+class Follow(Struct, array_like=True):
+    """The question `FOLLOW`. A client waits for an urgent one."""
+
+    keys: list[int]
+    is_urgent: bool
 
 
 class OwnerBus(MemoryBus):
@@ -82,6 +96,14 @@ class OwnerBus(MemoryBus):
             # First, because a subscriber can publish another commit at once.
             self._send(Kind.COMMIT, pack(commit), GATHER_S if commit.is_presence else 0.0)
         super().publish(commit)
+
+    def tell_loaded(self, home: Home) -> None:
+        """Let the other workers compare their copies with a home that was just read."""
+        snapshot = home.snapshot
+        if snapshot is not None and self._is_heard():
+            counts = [each.count for each in snapshot.threads.values()]
+            loaded = Loaded(home.key, home.n, fingerprint(snapshot), counts)
+            self._send(Kind.COMMIT, pack(Commit(0, 0, 0, [loaded])), GATHER_S)
 
     def _is_heard(self) -> bool:
         return bool(self.wires)
@@ -112,6 +134,7 @@ class Owner:
         assert isinstance(world.bus, OwnerBus)
         self._world = world
         self._wires = world.bus.wires
+        world.loaded = world.bus.tell_loaded
         self._gateway = gateway
         self._path = path
         self._migrations = migrations
@@ -136,6 +159,8 @@ class Owner:
         self._moves = Moves(gateway, 0, self)
         self._follows: dict[int, set[Wire]] = {}
         """The workers that follow each home."""
+        self._loading = asyncio.Lock()
+        """Held while homes load for which no client waits, so that they delay no others."""
         self._sessions: dict[str, tuple[int, Wire]] = {}
         """The user and the worker of each session that is shown to others."""
         self._server: asyncio.Server | None = None
@@ -287,10 +312,23 @@ class Owner:
 
     def _told(self, *, complete: bool) -> Told:
         origin = self._world.settings.origin
-        return Told(origin, self._gateway.has_voice, complete, self._migrations)
+        return Told(origin, self._gateway.has_voice, complete, self._migrations, form())
 
     def _follow(self, wire: Wire, key: int, snapshot: Snapshot) -> None:
         self._follows.setdefault(key, set()).add(wire)
+
+    async def _follow_again(self, wire: Wire, asked: Follow) -> None:
+        homes = self._world.homes
+        if asked.is_urgent:
+            await self._world.load_homes(asked.keys)
+        elif any(key not in homes for key in asked.keys):
+            async with self._loading:
+                begun = time.monotonic()
+                await self._world.load_homes(asked.keys)
+                await rest(begun)
+        for home in map(homes.get, asked.keys):
+            if home is not None and home.snapshot is not None and wire in self._wires:
+                self._follow(wire, home.key, home.snapshot)
 
     def _unfollow(self, key: int, wire: Wire) -> None:
         followers = self._follows.get(key, set[Wire]())
@@ -325,6 +363,9 @@ class Owner:
                 self._follow(wire, key, home.snapshot)
             # No await follows, so the worker gets every later commit after this answer.
             return link.pack_snapshot(home.snapshot, home.n)
+        if kind is Kind.FOLLOW:
+            await self._follow_again(wire, _decode(data, type=Follow))
+            return b""
         if kind is Kind.FLUSH:
             await self._world.read_marks.flush()
             await catch_up(self._world)
@@ -408,16 +449,11 @@ class Owner:
             return session_id not in self._sessions and session_id not in self._gateway.sessions
 
         # Each call takes time, in which a later session can return.
-        for session_id in filter(is_gone, lost):
-            user_id = lost[session_id]
-            params: dict[str, int | str] = {"user_id": user_id, "session_id": session_id}
+        gone = (SessionPresence(lost[i], i, "", None) for i in filter(is_gone, lost))
+        while some := [*islice(gone, MOST_TOGETHER)]:
             with suppress(Refused):
-                await call(
-                    self._world,
-                    OPERATIONS["set_session_presence"],
-                    SYSTEM,
-                    {**params, "client": ""},
-                )
+                body = SessionPresences(some)
+                await call(self._world, OPERATIONS["set_session_presences"], SYSTEM, {}, body)
         for home in list(self._world.homes.values()):
             states = home.snapshot.voice_states.values() if home.snapshot is not None else ()
             for state in [

@@ -75,6 +75,8 @@ class Kind(IntEnum):
     """Read the message log: the frame of `reads`."""
     JOB = 27
     """Do a job for the owner of a cluster: the frame of `net/cluster/jobs.py`."""
+    FOLLOW = 28
+    """Load homes of which the worker has copies, and follow them again."""
 
 
 _KINDS = {int(kind): kind for kind in Kind}

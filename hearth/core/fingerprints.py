@@ -1,0 +1,55 @@
+"""Fingerprints of snapshots: two processes compare a home without sending it (decision 0126)."""
+
+from collections.abc import Iterator, Mapping
+from functools import cache
+from hashlib import sha256
+from typing import get_args
+
+import msgspec
+from msgspec import Struct
+
+from hearth.core.models.guilds import Snapshot
+
+STORED = (
+    *("channels", "roles", "members", "recipients", "integrations", "automod_rules"),
+    *("emojis", "stickers", "sounds", "scheduled_events", "webhooks"),
+)
+"""The tables of a snapshot that the owner had stored before it told anybody, without threads."""
+
+_METHOD = 1
+"""Raise this number if `fingerprint` gives another result for the same fields."""
+
+_encode = msgspec.msgpack.Encoder().encode
+
+
+def stored_parts(snapshot: Snapshot) -> list[object]:
+    """Return everything stored in a fixed order. Counters of threads are left out."""
+    threads = {i: (each.channel, _by_id(each.members)) for i, each in snapshot.threads.items()}
+    return [snapshot.guild, _by_id(threads), *(_by_id(getattr(snapshot, each)) for each in STORED)]
+
+
+def _by_id(table: Mapping[int, object]) -> list[object]:
+    return [table[each] for each in sorted(table)]
+
+
+def fingerprint(snapshot: Snapshot) -> bytes:
+    """Return a hash of `stored_parts`."""
+    return sha256(_encode(stored_parts(snapshot))).digest()[:16]
+
+
+@cache
+def form() -> bytes:
+    """Return a value that two versions share only if their fingerprints can be compared."""
+    kinds = {each.name: each.type for each in msgspec.structs.fields(Snapshot)}
+    names = [[*_names(kinds[part])] for part in ("guild", "threads", *STORED)]
+    return sha256(_encode((_METHOD, names))).digest()[:8]
+
+
+def _names(kind: object) -> Iterator[str]:
+    """Yield the names of all fields within a type."""
+    for inner in get_args(kind):
+        yield from _names(inner)
+    if isinstance(kind, type) and issubclass(kind, Struct):
+        for each in msgspec.structs.fields(kind):
+            yield each.encode_name
+            yield from _names(each.type)
