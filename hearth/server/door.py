@@ -204,10 +204,8 @@ class _Marks(ReadMarks):
                 self._set.pop(event.user, None)
                 self._set[event.user] = self._now()
             elif type(event) is MessageCreate:
-                message = event.message
-                named = message.mentions or message.mention_roles or message.mention_everyone
                 # Each message in a private channel counts as a mention.
-                self._mentions += bool(named) or message.channel_id == commit.home
+                self._mentions += event.has_mentions or event.message.channel_id == commit.home
         while self._set and self._now() - next(iter(self._set.values())) > 2 * WRITE_AFTER_S:
             del self._set[next(iter(self._set))]
 

@@ -70,7 +70,14 @@ class Follower:
     async def mend(self) -> None:
         """Let the worker find the present owner, and wait until its clients have all events."""
         self.member.tell(View(HERE, self.group.epoch))
-        await until(lambda: self.line._position == self.group.feed.position)
+
+        def has_all() -> bool:
+            feed = self.group.feed
+            for wire in feed.wires:
+                feed.tell_position(wire)
+            return self.line._position == feed.position
+
+        await until(has_all)
         await until(lambda: not any(each.unsent for each in self.gateway.sessions.values()))
 
     async def confirmed(self) -> None:

@@ -12,7 +12,7 @@ import pytest
 
 from hearth.core.cluster.nodes import Address, Kind, Node, Packet, Report
 from hearth.net.cluster.key import Key, Opener, Sealer
-from hearth.net.cluster.links import accept_links, open_link
+from hearth.net.cluster.links import Listener, open_link
 from hearth.net.cluster.node import CannotJoin, LocalNode
 from hearth.net.cluster.services import Services, reach
 from hearth.net.workers.wire import Gone, Wire
@@ -138,7 +138,7 @@ class Calls:
 
 async def test_a_wire_runs_over_a_link() -> None:
     place, calls = addresses()[1], Calls()
-    server = await accept_links(place, KEY, calls.make)
+    server = Listener(place, KEY, calls.make)
     wire = await open_link(place, KEY, Calls().make)
     large = bytes(range(256)) * 20_000
     answers = [wire.ask(Frame.CALL, data) for data in (b"", b"one", large, b"two")]
@@ -191,7 +191,7 @@ async def said(place: Address, tls: ssl.SSLContext | None) -> bytes:
 
 async def test_a_link_needs_the_key_on_both_sides() -> None:
     place, calls = addresses()[2], Calls()
-    server = await accept_links(place, KEY, calls.make)
+    server = Listener(place, KEY, calls.make)
     with pytest.raises(ssl.SSLCertVerificationError):
         await open_link(place, OTHER, Calls().make)
 

@@ -47,6 +47,12 @@ class MessageCreate(Event):
     def concerns(self, user_id: int) -> bool:
         return concerns(self.message, user_id) or concerns(self.referenced, user_id)
 
+    @property
+    def has_mentions(self) -> bool:
+        """Whether the message mentions a user, a role or everyone."""
+        message = self.message
+        return bool(message.mentions or message.mention_roles or message.mention_everyone)
+
     def data(self, at: Context) -> Any:
         return self._shown(at, with_content=True, with_referenced=True)
 

@@ -21,8 +21,9 @@ async def keep_presences(gateway: Gateway, line: NodeLine) -> None:
     """Repair presences until this task is cancelled."""
     while True:
         await asyncio.sleep(DIGEST_S)
-        with suppress(Refused):
-            await repair(gateway, line)
+        if line.has_announced:
+            with suppress(Refused):
+                await repair(gateway, line)
 
 
 async def repair(gateway: Gateway, line: NodeLine) -> None:

@@ -159,7 +159,7 @@ class NodeLine(Line):
                 self._wire = await self._open_here()
             else:
                 self._wire = await self.guide.reach(view.owner, SERVICE, self._new_wire)
-            me = replace(self.me, position=self._position)
+            me = replace(self.me, position=self._position, copies=frozenset(self.copies()))
             welcome = _decode(await self._wire.ask(Kind.JOIN, _encode(me)), type=Welcome | None)
         except (OSError, Failed):
             await asyncio.sleep(RETRY_S)
@@ -213,6 +213,8 @@ class NodeLine(Line):
             self.log.learn(_decode(data, type=list[Head]))
         elif kind is Kind.JOB:
             self.job(wire, number, data)
+        elif kind is Kind.POSITION:
+            self._in_turn(partial(self._skip, _decode(data, type=Position)))
         elif kind is Kind.LOGGED:
             batch = _decode(data, type=Logged)
             self.log.learn(batch.heads)
@@ -223,6 +225,9 @@ class NodeLine(Line):
             super()._heard(wire, kind, number, data)
             if kind is Kind.COMMIT:
                 self._in_turn(self._advance)
+
+    def _skip(self, to: Position) -> None:
+        self._position = to
 
     def _advance(self, row: int = 0) -> None:
         assert self._position is not None

@@ -4,15 +4,26 @@ Any protocol runs over them unchanged, such as `Wire` of `net/workers/wire.py`.
 """
 
 import asyncio
+import logging
 import socket
 import ssl
 from collections.abc import Callable
+from contextlib import suppress
 from typing import TypeVar
 
 from hearth.core.cluster.nodes import Address
+from hearth.edge.tasks import Tasks
 from hearth.net.cluster.key import Key
 
 P = TypeVar("P", bound=asyncio.Protocol)
+
+logger = logging.getLogger(__name__)
+
+BACKLOG = 1024
+"""Maximum links that wait to be accepted."""
+
+RETRY_S = 1.0
+"""Pause after a link could not be accepted."""
 
 CONNECT_S = 3.0
 """Time to connect, and again to prove the key."""
@@ -33,26 +44,53 @@ def _socket(address: Address) -> socket.socket:
     return made
 
 
-async def accept_links(
-    address: Address, key: Key, make: Callable[[], asyncio.Protocol]
-) -> asyncio.Server:
-    """Accept links of nodes with the same key. `make` returns the protocol of a new link.
+class Listener:
+    """Accepts links of nodes with the same key. `make` returns the protocol of a new link.
 
-    Raises OSError if the address cannot be used.
+    The event loop's own server accepts one connection in each step. All workers come to a new
+    owner at once, and the first ones would keep it too busy for the others.
     """
-    listener = _socket(address)  # Accepted connections inherit its options.
-    try:
-        listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        listener.bind(tuple(address))
-        return await asyncio.get_running_loop().create_server(
-            make,
-            sock=listener,
-            ssl=key.tls(ssl.PROTOCOL_TLS_SERVER),
-            ssl_handshake_timeout=CONNECT_S,
-        )
-    except BaseException:
-        listener.close()
-        raise
+
+    def __init__(self, address: Address, key: Key, make: Callable[[], asyncio.Protocol]) -> None:
+        """Raises OSError if the address cannot be used."""
+        self._make, self._tls = make, key.tls(ssl.PROTOCOL_TLS_SERVER)
+        self._loop, self._tasks = asyncio.get_running_loop(), Tasks()
+        self._socket = _socket(address)  # Accepted connections inherit its options.
+        try:
+            self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            self._socket.bind(tuple(address))
+            self._socket.listen(BACKLOG)
+        except OSError:
+            self._socket.close()
+            raise
+        self._watch()
+
+    def close(self) -> None:
+        """Accept no more links. Open ones stay."""
+        if self._socket.fileno() >= 0:
+            self._loop.remove_reader(self._socket.fileno())
+            self._socket.close()
+
+    def _watch(self) -> None:
+        if self._socket.fileno() >= 0:
+            self._loop.add_reader(self._socket.fileno(), self._accept)
+
+    def _accept(self) -> None:
+        try:
+            for _ in range(BACKLOG):
+                self._tasks.start(self._greet(self._socket.accept()[0]), name="link")
+        except (BlockingIOError, ConnectionAbortedError):
+            pass
+        except OSError as error:  # Usually too many open files.
+            logger.warning("link not accepted reason=%s", error)
+            self._loop.remove_reader(self._socket.fileno())
+            self._loop.call_later(RETRY_S, self._watch)
+
+    async def _greet(self, link: socket.socket) -> None:
+        with suppress(OSError):  # The other side lacks the key, or has left.
+            await self._loop.connect_accepted_socket(
+                self._make, link, ssl=self._tls, ssl_handshake_timeout=CONNECT_S
+            )
 
 
 async def open_link(address: Address, key: Key, make: Callable[[], P]) -> P:

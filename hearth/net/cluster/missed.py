@@ -1,5 +1,8 @@
 """Finds the events of messages that a former owner stored, but did not send to a worker."""
 
+import asyncio
+from collections.abc import Container
+
 from msgspec import Struct
 
 from hearth.actions.messages.reading import readable
@@ -21,17 +24,25 @@ class Missed(Struct, array_like=True):
     """Homes with changes that the journal does not describe fully, such as reactions."""
 
 
-async def missed(world: World, after: int, last: int) -> Missed | None:
-    """Return the changes of the rows after `after` up to `last`, or None if they are unknown."""
+async def missed(
+    world: World, after: int, last: int, copies: Container[int] | None
+) -> Missed | None:
+    """Return the changes of the rows after `after` up to `last`, or None if they are unknown.
+
+    With `copies`, only these homes count.
+    """
     if not 0 <= last - after <= MOST_ROWS:
         return None
     rows = await world.log.journal(after, last - after)
     if [row.n for row in rows] != [*range(after + 1, last + 1)]:
         return None
     found, keys = Missed(), set[int]()
-    for kind, channel_id, message_id in (entry for row in rows for entry in row.entries):
-        key = await world.home_of(channel_id)
-        if key is None:
+    entries = [entry for row in rows for entry in row.entries]
+    unknown = {each[1] for each in entries if world.known_home_of(each[1]) is None}
+    await asyncio.gather(*map(world.home_of, unknown))
+    for kind, channel_id, message_id in entries:
+        key = world.known_home_of(channel_id)
+        if key is None or (copies is not None and key not in copies):
             continue
         if kind not in (Kind.CREATE, Kind.UPDATE, Kind.DELETE):
             found.homes.add(key)

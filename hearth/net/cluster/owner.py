@@ -63,6 +63,8 @@ class Joining(Struct, frozen=True):
     """The operations that the worker calls by itself."""
     helps: bool = False
     """Whether the worker does jobs for an owner on another node."""
+    copies: frozenset[int] | None = None
+    """The homes of which the worker has copies. Earlier versions do not tell."""
 
 
 class Welcome(Struct):
@@ -106,7 +108,7 @@ class ClusterOwner(Owner):
         )
         assert isinstance(world.bus, Feed)
         feed = self._feed = world.bus
-        feed.log = world.log
+        feed.log, feed.homes = world.log, world.homes
         self._address, self._helpers = address, helpers
         self._first_row = feed.position.row = world.log.last_row()
         self._began = world.clock.now()
@@ -167,6 +169,8 @@ class ClusterOwner(Owner):
         if kind is Kind.HEADS:
             self._tell_heads(wire, _decode(data, type=list[int]))
             return b""
+        if kind is Kind.UNREADY:  # Each worker asks every second.
+            self._feed.tell_position(wire)
         if kind is Kind.REPORT and wire in self.workers:
             at = self.workers[wire].address
             return (await self._report(self._of_node(at), own=at == self._address)).encode()
@@ -180,7 +184,7 @@ class ClusterOwner(Owner):
         feed = self._feed
         position, lacking = worker.position or feed.position, Missed()
         if position.epoch != feed.position.epoch:
-            lacking = await missed(self._world, position.row, self._first_row)
+            lacking = await missed(self._world, position.row, self._first_row, worker.copies)
             position = Position(feed.position.epoch, 0, self._first_row)
         if self._ending or not wire.is_open:
             raise Refused(SHUTTING_DOWN)
@@ -188,7 +192,8 @@ class ClusterOwner(Owner):
         frames = None if lacking is None else feed.after(position.frames)
         for kind, data in frames or ():
             wire.say(kind, data)
-        wire.worker, self.workers[wire], self._wires[wire] = worker.number, worker, None
+        wire.worker, self.workers[wire] = worker.number, replace(worker, copies=None)
+        feed.add(wire, worker.copies)
         self._digests[wire] = 0
         if worker.helps and worker.address != self._address:
             self._helpers.add(worker.name, wire)
@@ -199,6 +204,7 @@ class ClusterOwner(Owner):
 
     def _follow(self, wire: Wire, key: int, snapshot: Snapshot) -> None:
         super()._follow(wire, key, snapshot)
+        self._feed.tell_position(wire)  # The next owner must not repeat older messages of the home.
         self._tell_heads(wire, (*snapshot.channels, *snapshot.threads, *snapshot.archived))
 
     def _tell_heads(self, wire: Wire, channel_ids: Iterable[int]) -> None:
@@ -216,6 +222,7 @@ class ClusterOwner(Owner):
         self.workers.pop(wire, None)
         self._digests.pop(wire, None)
         self._helpers.remove(wire)
+        self._feed.forget(wire)
         super()._gone(wire)
 
     # Sessions

@@ -7,7 +7,7 @@ from typing import TypeVar, cast
 from hearth.core.cluster.nodes import Address
 from hearth.edge.tasks import Tasks
 from hearth.net.cluster.key import Key
-from hearth.net.cluster.links import accept_links, open_link
+from hearth.net.cluster.links import Listener, open_link
 from hearth.net.workers.wire import Kind, Wire
 
 P = TypeVar("P", bound=asyncio.Protocol)
@@ -25,7 +25,7 @@ class Services:
         self._makers: dict[str, Callable[[str], asyncio.Protocol]] = {}
         self._early: dict[str, set[_Arriving]] = {}
         """The links that wait for each expected service."""
-        self._server: asyncio.Server | None = None
+        self._server: Listener | None = None
 
     def offer(self, service: str, make: Callable[[str], asyncio.Protocol]) -> None:
         """Accept links for `service`. `make` gets the name of the other node."""
@@ -62,9 +62,7 @@ class Services:
 
     async def open(self, address: Address) -> None:
         """Accept links of nodes with the same key. Raises OSError if the address is in use."""
-        self._server = await accept_links(
-            address, self._key, lambda: _Arriving(self._makers, self._early)
-        )
+        self._server = Listener(address, self._key, lambda: _Arriving(self._makers, self._early))
 
     def close(self) -> None:
         """Accept no more links. Open ones stay."""

@@ -48,6 +48,7 @@ class Copies:
         self._doubts_users = False
         """Whether users may have changed, or joined homes, although no commit said so."""
         world.confirm = lambda home: self._confirm([home], is_urgent=True)
+        line.copies = lambda: [key for key, home in world.homes.items() if home.snapshot]
         world.bus.subscribe(self._receive)
 
     async def compare(self) -> None:
@@ -160,6 +161,7 @@ class Copies:
         began, gateway = time.monotonic(), self._gateway
         await self._line.calm()
         await announce(gateway, [*gateway.sessions])
+        self._line.has_announced = True
         for user_ids in _batches([*gateway.hub.of_user] if self._doubts_users else [], BATCH):
             await insist(partial(self._find_new_homes, user_ids))
         for guilds in _batches([each for each in homes if each.views is not None], GUILDS):

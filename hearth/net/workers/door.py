@@ -102,11 +102,15 @@ class Line:
         """The wire of the last owner that has announced its end."""
         self.has_crashed = False
         """Whether the owner before the present one ended without announcing it."""
+        self.has_announced = True
+        """Whether the present owner was told all sessions of this worker."""
         self._damaged: list[tuple[int, int]] = []
         self.metrics: Callable[[], str] = str
         """Returns the metrics of this process."""
         self.revoke: Callable[[Commit], None] = lambda commit: None
         """Forgets revoked tokens at once, also while commits wait."""
+        self.copies: Callable[[], Iterable[int]] = tuple
+        """Returns the keys of all copies."""
         self.told = Told("", has_voice=False, complete=False)
         """The last owner's facts."""
         self.moves: Moves | None = None
@@ -437,6 +441,7 @@ class Line:
         """Continue with the next owner."""
         self._level.clear()
         while not self._wire.is_open:
+            self.has_announced = False
             self._up.clear()
             self._hold_back()
             await self.connect()

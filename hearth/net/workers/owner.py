@@ -89,12 +89,14 @@ class OwnerBus(MemoryBus):
     def __init__(self) -> None:
         super().__init__()
         self.wires: dict[Wire, None] = {}
+        self.follows: dict[int, set[Wire]] = {}
+        """The workers that follow each home."""
 
     def publish(self, commit: Commit) -> None:
         """Hand `commit` to everybody."""
         if self._is_heard():
             # First, because a subscriber can publish another commit at once.
-            self._send(Kind.COMMIT, pack(commit), GATHER_S if commit.is_presence else 0.0)
+            self._send(commit, GATHER_S if commit.is_presence else 0.0)
         super().publish(commit)
 
     def tell_loaded(self, home: Home) -> None:
@@ -103,14 +105,15 @@ class OwnerBus(MemoryBus):
         if snapshot is not None and self._is_heard():
             counts = [each.count for each in snapshot.threads.values()]
             loaded = Loaded(home.key, home.n, fingerprint(snapshot), counts)
-            self._send(Kind.COMMIT, pack(Commit(0, 0, 0, [loaded])), GATHER_S)
+            self._send(Commit(0, 0, 0, [loaded]), GATHER_S)
 
     def _is_heard(self) -> bool:
         return bool(self.wires)
 
-    def _send(self, kind: Kind, data: bytes, gather_s: float) -> None:
+    def _send(self, commit: Commit, gather_s: float) -> None:
+        data = pack(commit)
         for wire in self.wires:
-            wire.say(kind, data, gather_s=gather_s)
+            wire.say(Kind.COMMIT, data, gather_s=gather_s)
 
 
 class Owner:
@@ -157,8 +160,7 @@ class Owner:
         self._changed = asyncio.Event()
         """Set when a worker is ready to end, or gone."""
         self._moves = Moves(gateway, 0, self)
-        self._follows: dict[int, set[Wire]] = {}
-        """The workers that follow each home."""
+        self._follows = world.bus.follows
         self._loading = asyncio.Lock()
         """Held while homes load for which no client waits, so that they delay no others."""
         self._sessions: dict[str, tuple[int, Wire]] = {}

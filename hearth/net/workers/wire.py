@@ -77,6 +77,8 @@ class Kind(IntEnum):
     """Do a job for the owner of a cluster: the frame of `net/cluster/jobs.py`."""
     FOLLOW = 28
     """Load homes of which the worker has copies, and follow them again."""
+    POSITION = 29
+    """The position in a cluster's feed, after frames that did not concern this worker."""
 
 
 _KINDS = {int(kind): kind for kind in Kind}
