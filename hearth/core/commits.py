@@ -258,6 +258,11 @@ class Commit(Struct, gc=False):
             self.is_presence = {*map(type, save), *map(type, delete)} == {Presence}
 
     @property
+    def loaded(self) -> Loaded | None:
+        """Return the content of a commit that only says that a home was loaded."""
+        return self.save[0] if self.save and isinstance(self.save[0], Loaded) else None
+
+    @property
     def moves_sight(self) -> bool:
         """Return whether the commit may change which channels members see."""
         for nouns in (self.save, self.delete):

@@ -284,7 +284,7 @@ class World:
 
     async def load_homes(self, keys: Iterable[int]) -> None:
         """Load homes side by side, so that they share statements and frames."""
-        missing = [key for key in keys if key not in self.homes]
+        missing = [key for key in keys if key not in self.homes or self.homes[key].n == UNCONFIRMED]
         for start in range(0, len(missing), LOADS):
             await asyncio.gather(*map(self.home, missing[start : start + LOADS]))
 

@@ -181,3 +181,52 @@ async def test_versions_with_other_fields_compare_whole_snapshots(
     assert worker.world.homes[chat].n == group.world.homes[chat].n
     bob.take()
     assert (INVALID_SESSION in bob.ops()) == differs
+
+
+async def test_a_copy_from_the_new_owner_needs_no_fingerprint(
+    group: Followers, worker: Follower
+) -> None:
+    compare, early = worker.line._compare, []
+
+    async def load_and_compare() -> None:
+        early.append(await worker.world.home(DEN))
+        await compare()
+
+    worker.line.follow(load_and_compare)
+    await group.next_owner()
+    await worker.confirmed()
+    assert early == [worker.world.homes.get(DEN)]
+
+
+@pytest.mark.parametrize("way", ["resume", "stop"])
+async def test_a_session_that_moves_early_gets_a_lost_join(
+    group: Followers, worker: Follower, way: str
+) -> None:
+    await group.inside.guild(3000, CAT)
+    other, session = await group.follower(2), (await worker.connect(CAT)).session
+    await group.world.write([Member(guild_id=DEN, user_id=CAT, joined_at_ms=1)])
+    worker.line.calm = asyncio.Event().wait  # Its work in the background never begins.
+    await group.next_owner()
+    await other.confirmed()
+    await worker.mend()
+    if way == "resume":
+        await other.line.moves.fetch(session.id, session.token)
+    else:
+        await worker.line.moves.leave(worker.line.inherit)
+    assert {*other.gateway.sessions[session.id].guilds} == {3000, DEN}
+
+
+async def test_a_second_login_does_not_hide_a_lost_private_channel(
+    group: Followers, worker: Follower
+) -> None:
+    bob = await worker.connect(BOB)
+    await worker.cut()
+    await group.inside.call("create_dm", ANN, {"recipient_id": str(BOB)})
+    await busy_owner(group, worker)
+    second = Client(worker.gateway)
+    second.say((2, {"token": f"token{BOB}", "properties": {}}))
+    await told(second, "READY")
+    await worker.confirmed()
+    bob.take()
+    assert INVALID_SESSION in bob.ops()
+    assert second.session.id in worker.gateway.sessions

@@ -12,7 +12,7 @@ from typing import cast
 import msgspec
 from msgspec import Struct
 
-from hearth.core.commits import Commit, Loaded, pack
+from hearth.core.commits import Commit, pack
 from hearth.core.events.messages import MessageCreate
 from hearth.core.models.channels import Channel
 from hearth.core.ports.message_log import Entry, MessageLog
@@ -165,8 +165,8 @@ class Feed(OwnerBus):
 
     def _key_of(self, commit: Commit) -> int:
         """Return the home whose followers alone need a commit, or `ALL`."""
-        if commit.save and isinstance(commit.save[0], Loaded):
-            return commit.save[0].key
+        if (loaded := commit.loaded) is not None:
+            return loaded.key
         home = self.homes.get(commit.home)
         is_guild = home is not None and home.views is not None
         if not is_guild or ((commit.save or commit.delete) and not commit.is_presence):

@@ -159,7 +159,7 @@ class NodeLine(Line):
                 self._wire = await self._open_here()
             else:
                 self._wire = await self.guide.reach(view.owner, SERVICE, self._new_wire)
-            me = replace(self.me, position=self._position, copies=frozenset(self.copies()))
+            me = replace(self.me, position=self._position, copies=self.joining())
             welcome = _decode(await self._wire.ask(Kind.JOIN, _encode(me)), type=Welcome | None)
         except (OSError, Failed):
             await asyncio.sleep(RETRY_S)

@@ -9,6 +9,7 @@ import socket
 import ssl
 from collections.abc import Callable
 from contextlib import suppress
+from functools import cache
 from typing import TypeVar
 
 from hearth.core.cluster.nodes import Address
@@ -104,6 +105,11 @@ async def open_link(address: Address, key: Key, make: Callable[[], P]) -> P:
         raise
 
 
+@cache
+def _client_tls(key: Key) -> ssl.SSLContext:
+    return key.tls(ssl.PROTOCOL_TLS_CLIENT)
+
+
 def _abandon(opening: asyncio.Future[tuple[asyncio.Transport, P]]) -> None:
     if not opening.cancelled() and opening.exception() is None:
         opening.result()[0].abort()
@@ -118,7 +124,7 @@ async def _open(address: Address, key: Key, make: Callable[[], P]) -> tuple[asyn
         return await loop.create_connection(
             make,
             sock=client,
-            ssl=key.tls(ssl.PROTOCOL_TLS_CLIENT),
+            ssl=_client_tls(key),
             server_hostname="node",
             ssl_handshake_timeout=CONNECT_S,
         )

@@ -3,7 +3,8 @@
 If all homes are in this process, nothing is kept: each commit arrives together with its home.
 """
 
-from collections.abc import Iterable, Mapping, Sequence
+import asyncio
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from math import inf
 
 from hearth.core.commits import Commit
@@ -15,6 +16,15 @@ from hearth.net.gateway.pump import Pump
 from hearth.net.gateway.session import Session
 from hearth.world.home import Home
 from hearth.world.world import World
+
+
+class Doubts:
+    """Users whose sessions may lack a home after a takeover: see `net/workers/lost_joins.py`."""
+
+    def __init__(self) -> None:
+        self.users: set[int] = set()
+        self.settle: Callable[[Iterable[int]], Awaitable[None]] = lambda user_ids: asyncio.sleep(0)
+        """Await this before their sessions leave, and before they get further ones."""
 
 
 class PrivateCopies:
@@ -33,6 +43,7 @@ class PrivateCopies:
         self._audience = audience
         self._of_user = of_user
         self._arrivals = arrivals
+        self.doubts = Doubts()
         self.users: dict[int, set[int]] = {}
         """The users with sessions here, by private channel."""
         self._keys: dict[int, set[int]] = {}
@@ -47,14 +58,14 @@ class PrivateCopies:
         """
         if self._world.alone:
             return
+        if user_id in self.doubts.users:
+            await self.doubts.settle([user_id])
         if keys is None:
             keys = await self._world.directory.private_channel_ids(user_id)
         keys = [key for key in keys if self._world.placement.link(key) is not None]
         for key in keys:
             self._add(key, [user_id])
         await self._world.load_homes(keys)
-        for key in keys:
-            await self._world.home(key)  # Its copy may be unconfirmed.
 
     def _add(self, key: int, user_ids: Iterable[int]) -> None:
         for user_id in user_ids:

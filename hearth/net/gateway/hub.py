@@ -70,6 +70,7 @@ class Hub:
         self.subscriptions = Subscriptions(world, self.tell, self.of_user, self.detached)
         self.audience = Audience(world, self.pump, self.of_user, self.arrivals, self.subscriptions)
         self.copies = PrivateCopies(world, self.pump, self.audience, self.of_user, self.arrivals)
+        self.doubts = self.copies.doubts
         self._revoke = revoke
         self._invalidate = invalidate
         self._past_events = 0

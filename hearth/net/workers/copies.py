@@ -12,13 +12,14 @@ from typing import TypeVar
 
 from msgspec.structs import replace
 
-from hearth.core.commits import Commit, Loaded, apply
+from hearth.core.commits import Commit, apply
 from hearth.core.fingerprints import fingerprint, stored_parts
 from hearth.core.models.guilds import Snapshot
 from hearth.core.models.threads import Thread, ThreadCount
 from hearth.net.gateway.connection import Gateway
 from hearth.net.workers.door import Gap, Line
 from hearth.net.workers.leftovers import Leftovers, insist, tell_here
+from hearth.net.workers.lost_joins import LostJoins
 from hearth.world.home import UNCONFIRMED, Home
 from hearth.world.world import World
 
@@ -32,9 +33,6 @@ BATCH = 100
 GUILDS = 8
 """Guilds that the owner loads at once in the background. Guilds with messages wait behind them."""
 
-ARRIVE_S = 0.5
-"""Time in which the owner publishes a change that the database has already."""
-
 
 class Copies:
     """The copies of a worker. Voice states of a former owner stay for `voice_s`."""
@@ -46,10 +44,23 @@ class Copies:
         self._finished = asyncio.Event()
         """Set while the owner has all sessions and guilds of this worker."""
         self._doubts_users = False
-        """Whether users may have changed, or joined homes, although no commit said so."""
+        """Whether users may have changed, although no commit said so."""
         world.confirm = lambda home: self._confirm([home], is_urgent=True)
-        line.copies = lambda: [key for key, home in world.homes.items() if home.snapshot]
+        self._former = frozenset[int]()
+        """The copies that are older than the present wire."""
+        self._joins = LostJoins(gateway, line)
+        gateway.hub.doubts.settle = self._joins.settle
+        line.joining = self._join
         world.bus.subscribe(self._receive)
+
+    def _join(self) -> frozenset[int]:
+        self._finished.clear()
+        self._line.has_announced = False
+        if self._finishing is not None:
+            self._finishing.cancel()
+        self._joins.doubt()
+        self._former = frozenset(key for key, home in self._world.homes.items() if home.snapshot)
+        return self._former
 
     async def compare(self) -> None:
         """Keep each copy in which nothing stored differs. The sessions of others identify again.
@@ -58,10 +69,7 @@ class Copies:
         """
         world, gateway, gap = self._world, self._gateway, self._line.gap()
         began = time.monotonic()
-        self._finished.clear()
-        if self._finishing is not None:
-            self._finishing.cancel()
-        homes = [home for home in world.homes.values() if home.snapshot is not None]
+        homes = [world.homes[key] for key in self._former if key in world.homes]
         if gap.is_new or not gap.complete:
             self._doubts_users = True
             await self._read_again()
@@ -74,6 +82,7 @@ class Copies:
                 tell_here(world, home, commit.tell)
         if gap.is_new:
             self._leftovers.note(homes, self._finished)
+        self._joins.doubt()  # Log-ins that began under the former owner have ended.
         self._line.compared()
         later = [each for each in homes if each.key not in numbers]
         self._finishing = world.tasks.start(self._finish(later), name="copies")
@@ -126,6 +135,7 @@ class Copies:
             return
         if n is None:
             del world.homes[home.key]
+            self._line.unfollow([home.key])
             world.bus.publish(Commit(home.key, 0, 0))  # Its sessions identify again.
         else:
             home.n = n
@@ -135,8 +145,7 @@ class Copies:
 
     def _receive(self, commit: Commit) -> None:
         """Compare a copy with the home that the owner has just loaded."""
-        loaded = None if commit.home or not commit.save else commit.save[0]
-        if not isinstance(loaded, Loaded) or not self._line.has_fingerprints:
+        if commit.home or (loaded := commit.loaded) is None or not self._line.has_fingerprints:
             return
         home = self._world.homes.get(loaded.key)
         # A copy with a higher number was made while this commit waited.
@@ -162,8 +171,8 @@ class Copies:
         await self._line.calm()
         await announce(gateway, [*gateway.sessions])
         self._line.has_announced = True
-        for user_ids in _batches([*gateway.hub.of_user] if self._doubts_users else [], BATCH):
-            await insist(partial(self._find_new_homes, user_ids))
+        for user_ids in _batches([*gateway.hub.doubts.users], BATCH):
+            await insist(partial(self._joins.find, user_ids))
         for guilds in _batches([each for each in homes if each.views is not None], GUILDS):
             await insist(partial(self._confirm, guilds))
         self._finished.set()
@@ -173,24 +182,6 @@ class Copies:
         for private in _batches([each for each in homes if each.views is None], BATCH):
             await insist(partial(self._confirm, private))
         logger.info("copies confirmed homes=%d seconds=%.2f", len(homes), time.monotonic() - began)
-
-    async def _find_new_homes(self, user_ids: Sequence[int]) -> None:
-        """Find the homes that users have joined, although no commit said so."""
-        directory, hub = self._world.directory, self._gateway.hub
-
-        async def unknown() -> set[tuple[int, int]]:
-            found = await directory.memberships(user_ids, private=True)
-            return {(i, key) for i, key in found if i not in hub.copies.users.get(key, ())}
-
-        for user_id, key in await directory.memberships(user_ids, private=False):
-            for session in hub.of_user.get(user_id, ()):
-                hub.welcome_later(session, key)
-        if found := {each for each in await unknown() if each[0] in hub.of_user}:
-            await asyncio.sleep(ARRIVE_S)
-            await self._line.follow_again([], is_urgent=True)  # Its answer follows all commits.
-            for user_id, _ in found & await unknown():
-                for session in hub.of_user.get(user_id, ()):
-                    self._gateway.invalidate(session)
 
 
 def _batches(items: Sequence[T], size: int) -> Iterator[Sequence[T]]:

@@ -109,8 +109,8 @@ class Line:
         """Returns the metrics of this process."""
         self.revoke: Callable[[Commit], None] = lambda commit: None
         """Forgets revoked tokens at once, also while commits wait."""
-        self.copies: Callable[[], Iterable[int]] = tuple
-        """Returns the keys of all copies."""
+        self.joining: Callable[[], frozenset[int]] = frozenset
+        """Called before an owner is greeted. Returns the keys of all copies."""
         self.told = Told("", has_voice=False, complete=False)
         """The last owner's facts."""
         self.moves: Moves | None = None
@@ -138,6 +138,7 @@ class Line:
     async def _greet(self) -> Told:
         """Try once to open the wire. Raises OSError."""
         self._wire = await self._open_here()
+        self.joining()
         return _decode(await self._wire.ask(Kind.HELLO, self.number.to_bytes(2)), type=Told)
 
     async def _open_here(self) -> Wire:
@@ -402,7 +403,7 @@ class Line:
         wire.say(Kind.ANSWER, moves.turn(turn), number)
 
     def _find(self, wire: Wire, moves: Moves, number: int, session_id: str) -> None:
-        if moves.is_coming(session_id):
+        if moves.is_coming(session_id) or moves.is_doubted(session_id):
             self.tasks.start(self._find_later(wire, moves, number, session_id), name="find")
         else:
             # At once: the next frame can be the turn in which the session leaves.
@@ -459,7 +460,10 @@ class Line:
 
     def _hold_back(self) -> None:
         """Let commits wait from now on. Those of an owner that ended meanwhile are forgotten."""
-        self._missed = self._missed or bool(self._held)
+        changes = (
+            each for each in self._held or () if not isinstance(each, Commit) or not each.loaded
+        )
+        self._missed = self._missed or any(changes)
         self._held, self._held_of = [], {}
 
     def _release(self) -> None:

@@ -133,7 +133,16 @@ class Moves:
     async def find(self, session_id: str) -> bytes:
         """Return what `look` says, after a session on its way here has arrived."""
         await self._settled(session_id)
-        return self.look(session_id)
+        found = self.look(session_id)
+        if self.is_doubted(session_id):
+            await self._gateway.hub.doubts.settle([self._gateway.sessions[session_id].user_id])
+            return self.look(session_id) or found  # A third worker may have it now.
+        return found
+
+    def is_doubted(self, session_id: str) -> bool:
+        """Return whether `find` must check a session before it can describe it."""
+        session = self._gateway.sessions.get(session_id)
+        return session is not None and session.user_id in self._gateway.hub.doubts.users
 
     async def leave(self, inherit: Callable[[bytes], Awaitable[None]]) -> None:
         """Give all sessions away, because this worker ends.
@@ -146,7 +155,10 @@ class Moves:
         while sessions or self._moving:
             left = list(sessions)
             for start in range(0, len(left), BATCH):
-                batch = [sessions[each] for each in left[start : start + BATCH] if each in sessions]
+                some = left[start : start + BATCH]
+                if doubted := [sessions[each].user_id for each in some if self.is_doubted(each)]:
+                    await self._gateway.hub.doubts.settle(doubted)
+                batch = [sessions[each] for each in some if each in sessions]
                 # If the owner or the heir ends meanwhile, the next round finds others.
                 with suppress(Refused):
                     await inherit(_encode([describe(self._gateway, each, []) for each in batch]))

@@ -21,6 +21,7 @@ from hearth.core.fingerprints import fingerprint, form
 from hearth.core.models.guilds import Snapshot
 from hearth.core.models.presence import MOST_TOGETHER, SessionPresence, SessionPresences
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal
+from hearth.core.ports.failures import Unavailable
 from hearth.edge.metrics import merged
 from hearth.net.gateway.connection import ABSENT_S, Gateway
 from hearth.net.rest.serve import Voice
@@ -322,15 +323,21 @@ class Owner:
     async def _follow_again(self, wire: Wire, asked: Follow) -> None:
         homes = self._world.homes
         if asked.is_urgent:
-            await self._world.load_homes(asked.keys)
+            await self._load(asked.keys)
         elif any(key not in homes for key in asked.keys):
             async with self._loading:
                 begun = time.monotonic()
-                await self._world.load_homes(asked.keys)
+                await self._load(asked.keys)
                 await rest(begun)
         for home in map(homes.get, asked.keys):
             if home is not None and home.snapshot is not None and wire in self._wires:
                 self._follow(wire, home.key, home.snapshot)
+
+    async def _load(self, keys: Iterable[int]) -> None:
+        """Load homes. A damaged one is logged by its task, and must not hold the others up."""
+        for result in await asyncio.gather(*map(self._world.home, keys), return_exceptions=True):
+            if isinstance(result, Unavailable):
+                raise result.refused()
 
     def _unfollow(self, key: int, wire: Wire) -> None:
         followers = self._follows.get(key, set[Wire]())

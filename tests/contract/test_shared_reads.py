@@ -1,0 +1,71 @@
+"""Reads that share their statements give each caller the same as a read alone."""
+
+import asyncio
+
+import msgspec
+import pytest
+
+from hearth.core.fingerprints import fingerprint
+from hearth.core.models.channels import Channel, ChannelType
+from hearth.core.models.guilds import Guild
+from hearth.core.models.members import Member
+from hearth.core.models.private import Recipient, pair_of
+from hearth.core.models.roles import Role
+from hearth.core.models.social import Note
+from hearth.core.models.users import User
+from hearth.store.directory import SqlDirectory
+from hearth.world.link import pack_snapshot, unpack_snapshot
+
+USERS = range(1, 41)
+GUILD, TEXT, CHAT = 1000, 2000, 3000
+"""Added to a user's ID: their guild, its channel, and their chat with the next user."""
+
+
+@pytest.fixture(autouse=True)
+async def _people(directory: SqlDirectory) -> None:
+    rows: list[msgspec.Struct] = []
+    for i in USERS:
+        guild, chat, other = GUILD + i, CHAT + i, i % len(USERS) + 1
+        rows += [
+            User(id=i, username=f"user{i}"),
+            Note(user_id=i, other_id=other, note=f"by {i}"),
+            Guild(id=guild, name="Den", owner_id=i),
+            Role(id=guild, guild_id=guild, name="@everyone", permissions=i),
+            Channel(id=TEXT + i, guild_id=guild, type=ChannelType.GUILD_TEXT, name="talk"),
+            Channel(id=chat, guild_id=None, type=ChannelType.DM, name="", pair=pair_of(i, other)),
+        ]
+        for each in i, other:
+            rows.append(Member(guild_id=guild, user_id=each, joined_at_ms=1))
+            rows.append(Recipient(channel_id=chat, user_id=each, joined_at_ms=1, open=True))
+    await directory.commit(rows, [])
+
+
+@pytest.mark.parametrize(
+    "name", ["home", "home_of", "entering", "watchers", "private_channels", "private_channel_ids"]
+)
+async def test_each_caller_gets_only_its_own_rows(directory: SqlDirectory, name: str) -> None:
+    read = getattr(directory, name)
+    keys = [start + i for i in USERS for start in (0, GUILD, TEXT, CHAT)]
+    alone = [await read(each) for each in keys]
+    assert len({*map(repr, alone)}) > len(USERS)
+    assert await asyncio.gather(*map(read, keys)) == alone
+
+
+async def test_a_damaged_guild_fails_alone(directory: SqlDirectory) -> None:
+    damage = "UPDATE members SET roles = '[\"x\"]' WHERE guild_id = ?"
+    await directory._database.write(lambda connection: connection.execute(damage, (GUILD + 1,)))
+    both = map(directory.home, (GUILD + 1, GUILD + 2))
+    damaged, whole = await asyncio.gather(*both, return_exceptions=True)
+    assert isinstance(damaged, msgspec.DecodeError)
+    assert [*whole.members] == [2, 3]
+
+
+async def test_a_fingerprint_depends_on_rows_but_not_on_their_order(
+    directory: SqlDirectory,
+) -> None:
+    stored = await directory.home(GUILD + 1)
+    copy = unpack_snapshot(pack_snapshot(stored, 7))
+    first = copy.members.pop(1)
+    assert fingerprint(copy) != fingerprint(stored)
+    copy.members[1] = first
+    assert fingerprint(copy) == fingerprint(stored)
