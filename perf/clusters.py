@@ -49,6 +49,13 @@ DEEDS = "post", "page", "channels", "login"
 Deed = Callable[[Client], Awaitable[object]]
 
 
+def failure(place: Path, error: Exception) -> Failed:
+    """Return an error with the last warnings of the nodes in a folder."""
+    logs = "".join(each.read_text() for each in place.glob("node*.log"))
+    errors = sorted(line for line in logs.splitlines() if "Z info " not in line and "Z " in line)
+    return Failed("\n".join([repr(error), *errors[-10:]]))
+
+
 @contextmanager
 def running(
     *, apart: bool = False, roles: tuple[str, ...] = (), **env: Any
@@ -60,11 +67,7 @@ def running(
             with three_nodes(Path(place), s3, apart=apart, roles=roles, **env) as nodes:
                 yield nodes
         except (AssertionError, ExceptionGroup, OSError) as error:
-            logs = "".join(each.read_text() for each in Path(place).glob("node*.log"))
-            errors = sorted(
-                line for line in logs.splitlines() if "Z info " not in line and "Z " in line
-            )
-            raise Failed("\n".join([repr(error), *errors[-10:]])) from error
+            raise failure(Path(place), error) from error
         finally:
             s3.kill()
 

@@ -132,6 +132,9 @@ NAMES = {
         "certificates", "renewal by a test authority", "until visitors get the new one", "s"
     ),
     "successor": Name("several workers", "the first worker is killed", "pause of text", "s"),
+    "townworkers": Name(
+        "several workers", "the same with 100,000 accounts, 10,000 online", "pause of text", "s"
+    ),
     "crowd": Name("several workers", "100,000 people log in at once", "until all are in", "s"),
     "crowd.memory": Name("several workers", "100,000 people are logged in", "memory", "MB"),
     "crowd.message": Name(
@@ -219,6 +222,20 @@ NAMES = {
     "settling": Name(
         "cluster", "100 simulated nodes, 10 % loss", "time until all know the members", "s"
     ),
+    **{
+        f"{key}.{part}": Name("cluster", scenario, measure, unit)
+        for key, scenario in (
+            ("town", "100,000 accounts, 10,000 online at 3 workers"),
+            ("hundred", "10,000 accounts, 1,000 online at 100 workers"),
+        )
+        for part, measure, unit in (
+            ("login", "CPU per first log-in: owner / workers", "ms"),
+            ("posts", "CPU per message: owner / workers", "ms"),
+            ("pages", "CPU per page of history: owner / workers", "ms"),
+            ("pause", "pause of text if the owner is killed", "s"),
+            ("lost", "sessions lost by that, and by the stop of a node", "sessions"),
+        )
+    },
     "cluster.post.owner": Name("cluster", "a message", "CPU of the owner", "µs"),
     "cluster.post.door": Name("cluster", "a message", "CPU of a worker", "µs"),
     "cluster.page.owner": Name("cluster", "a page of 50 messages", "CPU of the owner", "µs"),

@@ -45,6 +45,7 @@ import snapshots
 import standbys
 import starts
 import successors
+import towns
 import used
 import webhooks
 import year
@@ -82,6 +83,7 @@ MODULES = (
     interactions,
     raids,
     successors,
+    towns,
     used,
     webhooks,
 )

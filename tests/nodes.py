@@ -124,13 +124,15 @@ def _descendants(pid: int) -> list[int]:
     return [*children, *(each for child in children for each in _descendants(child))]
 
 
-async def cluster(folder: Path, s3: S3Server, database: str | None = None) -> list[Node]:
-    """Return four nodes of a new cluster. They are not started yet, and the first three vote."""
+async def cluster(
+    folder: Path, s3: S3Server, database: str | None = None, count: int = 4, voters: int = 3
+) -> list[Node]:
+    """Return the nodes of a new cluster. They are not started yet, and the first ones vote."""
     port, database = own_port(), database or postgres.server().create()
     addresses = [Address(f"127.0.0.{number}", port) for number in (1, 2, 3, 4)]
     # All of them vote from the beginning, so that tests need not wait until they do.
     places = await PostgresPlaces.open(database, 1, addresses[0])
-    assert await places.change(Voters(2, tuple(addresses[:3])))
+    assert await places.change(Voters(2, tuple(addresses[:voters])))
     await places.close()
     env = {
         "HEARTH_CLUSTER_NODES": ",".join(f"{each.host}:{port}" for each in addresses[:3]),
@@ -138,7 +140,7 @@ async def cluster(folder: Path, s3: S3Server, database: str | None = None) -> li
         "HEARTH_STORAGE_MESSAGES": cassandra.emptied(),
         **settings(s3.place()),
     }
-    return [Node(folder, number, port, env) for number in (1, 2, 3, 4)]
+    return [Node(folder, number, port, env) for number in range(1, count + 1)]
 
 
 def put_apart(nodes: Sequence[Node]) -> Cables:

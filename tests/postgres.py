@@ -15,7 +15,7 @@ from tests.coturn import free_port
 from tests.engines import missing
 
 _numbers = itertools.count()
-_OPTIONS = "-c listen_addresses=127.0.0.1 -c shared_buffers=32MB -c max_connections=60 -c fsync=off"
+_OPTIONS = "-c listen_addresses=127.0.0.1 -c shared_buffers=32MB -c fsync=off"
 
 
 def _programs() -> Path | None:
@@ -30,7 +30,7 @@ def _programs() -> Path | None:
 class Server:
     """A server with its data in a new folder. It listens on a free port of this machine."""
 
-    def __init__(self, follows: "Server | None" = None) -> None:
+    def __init__(self, follows: "Server | None" = None, connections: int = 60) -> None:
         """With `follows`, this is a standby of that server."""
         programs = _programs()
         if programs is None:
@@ -40,7 +40,7 @@ class Server:
         if os.getuid() == 0:
             shutil.chown(self.folder, "postgres")
         self.port = free_port()
-        self._options = f"{_OPTIONS} -k {self.folder} -p {self.port}"
+        self._options = f"{_OPTIONS} -N {connections} -k {self.folder} -p {self.port}"
         atexit.register(self.delete)
         if follows is None:
             self._run(

@@ -15,7 +15,7 @@
  * xmpp n= [posters=4 window=64 wait=120]
  *     opens n occupants of the room "room" of conference.localhost, of whom so many post.
  * run requests= [conns=1 expect=0 count= | seconds= | rate= seconds=] [size=400 wait=30]
- *     [side= side_conns=0] [capture=] [times=] [sleeps=0] [seed=0]
+ *     [side= side_conns=0] [capture=] [times=] [sleeps=0] [seed=0] [shared=0]
  *     sends messages over `conns` keep-alive HTTP connections. `requests` is a file of lines
  *     "METHOD PATH AUTHORIZATION", used in turn; a POST carries a message whose content of `size`
  *     bytes begins with a mark. Closed loop (no rate): a connection sends its next when its last
@@ -24,6 +24,7 @@
  *     `side` is a second file whose requests go out without pause until the run is over.
  *     With a `seed`, messages come at random moments, like those of independent people.
  *     sleeps=1 leaves the core to others until something is due or arrives.
+ *     shared=1 ignores deliveries, because other load generators post too.
  *     `times` is a file that gets the time of each answer in ns, one a line.
  *     `capture` stores one frame as delivered. "gaps" counts deliveries whose `s` did not follow
  *     the last one of their session (all of them with a floor, which never counts). With irc and xmpp
@@ -229,6 +230,7 @@ static void begin_run(void) {
         fail("conns");
     job.side_conns = job.side_lines ? (int)number("side_conns", 4) : 0;
     job.expect = (int)number("expect", 0);
+    job.shared = (int)number("shared", 0);
     job.size = (int)number("size", 400);
     if (job.size < MARK_BYTES || job.size > 4000)
         fail("size");

@@ -108,7 +108,7 @@ static struct {
     int token_count;
     /* running */
     char **lines, **side_lines;
-    int line_count, side_count, conns, side_conns, size, expect, sleeps;
+    int line_count, side_count, conns, side_conns, size, expect, sleeps, shared;
     int64_t count, sent, acked, done, delivered, surplus, late, gaps, rate, until, last_done;
     int64_t due;
     long seed;

@@ -91,7 +91,7 @@ static void delivered(const char *mark, int64_t now) {
         job.heard++;
         job.last_done = now;
     }
-    if (job.what != RUNNING)
+    if (job.what != RUNNING || job.shared)
         return;
     int64_t i = number_of(mark);
     if (i < 0 || i >= job.sent) {
