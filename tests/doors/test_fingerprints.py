@@ -8,6 +8,7 @@ import pytest
 
 from hearth.core.errors import Refused
 from hearth.core.models.members import Member
+from hearth.core.models.private import Recipient
 from hearth.net.workers import door, leftovers
 from hearth.world.home import UNCONFIRMED
 from hearth.world.world import IDLE_S
@@ -230,3 +231,33 @@ async def test_a_second_login_does_not_hide_a_lost_private_channel(
     bob.take()
     assert INVALID_SESSION in bob.ops()
     assert second.session.id in worker.gateway.sessions
+
+
+async def test_a_login_that_ends_an_older_session_keeps_its_private_channels(
+    group: Followers, worker: Follower, chat: int
+) -> None:
+    first = (await worker.connect(BOB)).session
+    await group.world.write([Recipient(channel_id=chat, user_id=BOB, joined_at_ms=1, open=True)])
+    await busy_owner(group, worker)
+    await until(lambda: not worker.gateway.hub.doubts.users)
+    bob = Client(worker.gateway)
+    bob.say((2, {"token": f"token{BOB}", "properties": {}}))
+    await told(bob, "READY")
+    assert first.id not in worker.gateway.sessions
+    group.inside.clock.seconds += IDLE_S + 1
+    worker.world.drop_idle(worker.gateway.uses)
+    await group.say("later", chat)
+    assert (await told(bob, "MESSAGE_CREATE"))["content"] == "later"
+
+
+async def test_a_session_does_not_move_with_a_private_channel_that_it_has_lost(
+    group: Followers, worker: Follower, chat: int
+) -> None:
+    session = (await worker.connect(BOB)).session
+    await group.world.write([], [Recipient(channel_id=chat, user_id=BOB, joined_at_ms=1)])
+    await busy_owner(group, worker)
+    await until(lambda: not worker.gateway.hub.doubts.users)
+    other = await group.follower(2)
+    await other.line.moves.fetch(session.id, session.token)
+    assert not other.gateway.sessions
+    assert not worker.gateway.sessions

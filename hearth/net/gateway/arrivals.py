@@ -4,7 +4,7 @@ Reading everything that READY shows takes several steps of the event loop. Commi
 noted here, and the reading starts again if READY would be wrong.
 """
 
-from collections.abc import Collection, Generator
+from collections.abc import Collection, Generator, Sequence
 from contextlib import contextmanager
 
 from hearth.core.models.presence import Presence
@@ -18,6 +18,8 @@ class Arrival:
         self.session = session
         self.joined: set[int] = set()
         """Guilds that the user joined."""
+        self.private: Sequence[int] = ()
+        """Private channels whose copies the session needs."""
         self.moved = False
         """Whether something changed that READY shows about the user."""
         self.presences: dict[int, Presence | None] = {}

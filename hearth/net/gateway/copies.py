@@ -14,7 +14,7 @@ from hearth.net.gateway.arrivals import Arrivals
 from hearth.net.gateway.audience import Audience
 from hearth.net.gateway.pump import Pump
 from hearth.net.gateway.session import Session
-from hearth.world.home import Home
+from hearth.world.home import UNCONFIRMED, Home
 from hearth.world.world import World
 
 
@@ -23,7 +23,7 @@ class Doubts:
 
     def __init__(self) -> None:
         self.users: set[int] = set()
-        self.settle: Callable[[Iterable[int]], Awaitable[None]] = lambda user_ids: asyncio.sleep(0)
+        self.settle: Callable[[Sequence[int]], Awaitable[None]] = lambda user_ids: asyncio.sleep(0)
         """Await this before their sessions leave, and before they get further ones."""
 
 
@@ -65,7 +65,20 @@ class PrivateCopies:
         keys = [key for key in keys if self._world.placement.link(key) is not None]
         for key in keys:
             self._add(key, [user_id])
+        for arrival in self._arrivals.of(user_id):
+            arrival.private = keys
         await self._world.load_homes(keys)
+
+    def keep(self, user_id: int) -> None:
+        """Keep the copies for a session that joins. The user's last one may just have ended."""
+        for arrival in self._arrivals.of(user_id):
+            for key in arrival.private:
+                self._add(key, [user_id])
+
+    def unconfirmed(self, user_id: int) -> list[int]:
+        """Return a user's private channels that were not compared with the present owner yet."""
+        homes = map(self._world.homes.get, self._keys.get(user_id, ()))
+        return [each.key for each in homes if each is not None and each.n == UNCONFIRMED]
 
     def _add(self, key: int, user_ids: Iterable[int]) -> None:
         for user_id in user_ids:

@@ -98,6 +98,7 @@ class Hub:
         """
         self.sessions[session.id] = session
         self.of_user[session.user_id] = (*self.of_user.get(session.user_id, ()), session)
+        self.copies.keep(session.user_id)
         entered: list[Home] = []
         later = dict.fromkeys(joined)
         for home in homes:
@@ -331,9 +332,9 @@ class Hub:
     def welcome_later(self, session: Session, guild_id: int) -> None:
         """Add a session to a guild of its user, unless it is there already."""
         if session.cohort(guild_id) is None and in_shard(guild_id, session.shard):
-            self.world.tasks.start(self._welcome(session, guild_id), name="welcome")
+            self.world.tasks.start(self.welcome(session, guild_id), name="welcome")
 
-    async def _welcome(self, session: Session, guild_id: int) -> None:
+    async def welcome(self, session: Session, guild_id: int) -> None:
         """Add a session to a guild that its user joined, and send GUILD_CREATE."""
         home = await self.world.home(guild_id)
         snapshot = home.snapshot

@@ -1,11 +1,12 @@
 """Finds the homes that users have joined, if a former owner stored that but told nobody."""
 
 import asyncio
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 
 from hearth.core.errors import Refused
 from hearth.core.ports.failures import Unavailable
+from hearth.net.gateway.audience import in_shard
 from hearth.net.gateway.connection import Gateway
 from hearth.net.workers.door import Line
 
@@ -23,10 +24,12 @@ class LostJoins:
         """Doubt all users. The set is a new one, so that a running `find` settles none of them."""
         self._gateway.hub.doubts.users = {*self._gateway.hub.of_user}
 
-    async def settle(self, user_ids: Iterable[int]) -> None:
-        """Try `find` once, because a client waits."""
+    async def settle(self, user_ids: Sequence[int]) -> None:
+        """Run `find`, and confirm the users' private channels. Try once, because a client waits."""
+        hub = self._gateway.hub
         with suppress(Refused, Unavailable):
             await self.find(user_ids)
+            await hub.world.load_homes(key for i in user_ids for key in hub.copies.unconfirmed(i))
 
     async def find(self, user_ids: Iterable[int]) -> None:
         """Compare the sessions of doubted users with the database."""
@@ -36,8 +39,8 @@ class LostJoins:
             return
         for user_id, key in await world.directory.memberships(some, private=False):
             for session in hub.of_user.get(user_id, ()):
-                hub.welcome_later(session, key)
-        await world.tasks.wait("welcome")
+                if session.cohort(key) is None and in_shard(key, session.shard):
+                    await hub.welcome(session, key)
         if found := await self._unknown(some):
             await asyncio.sleep(ARRIVE_S)
             await self._line.follow_again([], is_urgent=True)  # Its answer follows all commits.

@@ -141,8 +141,10 @@ class Moves:
 
     def is_doubted(self, session_id: str) -> bool:
         """Return whether `find` must check a session before it can describe it."""
-        session = self._gateway.sessions.get(session_id)
-        return session is not None and session.user_id in self._gateway.hub.doubts.users
+        hub, session = self._gateway.hub, self._gateway.sessions.get(session_id)
+        if session is None:
+            return False
+        return session.user_id in hub.doubts.users or bool(hub.copies.unconfirmed(session.user_id))
 
     async def leave(self, inherit: Callable[[bytes], Awaitable[None]]) -> None:
         """Give all sessions away, because this worker ends.
