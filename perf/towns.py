@@ -13,12 +13,12 @@ from functools import partial
 
 import aiohttp
 from clusters import GOAL_S
-from harness import cpu_ns, say, spread
+from harness import Failed, cpu_ns, say, spread
 from population import Person, Town, in_a_cluster, on_one_machine
 from rows import Figure, Scale, Values, row
 
 from tests.doors.test_workers import owner_of
-from tests.harness import Client, Server
+from tests.harness import Client, Server, until
 from tests.nodes import Node, owner
 from tests.outages import kill, whole
 from tests.traffic import Listener, Visitor
@@ -58,7 +58,7 @@ async def _pause_s(town: Town, fail: Callable[[], object], seconds: float) -> fl
     http = aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=0))
     async with asyncio.timeout(seconds + 120), http, asyncio.TaskGroup() as group:
         listening = [group.create_task(each.run(http)) for each in listeners]
-        await asyncio.sleep(3)
+        await until(lambda: all(each.session for each in listeners))
         rate, began = max(10, len(town.people) / EVERY_S), time.monotonic()
         async with asyncio.TaskGroup() as writing:
             for number in range(int(seconds * rate)):
@@ -70,6 +70,10 @@ async def _pause_s(town: Town, fail: Callable[[], object], seconds: float) -> fl
                 await asyncio.sleep(began + number / rate - time.monotonic())
         for task in listening:
             task.cancel()
+    # On one machine, the owner has a quarter of the sessions itself.
+    lost = sum(each.sessions != [each.session] for each in listeners)
+    if lost > (0 if len(town.doors) > 1 else WATCHED // 2):
+        raise Failed(f"{lost} of {WATCHED} watched sessions were lost")
     say(f"  longest wait: {max(waits):.1f} s")
     return max(waits)
 
