@@ -75,4 +75,6 @@ async def house(request: pytest.FixtureRequest) -> AsyncIterator[House]:
     """Return a guild whose calls enter at its owner process, or at another process."""
     made = await House.build(request.param)
     yield made
+    differences = await made.differences()
     await made.close()
+    assert differences == []

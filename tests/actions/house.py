@@ -13,6 +13,7 @@ from msgspec import Struct
 from hearth.actions.all import MODULES
 from hearth.core.commits import Commit, pack, unpack
 from hearth.core.errors import Error, Refused
+from hearth.core.fingerprints import stored_parts
 from hearth.core.ids import IdMaker
 from hearth.core.limits import Limit
 from hearth.core.models.attachments import Upload
@@ -279,6 +280,21 @@ class House:
         names = [event.name for commit in self.commits for event in commit.tell]
         self.commits.clear()
         return names
+
+    async def differences(self) -> list[tuple[object, object]]:
+        """Return the parts of homes that differ between memory and SQL.
+
+        After a takeover, such a difference would make the sessions of the home identify again.
+        """
+        await self.owner.tasks.wait("commit")
+        found: list[tuple[object, object]] = []
+        for key, home in [*self.owner.homes.items()]:
+            if home.snapshot is not None:
+                stored = await self.owner.directory.home(key)
+                ours = stored_parts(home.snapshot)
+                theirs = [None] * len(ours) if stored is None else stored_parts(stored)
+                found += [pair for pair in zip(ours, theirs, strict=True) if pair[0] != pair[1]]
+        return found
 
     async def close(self) -> None:
         """Close the stores."""

@@ -114,15 +114,19 @@ async def test_messages_and_reactions_stay(house: House, dan: int) -> None:
     assert [each["username"] for each in users] == [name]
 
 
-async def test_the_other_participant_keeps_the_dm(house: House, dan: int) -> None:
+@pytest.mark.parametrize("closed", [False, True])
+async def test_the_other_participant_keeps_the_dm(house: House, dan: int, closed: bool) -> None:
     dm = int((await house.call("create_dm", dan, {"recipient_id": BOB}))["id"])
     await house.call("create_message", dan, {"content": "hi"}, channel_id=dm)
+    if closed:
+        await house.call("delete_channel", dan, channel_id=dm)
     await operate(house, "delete_user", "dan")
     (listed,) = await house.call("list_private_channels", BOB)
     name = f"deleted_user_{dan:x}"
     assert [each["username"] for each in listed["recipients"]] == [name]
     (message,) = await house.call("list_messages", BOB, channel_id=dm)
     assert (message["content"], message["author"]["username"]) == ("hi", name)
+    assert await house.owner.directory.private_channels(dan) == []
 
 
 async def test_groups_get_a_new_owner(house: House, dan: int) -> None:

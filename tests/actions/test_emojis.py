@@ -95,6 +95,7 @@ async def test_pictures_of_earlier_versions_become_blobs(house: House) -> None:
     emojis = [Emoji(id=3000 + i, guild_id=GUILD, name=f"old{i}") for i in range(45)]
     images = [EmojiImage(emoji_id=emoji.id, data=PNG + bytes([emoji.id % 3])) for emoji in emojis]
     await world.write([*emojis, *images])
+    world.publish(await world.home(GUILD), emojis)
     assert await move_pictures(world) == 45
     assert await move_pictures(world) == 0
     assert await world.directory.emoji_images(1) == []

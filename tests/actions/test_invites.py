@@ -234,6 +234,7 @@ async def test_listing_invites_works_while_a_channel_is_created(house: House) ->
     )
     await house.owner.directory.commit([late, invite], [])
     assert await house.call("list_guild_invites", ANN, guild_id=GUILD) == [made]
+    house.owner.publish(await house.owner.home(GUILD), [late])
 
 
 async def test_a_guild_has_up_to_a_thousand_invites(house: House) -> None:

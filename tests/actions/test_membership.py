@@ -64,10 +64,8 @@ async def test_a_bot_lists_members_only_if_its_application_may(house: House) -> 
 @pytest.mark.parametrize("name", ["search_guild_members", "request_guild_members"])
 async def test_a_long_member_search_does_not_block_other_calls(house: House, name: str) -> None:
     home = await house.owner.home(GUILD)
-    house.owner.publish(
-        home,
-        save=[Member(guild_id=GUILD, user_id=5000 + i, joined_at_ms=1) for i in range(4 * SLICE)],
-    )
+    many = [Member(guild_id=GUILD, user_id=5000 + i, joined_at_ms=1) for i in range(4 * SLICE)]
+    house.owner.publish(home, save=many)
     asked: dict[str, Any] = {"query": {"query": "zzz"}}
     if name == "request_guild_members":
         asked = {"body": {"guild_id": GUILD, "query": "zzz"}}
@@ -79,6 +77,7 @@ async def test_a_long_member_search_does_not_block_other_calls(house: House, nam
     assert await search in ([], {"guild_id": GUILD, "user_ids": [], "not_found": [],
                                  "presences": False, "nonce": None})  # fmt: skip
     assert turns > 4
+    house.owner.publish(home, delete=many)
 
 
 async def test_members_are_found_by_the_start_of_a_name(house: House) -> None:

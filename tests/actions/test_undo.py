@@ -269,6 +269,7 @@ async def test_moderators_take_their_own_action_back_at_once(
     else:
         name = "delete_guild_member" if action_type == 20 else "ban_user_from_guild"
         await house.call(name, CAT, {"delete_message_days": 1}, user_id=BOB, **HERE)
+    await settled(house)
     assert (await state(house), await history(house)) != before
     body = {"action_type": action_type, "user_ids": [str(BOB)]}
     house.told()

@@ -31,7 +31,6 @@ from hearth.core.models.accounts import (
     Account,
     PasswordGiven,
 )
-from hearth.core.models.channels import ChannelType
 from hearth.core.models.users import Credential, User
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
 from hearth.world.gate import call
@@ -218,7 +217,7 @@ async def forget_user(here: OfUser) -> None:
 
 
 async def _leave(world: World, user_id: int) -> None:
-    """Remove a user from all guilds and group DMs, and notify the others."""
+    """Remove a user from all guilds and group DMs, close their DMs, and notify the others."""
     await world.load_users([user_id])
     who = Principal(kind="bot" if world.user(user_id).bot else "user", user_id=user_id)
     for guild_id in await world.directory.guilds_of(user_id):
@@ -228,11 +227,9 @@ async def _leave(world: World, user_id: int) -> None:
         at = {"guild_id": each.guild_id, "integration_id": each.application_id}
         with suppress(Refused):
             await call(world, OPERATIONS["delete_guild_integration"], SYSTEM, at)
-    for each in await world.directory.private_channels(user_id):
-        if each.channel.type == ChannelType.GROUP_DM:
-            at = {"channel_id": each.channel.id, "user_id": user_id}
-            with suppress(Refused):
-                await call(world, OPERATIONS["delete_group_dm_user"], who, at)
+    for channel_id in await world.directory.private_channel_ids(user_id):
+        with suppress(Refused):
+            await call(world, OPERATIONS["delete_channel"], who, {"channel_id": channel_id})
 
 
 async def _forget(world: World, home: Home, user_id: int) -> None:
@@ -245,8 +242,7 @@ async def _forget(world: World, home: Home, user_id: int) -> None:
     before = world.user(user_id)
     after = User(id=user_id, username=_nameless(user_id), bot=before.bot)
     kept: list[Noun] = [Account(user_id=user_id, disabled=DELETED)]
-    for each in await world.directory.private_channels(user_id):
-        kept += [replace(r, open=False) for r in each.recipients if r.user_id == user_id]
+    kept += await world.directory.recipient_rows(user_id)  # The deletion of the user removes them.
     application = await world.directory.application_of(user_id) if before.bot else None
     gone: list[Noun] = [before] if application is None else [before, application]
     tell: list[Event] = []

@@ -4,7 +4,7 @@ from collections.abc import Iterable
 from typing import Protocol
 
 from hearth.core.models.entering import Caller, Entering
-from hearth.core.models.private import PrivateChannel
+from hearth.core.models.private import PrivateChannel, Recipient
 from hearth.core.models.settings import NotificationSettings, Personal
 from hearth.core.models.social import Note, Relationship
 from hearth.core.models.users import User
@@ -42,6 +42,10 @@ class People(Protocol):
 
     async def memberships(self, user_ids: Iterable[int], *, private: bool) -> list[tuple[int, int]]:
         """Return the guilds of these users, or their `private` channels, as (user, home)."""
+        ...
+
+    async def recipient_rows(self, user_id: int) -> list[Recipient]:
+        """Return a user's place in each private channel, also in closed ones."""
         ...
 
     async def private_channel_ids(self, user_id: int) -> list[int]:

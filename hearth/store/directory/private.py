@@ -60,8 +60,11 @@ class PrivateQueries(Queries):
     async def private_channels(self, user_id: int) -> list[PrivateChannel]:
         return await self._database.read_for(private_channels, user_id, one_moment=True) or []
 
+    async def recipient_rows(self, user_id: int) -> list[Recipient]:
+        return await self._database.read_for(_joined, user_id) or []
+
     async def private_channel_ids(self, user_id: int) -> list[int]:
-        return [each.channel_id for each in await self._database.read_for(_joined, user_id) or ()]
+        return [each.channel_id for each in await self.recipient_rows(user_id)]
 
     async def dm_of(self, pair: str) -> int | None:
         return await self._value("SELECT id FROM channels WHERE pair = ?", pair)
