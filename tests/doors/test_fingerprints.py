@@ -9,6 +9,7 @@ import pytest
 from hearth.core.errors import Refused
 from hearth.core.models.members import Member
 from hearth.core.models.private import Recipient
+from hearth.core.ports.failures import Unavailable
 from hearth.net.workers import door, leftovers
 from hearth.world.home import UNCONFIRMED
 from hearth.world.world import IDLE_S
@@ -214,6 +215,28 @@ async def test_a_session_that_moves_early_gets_a_lost_join(
         await other.line.moves.fetch(session.id, session.token)
     else:
         await worker.line.moves.leave(worker.line.inherit)
+    assert {*other.gateway.sessions[session.id].guilds} == {3000, DEN}
+
+
+async def test_a_session_does_not_move_while_its_joins_cannot_be_checked(
+    group: Followers, worker: Follower, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await group.inside.guild(3000, CAT)
+    other, session = await group.follower(2), (await worker.connect(CAT)).session
+    await group.world.write([Member(guild_id=DEN, user_id=CAT, joined_at_ms=1)])
+    worker.line.calm = asyncio.Event().wait
+    await group.next_owner()
+    await other.confirmed()
+    await worker.mend()
+
+    async def away(*_: object, **__: object) -> None:
+        raise Unavailable("The database does not answer.", 1)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(group.world.directory, "memberships", away)
+        await other.line.moves.fetch(session.id, session.token)
+    assert not other.gateway.sessions
+    await other.line.moves.fetch(session.id, session.token)
     assert {*other.gateway.sessions[session.id].guilds} == {3000, DEN}
 
 

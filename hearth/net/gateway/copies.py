@@ -24,7 +24,10 @@ class Doubts:
     def __init__(self) -> None:
         self.users: set[int] = set()
         self.settle: Callable[[Sequence[int]], Awaitable[None]] = lambda user_ids: asyncio.sleep(0)
-        """Await this before their sessions leave, and before they get further ones."""
+        """Await this before their sessions leave, and before they get further ones.
+
+        It raises `Refused` if the doubt stays.
+        """
 
 
 class PrivateCopies:

@@ -2,10 +2,7 @@
 
 import asyncio
 from collections.abc import Iterable, Sequence
-from contextlib import suppress
 
-from hearth.core.errors import Refused
-from hearth.core.ports.failures import Unavailable
 from hearth.net.gateway.audience import in_shard
 from hearth.net.gateway.connection import Gateway
 from hearth.net.workers.door import Line
@@ -25,11 +22,10 @@ class LostJoins:
         self._gateway.hub.doubts.users = {*self._gateway.hub.of_user}
 
     async def settle(self, user_ids: Sequence[int]) -> None:
-        """Run `find`, and confirm the users' private channels. Try once, because a client waits."""
+        """Run `find`, and confirm the users' private channels. Raises `Refused`."""
         hub = self._gateway.hub
-        with suppress(Refused, Unavailable):
-            await self.find(user_ids)
-            await hub.world.load_homes(key for i in user_ids for key in hub.copies.unconfirmed(i))
+        await self.find(user_ids)
+        await hub.world.load_homes(key for i in user_ids for key in hub.copies.unconfirmed(i))
 
     async def find(self, user_ids: Iterable[int]) -> None:
         """Compare the sessions of doubted users with the database."""

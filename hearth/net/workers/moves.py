@@ -131,13 +131,25 @@ class Moves:
         return _encode([describe(self._gateway, session, [])])
 
     async def find(self, session_id: str) -> bytes:
-        """Return what `look` says, after a session on its way here has arrived."""
+        """Return what `look` says, after a session on its way here has arrived.
+
+        A doubted session that cannot be checked is not found, so its client identifies again.
+        """
         await self._settled(session_id)
         found = self.look(session_id)
-        if self.is_doubted(session_id):
-            await self._gateway.hub.doubts.settle([self._gateway.sessions[session_id].user_id])
-            return self.look(session_id) or found  # A third worker may have it now.
-        return found
+        if not await self._checked([session_id]):
+            return b""
+        return self.look(session_id) or found  # A third worker may have it now.
+
+    async def _checked(self, session_ids: Sequence[str]) -> bool:
+        """Check the doubted ones among these sessions; return False if that has failed."""
+        sessions = self._gateway.sessions
+        with suppress(Refused):
+            # Another takeover during the check doubts them again.
+            while doubted := [sessions[i].user_id for i in session_ids if self.is_doubted(i)]:
+                await self._gateway.hub.doubts.settle(doubted)
+            return True
+        return False
 
     def is_doubted(self, session_id: str) -> bool:
         """Return whether `find` must check a session before it can describe it."""
@@ -158,8 +170,8 @@ class Moves:
             left = list(sessions)
             for start in range(0, len(left), BATCH):
                 some = left[start : start + BATCH]
-                if doubted := [sessions[each].user_id for each in some if self.is_doubted(each)]:
-                    await self._gateway.hub.doubts.settle(doubted)
+                if not await self._checked(some):
+                    continue
                 batch = [sessions[each] for each in some if each in sessions]
                 # If the owner or the heir ends meanwhile, the next round finds others.
                 with suppress(Refused):
