@@ -11,7 +11,8 @@ from hearth.core.ports.failures import StorageAway, Unusable
 from hearth.core.ports.message_log import Entry, Kind
 from hearth.store.cassandra import cluster
 from hearth.store.cassandra.following import Follower
-from hearth.store.cassandra.forms import MESSAGES, WRITE, encode_changes
+from hearth.store.cassandra.forms import MESSAGES, PUT, WRITE, encode_changes
+from hearth.store.cassandra.settler import requests
 from hearth.store.message_place import FOLDER, follow_messages, open_messages
 from hearth.store.messages.log import LmdbLog
 from hearth.store.messages.tables import message_key
@@ -84,6 +85,23 @@ def last_row() -> tuple[int, int]:
     """Return the number of the last change in the keyspace, and the time of its write."""
     found = cassandra.line().all("SELECT n, at FROM {}.changes WHERE part = 0")
     return max(found)
+
+
+async def test_messages_of_many_channels_share_requests_without_a_warning(nodes: Nodes) -> None:
+    log, sizes = await nodes.own(nodes.first, 1), (1, 1, 1, 300, 1, 330, 2_000, 4_300, 60_000)
+    wanted = {(1 + id % 250, id): bytes(sizes[id // 40 % len(sizes)]) for id in range(1, 400)}
+    done = [asyncio.get_running_loop().create_future() for _ in wanted]
+    for (place, value), future in zip(wanted.items(), done, strict=True):
+        log.put(Entry(Kind.CREATE, *place, value, None, future))
+    assert not any(await asyncio.gather(*done))
+    await log.close()
+    pages = cassandra.line().pages("SELECT channel_id, id, value FROM {}.messages")
+    stored = {(channel_id, id): value for page in pages for channel_id, id, value in page}
+    assert stored.keys() == wanted.keys()
+    assert all(stored[place].endswith(value) for place, value in wanted.items())
+    assert "batch" not in (cassandra.FOLDER / "node/system.log").read_text().lower()
+    small = [[(PUT, (id, 0, id, b"", b"hello", 1))] for id in range(25)]
+    assert [len(each) for each in requests(small)] == [10, 10, 5]
 
 
 async def test_a_follower_takes_over_under_load(nodes: Nodes) -> None:

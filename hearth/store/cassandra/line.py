@@ -147,7 +147,7 @@ class Line:
         return await self._session.execute(statement)
 
     async def together(self, statements: Sequence[Statement]) -> None:
-        """Run statements that change the same partition."""
+        """Run statements in one request. If it fails, some of them may have taken effect."""
         batch = _driver.create_batch_unlogged()
         batch.set_is_idempotent(True)
         for text, values in statements:

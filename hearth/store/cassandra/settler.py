@@ -5,7 +5,8 @@ import logging
 import threading
 import time
 from collections import deque
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from itertools import islice
 
 from msgspec import Struct
@@ -23,7 +24,16 @@ _ROWS = 1_000
 """Maximum rows that are brought in together."""
 
 _TOGETHER = 64
-"""Maximum statements of one request. They all change one partition."""
+"""Maximum statements of a request that changes one partition."""
+
+_PARTITIONS, _SHARED_BYTES = 10, 4_500
+"""Maximum partitions and size of a request that changes several. Cassandra warns of larger ones."""
+
+_STATEMENT_BYTES = 100
+"""Size of a statement without its values of type bytes."""
+
+_GATHER_S = 0.1
+"""Seconds for which rows wait for further ones. A request costs more than ten statements."""
 
 _REQUESTS = 16
 """Maximum requests at the same time."""
@@ -62,8 +72,8 @@ class Settler:
         self._last: Row | None = None
         """The last row that is in the table, if this was not noted yet."""
         self._came = asyncio.Event()
+        self._closing = asyncio.Event()
         self._idle = threading.Event()
-        self._came.set()
         self._task = line.spawn(self._work())
 
     def add(self, row: Row) -> None:
@@ -71,8 +81,10 @@ class Settler:
         with self._lock:
             self._rows.append(row)
             self._bytes += row.size
+            was_idle = self._idle.is_set()
             self._idle.clear()
-        self._line.call_soon(self._came.set)
+        if was_idle:
+            self._line.call_soon(self._came.set)
 
     def has_room(self) -> bool:
         """Return whether more rows may be queued."""
@@ -80,6 +92,7 @@ class Settler:
 
     def close(self) -> None:
         """Finish the work if the cluster answers. The next start does the rest."""
+        self._line.call_soon(self._closing.set)
         self._idle.wait(_END_S)
         self._line.call_soon(self._task.cancel)
         if self._last is not None:
@@ -91,6 +104,10 @@ class Settler:
     async def _work(self) -> None:
         pause_s = _PAUSE_S
         while True:
+            if 0 < len(self._rows) < _ROWS:
+                with suppress(TimeoutError):
+                    async with asyncio.timeout(_GATHER_S):
+                        await self._closing.wait()
             with self._lock:
                 rows = list(islice(self._rows, _ROWS))
                 if not rows:
@@ -138,12 +155,26 @@ async def write_rows(line: Line, rows: Sequence[Row]) -> None:
             else:
                 await line.together(some)
 
-    requests = [
-        some[first : first + _TOGETHER]
-        for some in partitions.values()
-        for first in range(0, len(some), _TOGETHER)
-    ]
-    done = await asyncio.gather(*map(write, requests), return_exceptions=True)
+    done = await asyncio.gather(*map(write, requests(partitions.values())), return_exceptions=True)
     for error in done:
         if isinstance(error, BaseException):
             raise error
+
+
+def requests(partitions: Iterable[list[Statement]]) -> Iterator[list[Statement]]:
+    """Yield the statements of each request. Partitions with small changes share one."""
+    shared: list[Statement] = []
+    count = shared_bytes = 0
+    for some in partitions:
+        blobs = (each for _, values in some for each in values if isinstance(each, bytes))
+        size = _STATEMENT_BYTES * len(some) + sum(map(len, blobs))
+        if size > _SHARED_BYTES:
+            yield from (some[i : i + _TOGETHER] for i in range(0, len(some), _TOGETHER))
+            continue
+        if count == _PARTITIONS or shared_bytes + size > _SHARED_BYTES:
+            yield shared
+            shared, count, shared_bytes = [], 0, 0
+        shared += some
+        count, shared_bytes = count + 1, shared_bytes + size
+    if shared:
+        yield shared
