@@ -1,6 +1,7 @@
 """Reads that share their statements give each caller the same as a read alone."""
 
 import asyncio
+import threading
 
 import msgspec
 import pytest
@@ -14,7 +15,9 @@ from hearth.core.models.roles import Role
 from hearth.core.models.social import Note
 from hearth.core.models.users import User
 from hearth.store.directory import SqlDirectory
+from hearth.store.sql.database import LONG_KEYS, Connection
 from hearth.world.link import pack_snapshot, unpack_snapshot
+from tests.harness import until
 
 USERS = range(1, 41)
 GUILD, TEXT, CHAT = 1000, 2000, 3000
@@ -69,3 +72,24 @@ async def test_a_fingerprint_depends_on_rows_but_not_on_their_order(
     assert fingerprint(copy) != fingerprint(stored)
     copy.members[1] = first
     assert fingerprint(copy) == fingerprint(stored)
+
+
+async def test_a_short_read_passes_the_guilds_that_wait_to_be_loaded(
+    directory: SqlDirectory,
+) -> None:
+    database, free, order = directory._database, threading.Event(), list[int]()
+
+    def load(connection: Connection, keys: list[int]) -> dict[int, int]:
+        free.wait()
+        connection.one("SELECT 1")
+        order.append(min(keys))
+        return {}
+
+    keys = range(20 * LONG_KEYS)
+    reads = [asyncio.create_task(database.read_for(load, i, one_moment=True)) for i in keys]
+    await until(lambda: database._long)
+    reads.append(asyncio.create_task(database.read(lambda connection: order.append(-1))))
+    await until(lambda: database._short)
+    free.set()
+    await asyncio.gather(*reads)
+    assert order.index(-1) < len(order) // 2

@@ -39,7 +39,8 @@ class AccountQueries(Queries):
 
         def read(connection: Connection) -> set[bytes]:
             condition, ids = connection.among("user_id", wanted)
-            return {each.hash for each in TOKENS.few(connection, f"WHERE {condition}", (ids,))}
+            rows = connection.all(f"SELECT hash FROM tokens WHERE {condition}", (ids,))  # noqa: S608
+            return {row[0] for row in rows}
 
         return await self._database.read(read)
 

@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from functools import cache
 from itertools import chain
-from types import UnionType
+from types import CodeType, UnionType
 from typing import Any, Generic, TypeVar, Union, get_args, get_origin, get_type_hints
 
 import msgspec
@@ -98,7 +98,7 @@ class Table(Generic[Stored]):
         given = ", ".join(
             f"{name}={field}" for name, field in zip(self.columns, fields, strict=True)
         )
-        return eval(f"lambda row: struct({given})", names)  # noqa: S307 - all names come from this code
+        return eval(_compiled(f"lambda row: struct({given})"), names)  # noqa: S307 - only our names
 
     def field(self, column: str, value: Any) -> Any:
         """Return the field for `value` in `column`. Raises the errors of the decoder."""
@@ -171,6 +171,12 @@ class Table(Generic[Stored]):
             f" ON CONFLICT ({', '.join(self.key)})"
             f" DO {f'UPDATE SET {sets}{self._only}' if sets else 'NOTHING'}"
         )
+
+
+@cache
+def _compiled(expression: str) -> CodeType:
+    """Return the code of a reader. Compiling takes as long as reading a small guild."""
+    return compile(expression, "<reader>", "eval")
 
 
 _BATCH = 64

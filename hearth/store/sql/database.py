@@ -4,6 +4,7 @@ import asyncio
 import os
 import sys
 import threading
+from collections import deque
 from collections.abc import AsyncGenerator, Callable, Iterable, Mapping, Sequence, Set
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import asynccontextmanager, suppress
@@ -232,6 +233,9 @@ class Database:
         """Reads that begin with the next step of the event loop."""
         self._wanted: dict[tuple[ForKeys[Any, Any], Mode], list[Want]] = {}
         """The same for `read_for`. While all threads work, these wait for further keys."""
+        self._short, self._long = deque[list[Look]](), deque[list[Look]]()
+        """Reads that wait for a thread, without and with `one_moment`. Short ones go first."""
+        self._taking = threading.Lock()
         self._is_due = False
         self._free = max(1, len(reading))
         """Threads without such reads. The number is negative if reads wait for a thread."""
@@ -326,19 +330,30 @@ class Database:
                 for start in range(0, len(wants), most):
                     to.append(_look_for(loop, fn, wants[start : start + most]))
         for start in range(0, len(looks), TOGETHER):
-            self._submit(loop, looks[start : start + TOGETHER], Mode.LOOK)
+            self._short.append(looks[start : start + TOGETHER])
+            self._submit(loop)
         for look in long:
-            self._submit(loop, [look], Mode.READ)
+            self._long.append([look])
+            self._submit(loop)
 
-    def _submit(self, loop: asyncio.AbstractEventLoop, looks: list[Look], mode: Mode) -> None:
+    def _submit(self, loop: asyncio.AbstractEventLoop) -> None:
+        """Let a thread do the next reads that wait."""
         try:
-            self._reader.submit(self._look_at, loop, looks, mode)
+            self._reader.submit(self._look_at, loop)
         except RuntimeError as closed:
-            _answer([(answer, None, closed) for _, answer in looks])
+            _answer([(answer, None, closed) for _, answer in self._next()[0]])
         else:
             self._free -= 1
 
-    def _look_at(self, loop: asyncio.AbstractEventLoop, looks: list[Look], mode: Mode) -> None:
+    def _next(self) -> tuple[list[Look], Mode]:
+        """Return the next reads. After a takeover, hundreds of guilds can wait to be loaded."""
+        with self._taking:
+            if self._short:
+                return self._short.popleft(), Mode.LOOK
+            return self._long.popleft(), Mode.READ
+
+    def _look_at(self, loop: asyncio.AbstractEventLoop) -> None:
+        looks, mode = self._next()
         found: list[Found] = []
         for fn, answer in looks:
             try:
