@@ -1,5 +1,6 @@
 """A worker of a cluster gets only the events that it needs, and each of them once."""
 
+import asyncio
 import random
 from collections.abc import AsyncIterator
 from pathlib import Path
@@ -51,6 +52,27 @@ async def test_a_new_owner_repeats_no_message_from_before_a_copy(group: Follower
     await group.next_owner()
     await worker.confirmed()
     assert [event.message.content for each in heard for event in each.tell] == ["missed"]
+
+
+@pytest.mark.parametrize("is_dropped", [False, True])
+async def test_a_new_owner_follows_a_copy_once_it_loads_the_home(
+    group: Followers, is_dropped: bool
+) -> None:
+    worker, heard = await group.follower(), list[Commit]()
+    await worker.world.home(DEN)
+    worker.line.calm = asyncio.Event().wait  # Its work in the background never begins.
+    await group.next_owner()
+    await worker.mend()
+    await worker.line.caught_up()
+    if is_dropped:
+        del worker.world.homes[DEN]
+        worker.line.unfollow([DEN])
+    await worker.line.flush()
+    assert not group.feed.follows
+    worker.world.bus.subscribe(heard.append)
+    await group.say("one")
+    await worker.mend()
+    assert [each.home for each in heard if each.tell] == ([] if is_dropped else [DEN])
 
 
 async def test_a_worker_without_events_keeps_up_with_the_journal(group: Followers) -> None:

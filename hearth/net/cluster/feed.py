@@ -76,6 +76,8 @@ class Feed(OwnerBus):
         """The `Position.frames` of each worker."""
         self._earlier: set[Wire] = set()
         """Workers of earlier versions, which need every frame."""
+        self._unloaded: dict[Wire, set[int]] = {}
+        """The copies of each worker whose homes this owner has not loaded yet."""
         self.log: MessageLog | None = None
         self.homes: Mapping[int, Home] = {}
 
@@ -84,12 +86,32 @@ class Feed(OwnerBus):
         self.wires[wire], self._told[wire] = None, self.position.frames
         if copies is None:
             self._earlier.add(wire)
-        for key in copies or ():
-            self.follows.setdefault(key, set()).add(wire)
+            return
+        unloaded = self._unloaded[wire] = set(copies)
+        for key in self.homes.keys() & unloaded:
+            self.follow(key, wire)
+
+    def follow(self, key: int, wire: Wire) -> None:
+        """Send the commits of a home to a worker from now on."""
+        self._unloaded.get(wire, set[int]()).discard(key)
+        super().follow(key, wire)
+
+    def unfollow(self, key: int, wire: Wire) -> None:
+        """Note that a worker has no copy of a home any more."""
+        self._unloaded.get(wire, set[int]()).discard(key)
+        super().unfollow(key, wire)
+
+    def tell_loaded(self, home: Home) -> None:
+        """Let the workers with a copy of a home that was just read compare it, and follow it."""
+        for wire, keys in self._unloaded.items():
+            if home.key in keys:
+                self.follow(home.key, wire)
+        super().tell_loaded(home)
 
     def forget(self, wire: Wire) -> None:
         """Forget the position of a worker that is gone."""
         self._told.pop(wire, None)
+        self._unloaded.pop(wire, None)
         self._earlier.discard(wire)
 
     def tell_position(self, wire: Wire, gather_s: float = 0.0) -> None:

@@ -6,7 +6,7 @@ Events do not wait for most copies: each is compared when the owner loads its ho
 import asyncio
 import logging
 import time
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import TypeVar
 
@@ -46,7 +46,7 @@ class Copies:
         self._doubts_users = False
         """Whether users may have changed, although no commit said so."""
         world.confirm = lambda home: self._confirm([home], is_urgent=True)
-        self._former = frozenset[int]()
+        self._former: dict[int, Home] = {}
         """The copies that are older than the present wire."""
         self._joins = LostJoins(gateway, line)
         gateway.hub.doubts.settle = self._joins.settle
@@ -59,8 +59,9 @@ class Copies:
         if self._finishing is not None:
             self._finishing.cancel()
         self._joins.doubt()
-        self._former = frozenset(key for key, home in self._world.homes.items() if home.snapshot)
-        return self._former
+        homes = self._world.homes.items()
+        self._former = {key: home for key, home in homes if home.snapshot is not None}
+        return frozenset(self._former)
 
     async def compare(self) -> None:
         """Keep each copy in which nothing stored differs. The sessions of others identify again.
@@ -69,22 +70,24 @@ class Copies:
         """
         world, gateway, gap = self._world, self._gateway, self._line.gap()
         began = time.monotonic()
-        homes = [world.homes[key] for key in self._former if key in world.homes]
+        homes, self._former = self._former, {}
         if gap.is_new or not gap.complete:
             self._doubts_users = True
             await self._read_again()
         numbers = await self._numbers(homes, gap)
         # No await follows: the copies go on with this owner all together, or not at all.
-        for home in homes:
-            self._go_on(home, numbers.get(home.key, UNCONFIRMED if gap.is_new else home.n))
+        if gap.is_new:
+            self._leftovers.begin(homes, self._finished)
+            for home in homes.values():
+                home.n = UNCONFIRMED
+        for key, n in numbers.items():
+            self._go_on(homes[key], n)
         for commit in gap.missed:
             if (home := world.homes.get(commit.home)) is not None:
                 tell_here(world, home, commit.tell)
-        if gap.is_new:
-            self._leftovers.note(homes, self._finished)
         self._joins.doubt()  # Log-ins that began under the former owner have ended.
         self._line.compared()
-        later = [each for each in homes if each.key not in numbers]
+        later = [home for key, home in homes.items() if key not in numbers]
         self._finishing = world.tasks.start(self._finish(later), name="copies")
         logger.info(
             "new owner homes=%d differing=%d missed=%d sessions=%d seconds=%.2f",
@@ -106,15 +109,16 @@ class Copies:
             if session.token not in valid:
                 gateway.revoke(session)
 
-    async def _numbers(self, homes: Sequence[Home], gap: Gap) -> dict[int, int | None]:
+    async def _numbers(self, homes: Mapping[int, Home], gap: Gap) -> dict[int, int | None]:
         """Return `_number` of the copies that cannot wait for a fingerprint, by key."""
+        keys = homes.keys()
         if gap.complete and self._line.has_fingerprints:
-            due = {*gap.unsure, *(each.home for each in gap.missed)}
-            homes = [each for each in homes if each.key in due]
+            keys &= {*gap.unsure, *(each.home for each in gap.missed)}
+        due = [homes[key] for key in keys if self._world.homes.get(key) is homes[key]]
         numbers: list[int | None] = []
-        for batch in _batches(homes, BATCH):
+        for batch in _batches(due, BATCH):
             numbers += await asyncio.gather(*(self._number(home, gap) for home in batch))
-        return {home.key: n for home, n in zip(homes, numbers, strict=True)}
+        return {home.key: n for home, n in zip(due, numbers, strict=True)}
 
     async def _number(self, home: Home, gap: Gap) -> int | None:
         """Return the number that the owner has for the state of a copy, or None if it differs."""
@@ -138,6 +142,7 @@ class Copies:
             self._line.unfollow([home.key])
             world.bus.publish(Commit(home.key, 0, 0))  # Its sessions identify again.
         else:
+            self._leftovers.note(home.key)
             home.n = n
             home.doubt()  # The old owner may have stored messages without telling them.
 

@@ -4,7 +4,7 @@ Both live in memory. A new owner publishes those that go on again, which replace
 """
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import repeat
 
@@ -29,6 +29,9 @@ _VOICE = "voice_states", "voice_channels", "stages", "calls"
 RETRY_S = 1.0
 """Pause after the database or the owner did not answer, in seconds."""
 
+STEP = 500
+"""Copies that are looked at in one step of the event loop."""
+
 Left = tuple[Home, Noun]
 
 
@@ -40,9 +43,12 @@ class Leftovers:
         self._doubted: set[int] = set()
         """Users whom a former owner has shown as online."""
         self._waiting: asyncio.Task[None] | None = None
+        self._unnoted: dict[int, Home] = {}
+        self._voice: list[Left] = []
+        self._presences: list[Left] = []
 
-    def note(self, homes: Sequence[Home], confirmed: asyncio.Event) -> None:
-        """Note what these copies hold before the first commit of a new owner.
+    def begin(self, homes: Mapping[int, Home], confirmed: asyncio.Event) -> None:
+        """Doubt what these copies hold, because there is a new owner.
 
         Presences stay longer if the owner needs long until all copies are `confirmed`.
         """
@@ -51,15 +57,24 @@ class Leftovers:
         for shown in self._audience.online_friends, self._audience.online_in_ready:
             self._doubted |= shown
             shown.clear()
-        voice, presences = [*_held(homes, _VOICE)], [*_held(homes, ("presences",))]
-        waiting = self._wait(voice, presences, confirmed)
-        self._waiting = self._world.tasks.start(waiting, name="leftovers")
+        self._unnoted, self._voice, self._presences = dict(homes), [], []
+        self._waiting = self._world.tasks.start(self._wait(confirmed), name="leftovers")
 
-    async def _wait(
-        self, voice: Sequence[Left], presences: Sequence[Left], confirmed: asyncio.Event
-    ) -> None:
+    def note(self, key: int) -> None:
+        """Note what a copy holds. Call this before it gets the first commit of the new owner."""
+        if (home := self._unnoted.pop(key, None)) is not None:
+            self._voice += _held(home, _VOICE)
+            self._presences += _held(home, ("presences",))
+
+    async def _wait(self, confirmed: asyncio.Event) -> None:
         await self._line.caught_up()
         await asyncio.sleep(self._voice_s)
+        for count, key in enumerate([*self._unnoted], 1):
+            self.note(key)
+            if not count % STEP:
+                await asyncio.sleep(0)
+        voice, presences = self._voice, self._presences
+        self._unnoted, self._voice, self._presences = {}, [], []
         self._remove(voice)
         await confirmed.wait()
         await asyncio.sleep(ABSENT_S - self._voice_s)
@@ -113,11 +128,10 @@ def tell_here(world: World, home: Home, tell: Sequence[Event], delete: Sequence[
         receiver(home, home.views, commit)
 
 
-def _held(homes: Iterable[Home], tables: Sequence[str]) -> Iterator[Left]:
-    for home in homes:
-        for table in tables if home.snapshot is not None else ():
-            if held := getattr(home.snapshot, table):
-                yield from zip(repeat(home), held.values())
+def _held(home: Home, tables: Sequence[str]) -> Iterator[Left]:
+    for table in tables if home.snapshot is not None else ():
+        if held := getattr(home.snapshot, table):
+            yield from zip(repeat(home), held.values())
 
 
 def _ending(noun: Noun) -> list[Event]:

@@ -100,6 +100,17 @@ class OwnerBus(MemoryBus):
             self._send(commit, GATHER_S if commit.is_presence else 0.0)
         super().publish(commit)
 
+    def follow(self, key: int, wire: Wire) -> None:
+        """Note that a worker has a copy of a home."""
+        self.follows.setdefault(key, set()).add(wire)
+
+    def unfollow(self, key: int, wire: Wire) -> None:
+        """Note that a worker has no copy of a home any more."""
+        followers = self.follows.get(key, set[Wire]())
+        followers.discard(wire)
+        if not followers:
+            self.follows.pop(key, None)
+
     def tell_loaded(self, home: Home) -> None:
         """Let the other workers compare their copies with a home that was just read."""
         snapshot = home.snapshot
@@ -137,6 +148,7 @@ class Owner:
     ) -> None:
         assert isinstance(world.bus, OwnerBus)
         self._world = world
+        self._bus = world.bus
         self._wires = world.bus.wires
         world.loaded = world.bus.tell_loaded
         self._gateway = gateway
@@ -303,7 +315,7 @@ class Owner:
             self._world.tasks.start(hello, name="worker")
         elif kind is Kind.UNFOLLOW:
             for key in _decode(data, type=list[int]):
-                self._unfollow(key, wire)
+                self._bus.unfollow(key, wire)
         elif kind is Kind.VANISHED:
             self._world.activity.lose(*_decode(data, type=tuple[int, float]))
         else:
@@ -318,7 +330,7 @@ class Owner:
         return Told(origin, self._gateway.has_voice, complete, self._migrations, form())
 
     def _follow(self, wire: Wire, key: int, snapshot: Snapshot) -> None:
-        self._follows.setdefault(key, set()).add(wire)
+        self._bus.follow(key, wire)
 
     async def _follow_again(self, wire: Wire, asked: Follow) -> None:
         homes = self._world.homes
@@ -338,12 +350,6 @@ class Owner:
         for result in await asyncio.gather(*map(self._world.home, keys), return_exceptions=True):
             if isinstance(result, Unavailable):
                 raise result.refused()
-
-    def _unfollow(self, key: int, wire: Wire) -> None:
-        followers = self._follows.get(key, set[Wire]())
-        followers.discard(wire)
-        if not followers:
-            self._follows.pop(key, None)
 
     async def _answer(self, wire: Wire, kind: Kind, number: int, data: bytes) -> None:
         if kind in (Kind.INHERIT, Kind.FIND):
@@ -441,7 +447,7 @@ class Owner:
             return
         self._changed.set()
         for key in [key for key, wires in self._follows.items() if wire in wires]:
-            self._unfollow(key, wire)
+            self._bus.unfollow(key, wire)
         if self._server is not None and self._server.is_serving():
             logger.info("worker gone worker=%d", wire.worker)
             self._world.tasks.start(self._forget(wire), name="forget-sessions")
