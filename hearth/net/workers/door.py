@@ -19,6 +19,7 @@ from hearth.core.models.guilds import Snapshot
 from hearth.core.operations import OPERATIONS, Principal, Reply
 from hearth.core.ports.processes import OwnerChanged
 from hearth.edge.tasks import Tasks
+from hearth.net.workers.backlog import Backlog
 from hearth.net.workers.moves import Moves, Turn
 from hearth.net.workers.owner import Follow, Told
 from hearth.net.workers.reads import Fetch
@@ -44,7 +45,7 @@ STOP_S = 20.0
 """Time for which this worker waits until the owner has stopped."""
 
 CALM_S = 2.0
-"""Maximum time for which other work waits for the first calls to a new owner."""
+"""Maximum time for which other work waits for the last calls of the backlog."""
 
 RETRY_S = 0.02
 
@@ -86,6 +87,7 @@ class Line:
         self.tasks = tasks
         self._wire = self._new_wire()
         self._up = asyncio.Event()
+        self._backlog = Backlog()
         self._held: list[Commit | Callable[[], None]] | None = None
         """Commits of a new owner, and turns between them, that wait for `compare`."""
         self._held_of: dict[int, list[Commit]] = {}
@@ -123,6 +125,8 @@ class Line:
             try:
                 self.told = await self._greet()
                 if self._wire.is_open:
+                    if self._compare is not None:
+                        self._backlog.limit()
                     self._up.set()
                     return
             except OSError:
@@ -165,6 +169,7 @@ class Line:
 
     async def calm(self) -> None:
         """Wait until the owner has answered the calls that have piled up, but not for long."""
+        await self._backlog.empty.wait()
         with suppress(TimeoutError):
             async with asyncio.timeout(CALM_S):
                 await self._wire.answered()
@@ -285,7 +290,10 @@ class Line:
         is_presence = name in ("set_session_presences", "set_session_presence")
         try:
             gather_s = GATHER_S if is_presence else 0.0
-            answer = await self._ask(Kind.CALL, frame, again=again, gather_s=gather_s)
+            is_request = operation is not None and bool(operation.method)
+            answer = await self._ask(
+                Kind.CALL, frame, again=again, gather_s=gather_s, is_request=is_request
+            )
         except Refused:
             if is_presence:  # The next owner gets all presences anyway.
                 return Reply(None, None)
@@ -294,7 +302,7 @@ class Line:
 
     async def count(self, name: str, who: Principal, params: dict[str, int | str]) -> Limit | None:
         """Count a call in the owner, without running it."""
-        answer = await self._ask(Kind.CALL, link.pack_count(name, who, params))
+        answer = await self._ask(Kind.CALL, link.pack_count(name, who, params), is_request=True)
         return link.unpack_reply(name, answer).limit
 
     async def snapshot(self, key: int) -> Snapshot | None:
@@ -320,21 +328,29 @@ class Line:
         again: bool = True,
         within_s: float | None = None,
         gather_s: float = 0.0,
+        is_request: bool = False,
     ) -> bytes:
         """Ask the owner, and wait `within_s` for its answer; `again` if the owner ends meanwhile.
 
-        A call has no limit: if it were cut off, nobody would know whether it took effect.
+        A call has no limit: if it were cut off, nobody would know whether it took effect. Requests
+        of clients wait in the backlog of a new owner.
         """
         try:
             while True:
                 if not self._up.is_set():
                     async with asyncio.timeout(PATIENCE_S):
                         await self._wait()
+                if has_place := is_request and self._backlog.is_limited:
+                    await self._backlog.enter()
+                    if not self._up.is_set():
+                        continue
                 try:
                     answer = self._wire.ask(kind, data, gather_s)
                 except Gone:
                     await asyncio.sleep(RETRY_S)
                     continue
+                if has_place:
+                    answer.add_done_callback(lambda _: self._backlog.leave())
                 try:
                     if within_s is None:
                         return await answer
@@ -428,6 +444,7 @@ class Line:
         if wire is not self._wire:
             return
         self._up.clear()
+        self._backlog.lift()
         self.has_crashed = wire is not self._held_by
         if self._comparing is not None:
             self._comparing.cancel()  # It would wait for answers of the owner that has ended.
