@@ -226,6 +226,7 @@ NAMES = {
         f"{key}.{part}": Name("cluster", scenario, measure, unit)
         for key, scenario in (
             ("town", "100,000 accounts, 10,000 online at 3 workers"),
+            ("city", "500,000 accounts, 50,000 online at 3 workers"),
             ("hundred", "10,000 accounts, 1,000 online at 100 workers"),
         )
         for part, measure, unit in (
@@ -233,7 +234,8 @@ NAMES = {
             ("posts", "CPU per message: owner / workers", "ms"),
             ("pages", "CPU per page of history: owner / workers", "ms"),
             ("pause", "pause of text if the owner is killed", "s"),
-            ("lost", "sessions lost by that, and by the stop of a node", "sessions"),
+            ("stop", "time for a node to hand over its sessions and stop", "s"),
+            ("lost", "sessions lost by the kills and the stop", "sessions"),
         )
     },
     "cluster.post.owner": Name("cluster", "a message", "CPU of the owner", "µs"),

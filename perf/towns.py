@@ -23,7 +23,7 @@ from tests.nodes import Node, owner
 from tests.outages import kill, whole
 from tests.traffic import Listener, Visitor
 
-PARTS = "login", "posts", "pages", "pause", "lost"
+PARTS = "login", "posts", "pages", "pause", "stop", "lost"
 
 EVERY_S = 200
 """Time between two messages of a person who is online, in seconds."""
@@ -96,8 +96,8 @@ def _cpu_ms(nodes: list[Node], work: Callable[[], int], rounds: int) -> str:
     return shown
 
 
-async def _lost_by_stop(doors: list[Node]) -> int:
-    """Stop the last node; return how many of its sessions the others lack."""
+async def _stop(doors: list[Node]) -> tuple[float, int]:
+    """Stop the last node; return the seconds, and how many of its sessions the others lack."""
 
     async def sessions(nodes: list[Node]) -> int:
         return int(sum([await each.metric("hearth_sessions") or 0 for each in nodes]))
@@ -106,8 +106,7 @@ async def _lost_by_stop(doors: list[Node]) -> int:
     assert process is not None
     process.send_signal(signal.SIGTERM)
     await asyncio.to_thread(process.wait)
-    say(f"  a node stopped in {time.monotonic() - began:.0f} s")
-    return before - await sessions(doors[:-1])
+    return time.monotonic() - began, before - await sessions(doors[:-1])
 
 
 def _measure(key: str, scale: Scale, accounts: int, doors: int, workers: int) -> list[Figure]:
@@ -123,10 +122,13 @@ def _measure(key: str, scale: Scale, accounts: int, doors: int, workers: int) ->
             fail = partial(kill, asyncio.run(owner(nodes[:2])))
             pauses.append(asyncio.run(_pause_s(town, fail, scale.of(30, 8))))
             asyncio.run(whole(nodes[:2]))
-        lost = town.lost() + asyncio.run(_lost_by_stop(nodes[2:]))
+        lost = town.lost()
+        stop_s, lacking = asyncio.run(_stop(nodes[2:]))
+        lost += lacking
     return [
         *(Figure(f"{key}.{name}", its, "", None) for name, its in costs.items()),
         Figure(f"{key}.pause", spread(pauses, 1), f"≤ {GOAL_S}", max(pauses) <= GOAL_S),
+        Figure(f"{key}.stop", f"{stop_s:.0f}", "", None),
         Figure(f"{key}.lost", str(lost), "0", not lost),
     ]
 
@@ -134,6 +136,11 @@ def _measure(key: str, scale: Scale, accounts: int, doors: int, workers: int) ->
 @row(*(f"town.{each}" for each in PARTS))
 def town(scale: Scale) -> list[Figure]:
     return _measure("town", scale, scale.of(100_000, 1_000), doors=3, workers=1)
+
+
+@row(*(f"city.{each}" for each in PARTS))
+def city(scale: Scale) -> list[Figure]:
+    return _measure("city", scale, scale.of(500_000, 1_000), doors=3, workers=1)
 
 
 @row(*(f"hundred.{each}" for each in PARTS))
