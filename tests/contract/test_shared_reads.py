@@ -15,7 +15,7 @@ from hearth.core.models.roles import Role
 from hearth.core.models.social import Note
 from hearth.core.models.users import User
 from hearth.store.directory import SqlDirectory
-from hearth.store.sql.database import LONG_KEYS, Connection
+from hearth.store.sql.database import LONG_KEYS, TOGETHER, Connection
 from hearth.world.link import pack_snapshot, unpack_snapshot
 from tests.harness import until
 
@@ -93,3 +93,24 @@ async def test_a_short_read_passes_the_guilds_that_wait_to_be_loaded(
     free.set()
     await asyncio.gather(*reads)
     assert order.index(-1) < len(order) // 2
+
+
+async def test_short_reads_do_not_starve_a_guild_that_waits(directory: SqlDirectory) -> None:
+    database, free, order = directory._database, threading.Event(), list[str]()
+
+    def look(connection: Connection) -> None:
+        free.wait()
+        connection.one("SELECT 1")
+        order.append("short")
+
+    def load(connection: Connection, keys: list[int]) -> dict[int, int]:
+        order.append("long")
+        return {}
+
+    reads = [database.read_for(load, 1, one_moment=True)]
+    reads += [database.read(look) for _ in range(40 * TOGETHER)]
+    reading = asyncio.gather(*reads)
+    await until(lambda: database._long)
+    free.set()
+    await reading
+    assert order.index("long") < len(order) // 2

@@ -186,6 +186,9 @@ LONG_KEYS = 16
 TOGETHER = 16
 """Reads that a thread does before it answers."""
 
+PASSING = 4
+"""Maximum groups of short reads that go before a waiting long one."""
+
 _ASK_S = 0.25
 """Seconds between two questions about a commit in doubt."""
 
@@ -235,6 +238,7 @@ class Database:
         """The same for `read_for`. While all threads work, these wait for further keys."""
         self._short, self._long = deque[list[Look]](), deque[list[Look]]()
         """Reads that wait for a thread, without and with `one_moment`. Short ones go first."""
+        self._passed = 0
         self._taking = threading.Lock()
         self._is_due = False
         self._free = max(1, len(reading))
@@ -348,8 +352,10 @@ class Database:
     def _next(self) -> tuple[list[Look], Mode]:
         """Return the next reads. After a takeover, hundreds of guilds can wait to be loaded."""
         with self._taking:
-            if self._short:
+            if self._short and not (self._long and self._passed >= PASSING):
+                self._passed += bool(self._long)
                 return self._short.popleft(), Mode.LOOK
+            self._passed = 0
             return self._long.popleft(), Mode.READ
 
     def _look_at(self, loop: asyncio.AbstractEventLoop) -> None:
