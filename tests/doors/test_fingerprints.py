@@ -10,7 +10,7 @@ from hearth.core.errors import Refused
 from hearth.core.models.members import Member
 from hearth.core.models.private import Recipient
 from hearth.core.ports.failures import Unavailable
-from hearth.net.workers import door, leftovers
+from hearth.net.workers import door, leftovers, moves
 from hearth.world.home import UNCONFIRMED
 from hearth.world.world import IDLE_S
 from tests.doors.followers import Follower, Followers, following, id_of, told
@@ -45,6 +45,10 @@ async def busy_owner(group: Followers, worker: Follower) -> asyncio.Lock:
     await worker.mend()
     await worker.line.caught_up()
     return group.owner._loading
+
+
+async def away(*_: object, **__: object) -> None:
+    raise Unavailable("The database does not answer.", 1)
 
 
 async def rename(group: Followers) -> None:
@@ -228,16 +232,44 @@ async def test_a_session_does_not_move_while_its_joins_cannot_be_checked(
     await group.next_owner()
     await other.confirmed()
     await worker.mend()
-
-    async def away(*_: object, **__: object) -> None:
-        raise Unavailable("The database does not answer.", 1)
-
     with monkeypatch.context() as patch:
         patch.setattr(group.world.directory, "memberships", away)
         await other.line.moves.fetch(session.id, session.token)
     assert not other.gateway.sessions
     await other.line.moves.fetch(session.id, session.token)
     assert {*other.gateway.sessions[session.id].guilds} == {3000, DEN}
+
+
+async def test_a_session_is_checked_after_a_takeover_in_the_middle_of_its_move(
+    group: Followers, worker: Follower
+) -> None:
+    await group.inside.guild(3000, CAT)
+    other, session = await group.follower(2), (await worker.connect(CAT)).session
+    take = other.line.take
+
+    async def take_late(turn: moves.Turn) -> bytes:
+        other.line.take = take
+        await group.world.write([Member(guild_id=DEN, user_id=CAT, joined_at_ms=1)])
+        await group.next_owner()
+        await other.confirmed()
+        await worker.mend()
+        return await take(turn)
+
+    other.line.take, worker.line.calm = take_late, asyncio.Event().wait
+    await other.line.moves.fetch(session.id, session.token)
+    assert {*other.gateway.sessions[session.id].guilds} == {3000, DEN}
+
+
+async def test_a_failed_check_keeps_no_other_session_from_leaving(
+    group: Followers, worker: Follower, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    other, ann = await group.follower(2), (await worker.connect(ANN)).session
+    await worker.connect(BOB)
+    worker.gateway.hub.doubts.users = {BOB}
+    monkeypatch.setattr(group.world.directory, "memberships", away)
+    monkeypatch.setattr(moves, "LEAVE_S", -1.0)
+    await worker.line.moves.leave(worker.line.inherit)
+    assert [*other.gateway.sessions] == [ann.id]
 
 
 async def test_a_second_login_does_not_hide_a_lost_private_channel(

@@ -33,7 +33,7 @@ SEARCH_S = 20.0
 """Time to bring a session here, which can move to a third worker meanwhile."""
 
 LEAVE_S = 20.0
-"""Time for a worker that ends to give its sessions away."""
+"""Time in which no session has left, after which a worker that ends gives the others up."""
 
 PAUSE_S = 0.1
 """Pause before such a worker tries again."""
@@ -170,15 +170,16 @@ class Moves:
             left = list(sessions)
             for start in range(0, len(left), BATCH):
                 some = left[start : start + BATCH]
-                if not await self._checked(some):
-                    continue
-                batch = [sessions[each] for each in some if each in sessions]
+                await self._checked(some)
+                batch = [sessions[i] for i in some if i in sessions and not self.is_doubted(i)]
                 # If the owner or the heir ends meanwhile, the next round finds others.
                 with suppress(Refused):
                     await inherit(_encode([describe(self._gateway, each, []) for each in batch]))
             if not sessions and not self._moving:
                 return
-            if now() > latest:
+            if not sessions.keys() >= {*left}:
+                latest = now() + LEAVE_S
+            elif now() > latest:
                 logger.warning("sessions lost count=%d", len(sessions))
                 return
             await asyncio.sleep(PAUSE_S)
@@ -193,7 +194,8 @@ class Moves:
         sessions = self._gateway.sessions
         # A session that has arrived without its earlier events must not leave without them.
         ids = [each for each in turn.session_ids if each in sessions and each not in self._moving]
-        leaving = [sessions[each] for each in ids]
+        # After a takeover since `find`, the new worker must ask again.
+        leaving = [sessions[each] for each in ids if not self.is_doubted(each)]
         if not leaving:
             return b""
         payloads = Payloads()
