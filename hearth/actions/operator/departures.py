@@ -227,9 +227,9 @@ async def _leave(world: World, user_id: int) -> None:
         at = {"guild_id": each.guild_id, "integration_id": each.application_id}
         with suppress(Refused):
             await call(world, OPERATIONS["delete_guild_integration"], SYSTEM, at)
-    for channel_id in await world.directory.private_channel_ids(user_id):
+    for each in await world.directory.private_channels(user_id):
         with suppress(Refused):
-            await call(world, OPERATIONS["delete_channel"], who, {"channel_id": channel_id})
+            await call(world, OPERATIONS["delete_channel"], who, {"channel_id": each.channel.id})
 
 
 async def _forget(world: World, home: Home, user_id: int) -> None:
