@@ -51,8 +51,8 @@ LOOK_S = 0.2
 END_LOOK_S = 0.02
 """Interval at which the launcher looks whether a worker that is replaced has ended."""
 
-LEAVE_S = 90.0
-"""Time for a worker that is replaced to end. Then it is killed."""
+LEAVE_S = 270.0
+"""Time for a worker that is replaced to end. Then it is killed. Its sessions can need minutes."""
 
 
 class Worker(Struct):

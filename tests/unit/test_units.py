@@ -6,6 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from hearth.server.crew import LEAVE_S
+
 PACKAGING = Path(__file__).parents[2] / "packaging"
 
 
@@ -37,8 +39,8 @@ def test_the_units_match_each_other():
     (command,) = service["Service"]["ExecStart"]
     assert "--data /var/lib/hearth" in command
     assert service["Service"]["StateDirectory"] == ["hearth hearth-backups"]
-    # Stopping takes up to 10 seconds and must not be interrupted.
-    assert int(service["Service"]["TimeoutStopSec"][0]) > 10
+    # A node that hands its sessions over must not be interrupted.
+    assert int(service["Service"]["TimeoutStopSec"][0]) > LEAVE_S
 
 
 def test_the_service_has_no_privilege_but_low_ports():
