@@ -1,4 +1,4 @@
-"""Calls that have waited for a new owner are answered by their age, whichever worker has them."""
+"""A worker sends the requests that have waited for a new owner in order, a few at a time."""
 
 import asyncio
 from collections.abc import AsyncIterator

@@ -32,7 +32,7 @@ class Backlog:
         return self._timer is not None
 
     def limit(self) -> None:
-        """Limit the requests until none waits, or until slow ones have all places."""
+        """Limit the requests until a look finds that none waits or moves, or until the last one."""
         self.lift()
         self._free = AT_ONCE
         self._look_later(LOOKS)

@@ -44,8 +44,11 @@ MOVE_S = 25.0
 STOP_S = 20.0
 """Time for which this worker waits until the owner has stopped."""
 
-CALM_S = 2.0
-"""Maximum time for which other work waits for the last calls of the backlog."""
+BACKLOG_S, CALM_S = 5.0, 2.0
+"""Maximum times for which other work waits until the backlog is sent, and until it is answered.
+
+That work announces presences, which other workers remove after `ABSENT_S`.
+"""
 
 RETRY_S = 0.02
 
@@ -169,10 +172,10 @@ class Line:
 
     async def calm(self) -> None:
         """Wait until the owner has answered the calls that have piled up, but not for long."""
-        await self._backlog.empty.wait()
-        with suppress(TimeoutError):
-            async with asyncio.timeout(CALM_S):
-                await self._wire.answered()
+        for done, within_s in (self._backlog.empty.wait, BACKLOG_S), (self._wire.answered, CALM_S):
+            with suppress(TimeoutError):
+                async with asyncio.timeout(within_s):
+                    await done()
 
     def gap(self) -> Gap:
         """Return what happened while this worker had no owner."""
