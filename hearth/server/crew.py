@@ -51,7 +51,7 @@ LOOK_S = 0.2
 END_LOOK_S = 0.02
 """Interval at which the launcher looks whether a worker that is replaced has ended."""
 
-LEAVE_S = 270.0
+LEAVE_S = 240.0
 """Time for a worker that is replaced to end. Then it is killed. Its sessions can need minutes."""
 
 

@@ -272,6 +272,22 @@ async def test_a_failed_check_keeps_no_other_session_from_leaving(
     assert [*other.gateway.sessions] == [ann.id]
 
 
+async def test_a_worker_gives_up_if_sessions_only_end(
+    group: Followers, worker: Follower, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(moves, "BATCH", 1)
+    await group.inside.guild(3000, CAT)
+    sessions = [(await worker.connect(each)).session for each in (ANN, BOB, CAT)]
+
+    async def refuse_slowly(_: bytes) -> None:
+        worker.gateway.drop(sessions.pop())
+        group.inside.clock.seconds += moves.LEAVE_S + 1
+        await away()
+
+    await worker.line.moves.leave(refuse_slowly)
+    assert len(worker.gateway.sessions) == 2
+
+
 async def test_a_second_login_does_not_hide_a_lost_private_channel(
     group: Followers, worker: Follower
 ) -> None:

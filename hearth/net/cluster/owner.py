@@ -22,7 +22,6 @@ from hearth.net.cluster.heads import head_of
 from hearth.net.cluster.helpers import NodeHelpers
 from hearth.net.cluster.missed import Missed, missed
 from hearth.net.gateway.connection import Gateway
-from hearth.net.workers.moves import LEAVE_S
 from hearth.net.workers.owner import Owner, Told
 from hearth.net.workers.wire import Kind, Wire
 from hearth.world.home import Home
@@ -38,6 +37,9 @@ SERVICE = "workers"
 
 ARRIVE_S = 2.0
 """Time in which all workers find a new owner. Before, a missing session can still appear."""
+
+INHERIT_S = 20.0
+"""Time for which an owner that ends waits for workers that give their sessions away."""
 
 REJOIN_S = 1.0
 """Time for a worker to connect again with its sessions, after a stall has cost it its wire."""
@@ -136,7 +138,7 @@ class ClusterOwner(Owner):
 
         Workers that end can first give their sessions away. Perhaps no other owner follows.
         """
-        await self._until(lambda: self._wires.keys().isdisjoint(self._leaving), LEAVE_S)
+        await self._until(lambda: self._wires.keys().isdisjoint(self._leaving), INHERIT_S)
         self._ending = True
         await super().hear_out()
 

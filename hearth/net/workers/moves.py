@@ -115,6 +115,8 @@ class Moves:
         self._coming: dict[str, _Coming] = {}
         """Those of them that take part in a turn."""
         self._fetching: dict[str, asyncio.Task[bool]] = {}
+        self._released_at = 0.0
+        """When sessions last left this worker."""
         gateway.fetch = self.fetch
 
     # In the old worker
@@ -164,25 +166,24 @@ class Moves:
         `inherit` lets another worker bring these sessions to itself.
         """
         sessions, now = self._gateway.sessions, self._gateway.world.clock.now
-        latest = now() + LEAVE_S
+        self._released_at = now()
+        left: list[str] = []
         # A gateway that is closing gets no new sessions, but some may still be on their way here.
         while sessions or self._moving:
-            left = list(sessions)
-            for start in range(0, len(left), BATCH):
-                some = left[start : start + BATCH]
-                await self._checked(some)
-                batch = [sessions[i] for i in some if i in sessions and not self.is_doubted(i)]
-                # If the owner or the heir ends meanwhile, the next round finds others.
-                with suppress(Refused):
+            left = left or list(sessions)
+            some, left = left[:BATCH], left[BATCH:]
+            await self._checked(some)
+            batch = [sessions[i] for i in some if i in sessions and not self.is_doubted(i)]
+            # If the owner or the heir ends meanwhile, the next round finds others.
+            with suppress(Refused):
+                if batch:
                     await inherit(_encode([describe(self._gateway, each, []) for each in batch]))
             if not sessions and not self._moving:
                 return
-            if not sessions.keys() >= {*left}:
-                latest = now() + LEAVE_S
-            elif now() > latest:
+            if now() > self._released_at + LEAVE_S:
                 logger.warning("sessions lost count=%d", len(sessions))
                 return
-            await asyncio.sleep(PAUSE_S)
+            await asyncio.sleep(0 if left else PAUSE_S)
 
     # In all workers
 
@@ -198,6 +199,7 @@ class Moves:
         leaving = [sessions[each] for each in ids if not self.is_doubted(each)]
         if not leaving:
             return b""
+        self._released_at = self._gateway.world.clock.now()
         payloads = Payloads()
         described = [describe(self._gateway, each, payloads.places(each)) for each in leaving]
         voice = [self._gateway.release(each) for each in leaving]
