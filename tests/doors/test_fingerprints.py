@@ -173,6 +173,18 @@ async def test_people_stay_online_while_the_owner_loads_guilds(
     await until(lambda: told_status(bob, ANN) == ["offline"])
 
 
+async def test_a_presence_of_the_new_owner_is_no_leftover(
+    group: Followers, worker: Follower, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(leftovers, "ABSENT_S", 0.0)
+    worker.line._compare.__self__._leftovers._voice_s = 0.5
+    await worker.connect(BOB)
+    await group.next_owner()
+    await worker.confirmed()
+    await worker.line.tasks.wait("leftovers")
+    assert BOB in worker.world.homes[DEN].snapshot.presences
+
+
 @pytest.mark.parametrize("differs", [False, True])
 async def test_versions_with_other_fields_compare_whole_snapshots(
     group: Followers, worker: Follower, chat: int, monkeypatch: pytest.MonkeyPatch, differs: bool
