@@ -27,6 +27,8 @@ class Ticket(Struct):
     channel_id: int
     until: float
     used: bool = False
+    unasked: bool = False
+    """Whether the token went to a new session, which may know nothing of the call."""
 
 
 def is_full(snapshot: Snapshot, channel: Channel, user_id: int) -> bool:

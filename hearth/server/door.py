@@ -19,6 +19,7 @@ from hearth.net.rest.serve import Rest
 from hearth.net.voice.handing_in import hand_in
 from hearth.net.workers.copies import Copies
 from hearth.net.workers.door import Line
+from hearth.net.workers.lost_calls import LostCalls
 from hearth.net.workers.moves import Moves
 from hearth.net.workers.relay import VOICE_SOCKET, Caller, OwnerRelay, head_of
 from hearth.server.crew import Worker
@@ -107,6 +108,7 @@ class Door:
         live = live_settings(world)
         live.hooks.append(lambda before, now: gateway.rescale(now.limits.scale))
         self.moves = line.moves = Moves(gateway, number, line)
+        LostCalls(gateway, line.find)
         self.hooks: list[Callable[[], Awaitable[None]]] = []
         """Awaited when this worker has an owner again, before it compares its copies."""
         line.metrics, line.revoke = metrics.text, world.tokens.learn

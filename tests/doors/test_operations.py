@@ -1303,6 +1303,7 @@ INTERNAL = {
     "end_ringing",
     "set_streaming",
     "readmit_voice",
+    "pass_voice",
     "leave_voice",
     "move_to_afk",
     "open_stage",

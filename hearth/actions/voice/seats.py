@@ -133,6 +133,23 @@ async def readmit_voice(here: InHome) -> None:
     here.tell(admit(here.world, here.home, state))
 
 
+@operation(commits=True)
+async def pass_voice(here: InHome) -> None:
+    """Give the call of `user_id` from a lost gateway `session` to its `successor`.
+
+    The voice connection goes on if it still works. Otherwise, the bot connects with the new token.
+    """
+    state = _carried(here)
+    if state is None or state.session != here.params["session"]:
+        return
+    session, endpoint = str(here.params["successor"]), str(here.params["endpoint"])
+    after = replace(state, session=session, endpoint=endpoint)
+    token = admit(here.world, here.home, after)
+    if token:
+        here.home.tickets[state.user_id].unasked = True
+    change(here.world, here.home, [(state, after)], token)
+
+
 class Returned(Struct):
     """The saved voice states of a home, and the users whose gateway sessions were saved too."""
 

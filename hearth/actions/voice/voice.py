@@ -94,7 +94,8 @@ def _leave(here: InGuild, before: VoiceState | None) -> None:
 def join(here: InGuild, before: VoiceState | None, channel_id: int, body: UpdateVoiceState) -> None:
     """Put the caller into a channel, and send a token if they must connect there.
 
-    A repeated request without a change sends a new token.
+    A repeated request without a change sends a new token. So does the first request of a session
+    that has inherited a call, and has not connected.
     """
     world, home, session = here.world, here.home, str(here.params["session_id"])
     same = before is not None and before.session == session
@@ -122,7 +123,8 @@ def join(here: InGuild, before: VoiceState | None, channel_id: int, body: Update
             node=before.node,
         )
         after = _as_allowed(here.snapshot, after, world.wall_ms())
-        if after == before:
+        ticket = home.tickets.get(after.user_id)
+        if after == before or (ticket is not None and ticket.unasked and not ticket.used):
             change(world, home, [(before, after)], admit(world, home, after))
         else:
             change(world, home, [(before, after)])

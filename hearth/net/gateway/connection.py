@@ -76,6 +76,8 @@ class Gateway:
         """Called for each connection that is gone, with the key that it was created with."""
         self.person_left: Callable[[int], None] = world.activity.leave
         """Called with a user whose last connection here has closed."""
+        self.bot_entered: Callable[[Session], None] = lambda session: None
+        """Called with each new session of a bot."""
         self.closing = False
         self.has_voice = True
         """Whether the server has a voice gateway."""
@@ -489,6 +491,8 @@ class Connection(Framed):
         # Nobody can resume without READY, which has the session's ID. So READY is not kept until
         # the first heartbeat, which would take much memory if many clients log in at once.
         session.acknowledge(1)
+        if bot:
+            gateway.bot_entered(session)
         with suppress(Exception):  # It is logged.
             await announced
         await mine.greet_operator(world, found)
