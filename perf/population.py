@@ -188,7 +188,7 @@ def on_one_machine(accounts: int, workers: int) -> Generator[Town]:
         server = Server(place / "node", HEARTH_SERVER_WORKERS=str(workers))
         people = _fill(server, accounts)
         stack.callback(server.start().stop)
-        _wait_for_workers(server, workers - 1)
+        _wait_for_workers(server, workers)
         yield Town(stack, [server], people)
 
 

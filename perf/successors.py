@@ -10,7 +10,6 @@ import tempfile
 import time
 from pathlib import Path
 
-import aiohttp
 from harness import ROOT, say, spread
 from rows import Figure, Scale, row
 
@@ -23,26 +22,21 @@ from tests.harness import Server, until_yes
 GOAL_S = 2
 
 SESSIONS = 12
-"""Enough sessions that some are connected to other workers than the owner."""
+"""Enough sessions that each worker has some."""
 
 
 async def _pause_s(den: Den) -> float:
-    """Return the seconds from the kill until all remaining sessions have a new message."""
+    """Return the seconds from the kill until all sessions have a new message."""
 
     async def posts() -> bool:
-        try:
-            answer = await den.ann.post(f"/channels/{den.channel}/messages", {"content": "after"})
-        except aiohttp.ClientError:  # The connection led to the owner.
-            return False
+        answer = await den.ann.post(f"/channels/{den.channel}/messages", {"content": "after"})
         return answer.status == 200
 
     sessions = await crowd(den, SESSIONS)
     began = time.monotonic()
     os.kill(owner_of(den.server), signal.SIGKILL)
     await until_yes(posts)
-    left = [each for each in sessions if not each.socket.closed]
-    assert left
-    await asyncio.gather(*(each.event("MESSAGE_CREATE") for each in left))
+    await asyncio.gather(*(each.event("MESSAGE_CREATE") for each in sessions))
     pause_s = time.monotonic() - began
     await asyncio.gather(*(each.close() for each in den.clients))
     return pause_s
@@ -50,7 +44,7 @@ async def _pause_s(den: Den) -> float:
 
 @row("successor")
 def successor(scale: Scale) -> list[Figure]:
-    """Kill the first of three workers, on a new server in each round."""
+    """Kill the owner of three workers, on a new server in each round."""
     times: list[float] = []
     for _ in range(scale.rounds):
         with tempfile.TemporaryDirectory() as folder:

@@ -51,7 +51,7 @@ LOOK_S = 0.2
 END_LOOK_S = 0.02
 """Interval at which the launcher looks whether a worker that is replaced has ended."""
 
-LEAVE_S = 240.0
+HAND_OVER_S = 240.0
 """Time for a worker that is replaced to end. Then it is killed. Its sessions can need minutes."""
 
 
@@ -76,8 +76,8 @@ class Worker(Struct):
     told: int
     replaces: bool = False
     """Whether another worker serves on the same sockets until this one is up."""
-    is_last: bool = False
-    """Whether no worker has a higher place."""
+    size: int = 1
+    """The number of workers that serve clients. It is also the highest place."""
 
     def say(self, line: str) -> None:
         """Tell the launcher something before `up`. A launcher that must stop does not listen."""
@@ -134,10 +134,10 @@ def _read(pipe: int, look: Callable[[], bool]) -> bytes:
 
 
 class Crew:
-    """`size` workers that listen on the same addresses.
+    """`size` workers that listen on the same addresses, and one process at the owner's place.
 
-    `legacy` are the workers and sockets of a launcher that this one replaces. A `node` of a cluster
-    has one more process, at the place of the owner.
+    `legacy` are the workers and sockets of a launcher that this one replaces. `node` says whether
+    this is a node of a cluster.
     """
 
     def __init__(
@@ -151,6 +151,7 @@ class Crew:
     ) -> None:
         self._addresses = addresses
         self._work = work
+        self._node = node
         self._running: dict[int, Running] = {}
         """The workers by process."""
         if legacy is None:
@@ -158,9 +159,9 @@ class Crew:
             self._sockets = shared_sockets(addresses, self._passed, size)
         else:
             self._passed, self._sockets = succession.sockets(legacy)
-            self._running = legacy.running
-        self._places = [self._sockets[0], *self._sockets] if node else self._sockets
-        """The sockets of each place."""
+            self._running = succession.running(legacy, node=node)
+        self._places = [self._sockets[0], *self._sockets]
+        """The sockets of each place. The owner needs its sockets only before others start."""
         # While a place has two workers, they count in one column each.
         most = 2 * len(self._places)
         self._requests, self._sessions = columns(most), columns(most)
@@ -183,9 +184,10 @@ class Crew:
             return 0 if told else AGAIN if codes == [AGAIN] else 1
         while (got := signal.sigwait(_SIGNALS)) not in _STOP:
             if got is signal.SIGHUP:
-                succession.succeed(
-                    self._addresses, self._sockets, self._passed, self._running, _must_stop
+                left = succession.bequest(
+                    self._addresses, self._sockets, self._passed, self._running, node=self._node
                 )
+                succession.succeed(left, _must_stop)
             elif got is restart.GO_BACK:
                 self._stop()
                 _ask_to_go_back()
@@ -213,17 +215,16 @@ class Crew:
         The owner must end before its successor starts. Others end afterwards, so that the successor
         can take over their sessions.
         """
-        for pid, worker in sorted(old.items(), key=lambda each: each[1].place):
+        for place in range(len(self._places)):
             if _must_stop():
                 return
-            if worker.place == OWNER:
-                self._end(pid)
-                self._start(worker.place)
-            elif self._start(worker.place) is not None:
-                self._end(pid)
-        # A node of an earlier version had only one process.
-        for place in {*range(len(self._places))} - {each.place for each in old.values()}:
-            self._start(place)
+            # A place is empty if the owner of an earlier version served clients.
+            before = [pid for pid, worker in old.items() if worker.place == place]
+            if place == OWNER:
+                self._end(before)
+                self._start(place)
+            elif self._start(place) is not None:
+                self._end(before)
         kept = len(old.keys() & self._running.keys())
         if kept and not _must_stop():
             logger.error("workers not replaced kept=%d reason=no successor started", kept)
@@ -246,9 +247,9 @@ class Crew:
         return said[:-1] if said and said[-1] == _UP else None
 
     def _may_wait(self, place: int) -> bool:
-        """Return whether the launcher may wait for a worker that starts.
+        """Return whether the launcher may wait for a worker that starts or ends.
 
-        Other workers need an owner for their start, so an owner that has ended is replaced.
+        Other workers need an owner for both, so an owner that has ended is replaced.
         """
         if place != OWNER:
             for pid in [pid for pid, each in self._running.items() if each.place == OWNER]:
@@ -276,19 +277,24 @@ class Crew:
                 replaces = any(each.place == place for each in self._running.values())
                 counts = requests, sessions, self._crashes
                 worker = Worker(place, number, self._places[place], *counts, others, told, replaces)
-                worker.is_last = place == len(self._places) - 1
+                worker.size = len(self._sockets)
                 code = self._work(worker)
         except Exception:
             logger.exception("worker failed worker=%d", number)
         finally:
             os._exit(code)
 
-    def _end(self, pid: int) -> None:
-        """Let one worker give its sessions away and end, while the others continue."""
+    def _end(self, pids: Sequence[int]) -> None:
+        """Let the workers of one place give their sessions away and end. The others continue."""
+        for pid in pids:
+            if pid in self._running:
+                self._end_one(pid)
+
+    def _end_one(self, pid: int) -> None:
         os.kill(pid, signal.SIGHUP)
-        latest = time.monotonic() + LEAVE_S
+        latest = time.monotonic() + HAND_OVER_S
         while not os.waitpid(pid, os.WNOHANG)[0]:
-            if _must_stop():
+            if not self._may_wait(self._running[pid].place):
                 return
             if time.monotonic() > latest:
                 logger.error("worker killed, it did not end worker=%d", self._running[pid].number)

@@ -35,7 +35,7 @@ from hearth.net.cluster.ownership import Owner, Ownership
 from hearth.net.cluster.services import Services
 from hearth.net.gateway.connection import Gateway
 from hearth.net.workers.relay import VOICE_SERVICE, VOICE_SOCKET, Bridge, listen, remove
-from hearth.server.crew import LEAVE_S
+from hearth.server.crew import HAND_OVER_S
 from hearth.server.engines import check_engines
 from hearth.server.health import Watch
 from hearth.server.jobs import every
@@ -129,6 +129,8 @@ class Member:
         """The ID of the node that started last, and when this one heard of it."""
         self._lease_by = 0.0
         """When a node that has just joined should have its first lease."""
+        self._unharmed: set[Address] = set()
+        """The other nodes that have not failed. The server's thread reads this."""
         self.waiting = WaitingSessions(config, self)
         self.tls: NodeTls | None = None
         if config.tls.names:
@@ -187,7 +189,8 @@ class Member:
 
     def owner(self, world: World, gateway: Gateway, path: Path, **more: Any) -> ClusterOwner:
         """Return the owner that the workers of all nodes reach from now on."""
-        owner = ClusterOwner(world, gateway, path, self._address, open_helpers(world), **more)
+        helpers, at = open_helpers(world), self._address
+        owner = ClusterOwner(world, gateway, path, at, helpers, lambda: self._unharmed, **more)
         self._owner = owner
         self.services.offer(SERVICE, lambda node: owner.accept())
         return owner
@@ -200,7 +203,7 @@ class Member:
         until it has saved their sessions.
         """
         self.watch.willing = False
-        latest, heard_at = now() + LEAVE_S, now() + NEWS_S
+        latest, heard_at = now() + HAND_OVER_S, now() + NEWS_S
         while whole and self._guided.loads and now() < latest:  # noqa: ASYNC110
             await asyncio.sleep(LOOK_S)
         await asyncio.sleep(max(0.0, self._newest[1] + SILENT_S - now()))
@@ -450,9 +453,11 @@ class Member:
             self._lease_by = 0.0
         at = owner.address if self._prepared else None
         cut_off = not valid and now() > self._lease_by
-        self._guided.tell(View(at, owner.epoch, cut_off, searches=True))
+        in_doubt = valid and node.lease.is_late(now())
+        self._guided.tell(View(at, owner.epoch, cut_off, searches=True, in_doubt=in_doubt))
         found = (each for each in node.gossip.running if each.address == at and not owner.here)
         self._other_owner = next(found, None)
+        self._unharmed = node.gossip.unharmed
 
     def _heard(self, report: Report) -> None:
         if report.node.id > self._newest[0]:

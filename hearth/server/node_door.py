@@ -40,6 +40,9 @@ from hearth.world.bus import MemoryBus
 
 logger = logging.getLogger(__name__)
 
+_OPTIONAL = "set_session_presences", "pass_voice"
+"""Operations without which a worker can serve. An owner must know all others that it calls."""
+
 
 async def serve_node_door(
     config: Config, worker: Worker, waits: Callable[[str], None], ready: Callable[[str], None]
@@ -59,7 +62,7 @@ async def serve_node_door(
         door = Door(config, worker, world, line, secrets.randbits(62))
         gateway = door.gateway
         gateway.person_left = line.leave
-        roles = Roles(door.rest, config.cluster.roles, line.apart)
+        roles = Roles(door.rest, config.cluster.roles, line)
         door.http.request_handler, door.http.upgrade = roles.handle, roles.upgrade
         door.http.take = roles.take
         line.parted.append(gateway.send_away)
@@ -96,9 +99,8 @@ async def _connect(config: Config, worker: Worker, waits: Callable[[str], None])
     assert cluster.address is not None
     assert cluster.key is not None
     name, address = name_of(cluster), address_of(cluster.address)
-    # An owner must know all of these. `Announcer` also works with one that takes no batches.
     inner = (each.name for each in OPERATIONS.values() if not each.path)
-    calls = tuple(name for name in inner if name != "set_session_presences")
+    calls = tuple(name for name in inner if name not in _OPTIONAL)
     me = Joining(
         name,
         address,
@@ -107,7 +109,8 @@ async def _connect(config: Config, worker: Worker, waits: Callable[[str], None])
         worker.number,
         len(migrations()),
         calls=calls,
-        helps=worker.is_last and "jobs" in cluster.roles,
+        helps=worker.place == worker.size and "jobs" in cluster.roles,
+        crew=worker.size,
     )
     guide = Guide(data / GUIDE_SOCKET, name, Key(cluster.key))
     line = NodeLine(data / OWNER_SOCKET, me, guide, MemoryBus(), tasks)

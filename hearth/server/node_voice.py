@@ -58,6 +58,7 @@ class NodeVoice:
         door.rest.voice = self._forwarding.connect
         door.hooks.append(self._hand_in)
         line.parted.append(self._part)
+        line.guide.hooks.append(self._send_callers_away)
 
     async def _reach(self, node: VoiceNode, protocol: asyncio.Protocol) -> None:
         address = Address(*node.address)
@@ -122,6 +123,17 @@ class NodeVoice:
         await hand_in(self._door.gateway, self._id)
         if self._rooms is not None:
             self._rooms.readmit()
+
+    def _send_callers_away(self) -> None:
+        """Let people in calls resume elsewhere if this node is losing the others.
+
+        Their rooms move before this node counts as cut off, and the new tokens cannot arrive here.
+        """
+        gateway = self._door.gateway
+        if self._line.guide.view.in_doubt:
+            for session_id in gateway.hub.voices.callers():
+                if connection := gateway.of_session.get(session_id):
+                    connection.send_away()
 
     def _part(self) -> None:
         """Stop serving voice, because this node is cut off."""

@@ -190,7 +190,11 @@ async def serve(
         keep_previews(live, world)
         open_endpoints(config, world, stack)
         certificate = certificate_of(config, world.tasks)
-        listeners = await listen(config, http, certificate, worker)
+        # An owner leaves clients to the other workers. Before they start, it shows the setup page,
+        # and answers the authority that tests the server for its first certificate.
+        is_first = worker is None or setup is not None
+        is_tested = worker is not None and not worker.others and bool(config.tls.names)
+        listeners = await listen(config, http, certificate, worker, opens=is_first or is_tested)
         world.settings.origin = config.http.public_url or (member or listeners[0]).url
         https = Https(config, rest, http, member and member.tls)
         stack.push_async_callback(https.close)
@@ -219,6 +223,11 @@ async def serve(
         for listener in listeners:
             ready(listener.url)
         if worker is not None and setup is None:  # Other workers wait for the end of the setup.
+            for listener in listeners:
+                listener.close()
+            listeners, rest.leaving = [], True
+            gateway.send_away()
+            worker.close_sockets()
             worker.up()
         logger.info(
             "ready listeners=%d subjects=%d pid=%d", len(listeners), len(MODULES), os.getpid()
@@ -450,14 +459,19 @@ def certificate_of(config: Config, tasks: Tasks) -> Certificate | None:
 
 
 async def listen(
-    config: Config, http: HttpServer, tls: Certificate | None, worker: Worker | None
+    config: Config,
+    http: HttpServer,
+    tls: Certificate | None,
+    worker: Worker | None,
+    *,
+    opens: bool = True,
 ) -> list[Listener]:
-    """Accept connections, with TLS if there is a certificate."""
+    """Accept connections if `opens`, with TLS if there is a certificate."""
     # The launcher of several workers keeps their sockets open, as systemd does.
     passed = inherited() if worker is None else worker.sockets
     opened = sockets(config.http.listen, passed) if worker is None else worker.sockets
     listeners = [Listener(http, sock, tls, ours=sock not in passed) for sock in opened]
-    for listener in listeners:
+    for listener in listeners if opens else ():
         await listener.open()
     return listeners
 

@@ -15,6 +15,7 @@ from pathlib import Path
 
 import msgspec
 from msgspec import Struct
+from msgspec.structs import replace
 
 from hearth.server.installation import executable
 
@@ -47,7 +48,9 @@ class Legacy(Struct):
     passed: list[int]
     """The sockets that Hearth itself has inherited."""
     running: dict[int, Running]
-    """The workers by process."""
+    """The workers by process, with the places that all earlier versions understand."""
+    places: dict[int, int] = {}
+    """The real place of each process. Earlier versions do not tell."""
 
 
 class Changed(Exception):
@@ -85,23 +88,44 @@ def sockets(left: Legacy) -> tuple[list[socket.socket], list[list[socket.socket]
     return passed, [[opened[number] for number in row] for row in left.sockets]
 
 
-def succeed(
+def running(left: Legacy, *, node: bool) -> dict[int, Running]:
+    """Return the workers by process.
+
+    Outside of clusters, the owner of earlier versions had the first sockets. So the places of the
+    other workers were lower by one.
+    """
+    return {
+        pid: replace(each, place=left.places.get(pid, each.place + (each.place > 0 and not node)))
+        for pid, each in left.running.items()
+    }
+
+
+def bequest(
     addresses: Sequence[str],
     kept: Sequence[Sequence[socket.socket]],
     passed: Iterable[socket.socket],
-    running: Mapping[int, Running],
-    must_stop: Callable[[], bool],
-) -> None:
+    workers: Mapping[int, Running],
+    *,
+    node: bool,
+) -> Legacy:
+    """Return what a launcher leaves to its successor, which can also have an earlier version."""
+    return Legacy(
+        [*addresses],
+        [[each.fileno() for each in row] for row in kept],
+        [each.fileno() for each in passed],
+        {
+            pid: replace(each, place=each.place - (each.place > 1 and not node))
+            for pid, each in workers.items()
+        },
+        {pid: each.place for pid, each in workers.items()},
+    )
+
+
+def succeed(left: Legacy, must_stop: Callable[[], bool]) -> None:
     """Continue as the program that is now installed, with its settings.
 
     Return only if that program cannot start, or if the server must stop.
     """
-    left = Legacy(
-        [*addresses],
-        [[each.fileno() for each in row] for row in kept],
-        [each.fileno() for each in passed],
-        dict(running),
-    )
     command = own_command()
     environment = {**os.environ, _LEGACY: msgspec.json.encode(left).decode()}
     error = trial_error(environment, must_stop)
@@ -110,10 +134,10 @@ def succeed(
     if error is not None:
         logger.error("workers not replaced reason=%s", error)
         return
-    for row in kept:
+    for row in left.sockets:
         for each in row:
-            each.set_inheritable(True)
-    logger.info("replacing workers count=%d", len(kept))
+            os.set_inheritable(each, True)
+    logger.info("replacing workers count=%d", len(left.sockets))
     os.execve(command[0], command, environment)  # noqa: S606
 
 

@@ -126,6 +126,7 @@ class Followers:
             self.path,
             HERE,
             NodeHelpers(Rules(0, b"", b""), lambda: (0, 0)),
+            lambda: (),
             migrations=migrations,
             count=lambda who: None,
             metrics=str,

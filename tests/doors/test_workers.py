@@ -4,7 +4,7 @@ import asyncio
 import os
 import signal
 from collections.abc import AsyncGenerator, AsyncIterator, Iterator
-from contextlib import AsyncExitStack, asynccontextmanager, suppress
+from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 from typing import Any
 
@@ -19,6 +19,9 @@ from tests.voicebot import VoiceBot
 
 WORKERS = 3
 
+PROCESSES = WORKERS + 1
+"""The owner comes on top."""
+
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
@@ -32,14 +35,14 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 
 
 def workers(server: Server) -> list[int]:
-    """Return the processes of the workers, the oldest first."""
+    """Return the processes of the owner and the workers, the oldest first."""
     assert server.process is not None
     pid = server.process.pid
     return [int(each) for each in Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
 
 
 def owner_of(server: Server) -> int:
-    """Return the worker that holds the lock of the data."""
+    """Return the process that holds the lock of the data."""
     lock = str((server.data / "lock").resolve())
     (owner,) = [pid for pid in workers(server) if lock in _links(pid)]
     return owner
@@ -80,7 +83,7 @@ async def metric(server: Server, name: str) -> int:
 async def crowd(den: Den, count: int) -> list[Gateway]:
     """Connect bob `count` times, so that every worker has some of the sessions."""
     sessions: list[Gateway] = []
-    while len(sessions) < count or 0 in connections(den.server).values():
+    while len(sessions) < count or sum(map(bool, connections(den.server).values())) < WORKERS:
         client = Client(den.server, den.bob.id, den.bob.token, name=den.bob.name)
         den.clients.append(client)
         sessions.append(await client.connect())
@@ -154,7 +157,7 @@ async def test_a_killed_worker_takes_only_its_own_sessions(den: Den) -> None:
     crashes = await metric(den.server, "hearth_worker_crashes_total")
     os.kill(victim, signal.SIGKILL)
     await until(lambda: all(each.socket.closed for each in sessions if each not in left))
-    await until(lambda: len(workers(den.server)) == WORKERS and victim not in workers(den.server))
+    await until(lambda: len(workers(den.server)) == PROCESSES and victim not in workers(den.server))
     assert left
     await den.say(den.ann, "after")
     for each in left:
@@ -165,28 +168,20 @@ async def test_a_killed_worker_takes_only_its_own_sessions(den: Den) -> None:
 
 
 @asynccontextmanager
-async def call_beside(den: Den, owner: int, size: int) -> AsyncGenerator[list[Caller]]:
-    """Let people talk whose sessions are in other workers than the owner."""
+async def call_of_two(den: Den) -> AsyncGenerator[list[Caller]]:
+    """Let two people talk during the block."""
     made = await den.ann.post(f"/guilds/{den.guild}/channels", {"name": "talk", "type": 2})
-    await den.ann.close()
-    async with AsyncExitStack() as stack:
-        callers: list[Caller] = []
-        while len(callers) < size:
-            person = den.member("cat")
-            call = calling(den.guild, int(made.body["id"]), person)
-            callers.extend(await stack.enter_async_context(call))
-            await until(lambda: callers[-1].bot.state)
-            if not elsewhere(den.server, owner, [person.gateway]):
-                callers.pop()
+    people = den.member("cat"), den.member("cat")
+    async with calling(den.guild, int(made.body["id"]), *people) as callers:
         await hear(callers, "127.0.0.1")
         yield callers
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL], ids=["restart", "crash"])
 async def test_a_call_goes_on_while_the_owner_is_replaced(den: Den, number: int) -> None:
-    """Only the other workers know that the callers' sessions still exist."""
+    """Only the workers know that the callers' sessions still exist."""
     owner = owner_of(den.server)
-    async with call_beside(den, owner, 2) as callers:
+    async with call_of_two(den) as callers:
         before = [each.bot for each in callers]
         os.kill(owner, number)
         await until(lambda: not any(each.bot in before for each in callers))
@@ -195,7 +190,7 @@ async def test_a_call_goes_on_while_the_owner_is_replaced(den: Den, number: int)
 
 async def test_a_caller_who_leaves_between_two_owners_stays_out(den: Den) -> None:
     owner = owner_of(den.server)
-    async with call_beside(den, owner, 2) as (staying, leaving):
+    async with call_of_two(den) as (staying, leaving):
         before = staying.bot
         os.kill(owner, signal.SIGSTOP)
         await leaving.bot.join(None)
@@ -210,19 +205,18 @@ async def test_a_voice_socket_gets_a_close_code_if_the_owner_crashes(den: Den) -
     owner, bot = owner_of(den.server), VoiceBot(den.ann, den.guild)
     await den.ann.connect()
     await bot.join(int(made.body["id"]))
-    while not elsewhere(den.server, owner, [await bot.dial()]):
-        await bot.socket.close()
+    await bot.dial()
     os.kill(owner, signal.SIGKILL)
     assert await bot.closed() == 4014
     await bot.close()
-    await until(lambda: owner not in workers(den.server) and len(workers(den.server)) == WORKERS)
+    await until(lambda: owner not in workers(den.server) and len(workers(den.server)) == PROCESSES)
     await crowd(den, 1)
 
 
 async def test_a_disconnection_between_two_owners_lasts(den: Den) -> None:
     """The request waits for the next owner, while the caller's worker has the old voice state."""
     owner = owner_of(den.server)
-    async with call_beside(den, owner, 2) as (caller, _):
+    async with call_of_two(den) as (caller, _):
         os.kill(owner, signal.SIGTERM)
         await until(lambda: owner not in workers(den.server))
         place, ann = f"/guilds/{den.guild}", den.ann
@@ -234,18 +228,15 @@ async def test_a_disconnection_between_two_owners_lasts(den: Den) -> None:
 
 
 async def test_sessions_survive_the_end_of_the_owner(den: Den) -> None:
-    """Another owner takes over. Sessions of the other workers continue without a gap."""
+    """Another owner takes over. No session has a gap, and a request only waits."""
     sessions = await crowd(den, 12)
     await den.say(den.ann, "before")
     owner = owner_of(den.server)
-    left = elsewhere(den.server, owner, sessions)
+    assert not connections(den.server)[owner]
     os.kill(owner, signal.SIGKILL)
-    await until(lambda: owner not in workers(den.server) and len(workers(den.server)) == WORKERS)
-    await den.ann.close()
-    den.ann.gateway = den.ann.session = None
-    await den.say(den.ann, "after")
-    assert left
-    for each in left:
+    body = {"content": "after", "nonce": "1", "enforce_nonce": True}
+    assert (await den.ann.post(f"/channels/{den.channel}/messages", body)).status == 200
+    for each in sessions:
         told = [(await each.event("MESSAGE_CREATE"))["content"] for _ in range(2)]
         assert told == ["before", "after"]
         assert [s for s, _, _ in each.dispatches] == list(range(1, len(each.dispatches) + 1))
@@ -314,7 +305,7 @@ async def test_an_upgrade_replaces_every_worker_and_loses_no_session(den: Den) -
         knocking = [group.create_task(knock(port, 1 + i / 20, last)) for i in range(20)]
         den.server.process.send_signal(signal.SIGHUP)
         count = 0
-        while len(now := set(workers(den.server))) != WORKERS or now & before:
+        while len(now := set(workers(den.server))) != PROCESSES or now & before:
             await den.say(den.ann, str(count))
             count += 1
         await den.say(den.ann, str(count))

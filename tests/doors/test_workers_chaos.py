@@ -12,7 +12,7 @@ import aiohttp
 import pytest
 
 from tests.doors.conftest import Den
-from tests.doors.test_workers import WORKERS, owner_of, workers
+from tests.doors.test_workers import PROCESSES, WORKERS, owner_of, workers
 from tests.harness import Client, Gateway, Server, until
 
 CLIENTS = 8
@@ -97,7 +97,7 @@ class Chaos:
             now = workers(self.server)
             for pid in now:
                 self.began.setdefault(pid, time.monotonic())
-            if len(now) == WORKERS and await self._answers():
+            if len(now) == PROCESSES and await self._answers():
                 return now
             await asyncio.sleep(0.02)
 
@@ -204,6 +204,12 @@ ROUGH = ["kill owner", "kill worker", "kill both", *GENTLE]
 
 async def test_killed_workers_lose_no_event_of_other_sessions(server: Server) -> None:
     await run(server, 1, ["kill both"], 2)
+    assert server.stop() == 0
+
+
+@pytest.mark.soak
+async def test_a_killed_owner_loses_no_session(server: Server) -> None:
+    assert await run(server, 3, ["kill owner"], 4) == 0
     assert server.stop() == 0
 
 

@@ -28,23 +28,13 @@ def held_by(server: Server, browser: TestPeer) -> int:
     return next((pid for pid, count in connections(server, port).items() if count), 0)
 
 
-async def dial(server: Server, browser: TestPeer) -> bool:
-    """Connect to the media server by TCP; return whether another worker than the owner accepted."""
-    await browser.by_tcp("127.0.0.1", server.port)
-    await until(lambda: held_by(server, browser))
-    if held_by(server, browser) != owner_of(server):
-        return True
-    assert browser.stream is not None
-    browser.stream.abort()
-    return False
-
-
 async def test_media_over_tcp_reaches_the_owner_through_another_worker(den: Den) -> None:
     server = den.server
 
     async def reach(browser: TestPeer) -> None:
-        while not await dial(server, browser):
-            pass
+        await browser.by_tcp("127.0.0.1", server.port)
+        await until(lambda: held_by(server, browser))
+        assert held_by(server, browser) != owner_of(server)
 
     async with talk_over(den) as talk:
         bot = await talk.inside()

@@ -22,8 +22,8 @@ pytestmark = [
 
 @pytest.fixture
 def server(tmp_path: Path, den: Path) -> Iterator[Server]:
-    """Six workers, so that nearly always a caller's session is not in the owner."""
-    running = Server(Path(copytree(den, tmp_path / "data")), HEARTH_SERVER_WORKERS="6").start()
+    """Start a server with two workers."""
+    running = Server(Path(copytree(den, tmp_path / "data")), HEARTH_SERVER_WORKERS="2").start()
     yield running
     assert running.stop() == 0
     assert "Traceback" not in running.log.read_text()

@@ -8,7 +8,7 @@ import pytest
 
 from hearth.net.cluster.owner import INHERIT_S
 from hearth.net.workers.owner import HOLD_S
-from hearth.server.crew import LEAVE_S
+from hearth.server.crew import HAND_OVER_S
 
 PACKAGING = Path(__file__).parents[2] / "packaging"
 
@@ -42,7 +42,7 @@ def test_the_units_match_each_other():
     assert "--data /var/lib/hearth" in command
     assert service["Service"]["StateDirectory"] == ["hearth hearth-backups"]
     # A node that hands its sessions over must not be interrupted.
-    assert int(service["Service"]["TimeoutStopSec"][0]) > LEAVE_S + INHERIT_S + HOLD_S
+    assert int(service["Service"]["TimeoutStopSec"][0]) > HAND_OVER_S + INHERIT_S + HOLD_S
 
 
 def test_the_service_has_no_privilege_but_low_ports():

@@ -118,6 +118,13 @@ class Gossip:
         return [self.me, *(each.node for each in self.reports.values() if each.state.runs)]
 
     @property
+    def unharmed(self) -> set[Address]:
+        """The addresses of the other nodes that answer, or that have ended in order."""
+        by_age = sorted(self.reports.values(), key=lambda report: report.node.id)
+        newest = {each.node.address: each.state for each in by_age}
+        return {at for at, state in newest.items() if state in (State.ALIVE, State.LEFT)}
+
+    @property
     def version(self) -> int:
         """Return the newest version that all running nodes understand."""
         return min(node.newest for node in self.running)

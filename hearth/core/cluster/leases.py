@@ -19,6 +19,9 @@ RENEW_S = 0.5
 VALID_S = 2.0
 """Time for which a renewal is valid, from the moment when it was requested."""
 
+LATE_S = 1.25
+"""Age of the last renewal at which two later ones have failed."""
+
 SILENT_S = 3.0
 """Time without a renewal after which a lease is over. It also covers clocks of different speed."""
 
@@ -165,6 +168,10 @@ class Lease:
         self._released.clear()
         self._ballots.clear()
         return False
+
+    def is_late(self, now: float) -> bool:
+        """Return whether a majority has left the last two renewals unanswered."""
+        return self._until is not None and now > self._until - VALID_S + LATE_S
 
     def epoch(self, now: float, slot: int) -> int | None:
         """Return the epoch in which this node owns a slot, or None.

@@ -36,6 +36,8 @@ class View(Struct, frozen=True):
     """Whether this node reaches no majority of the nodes that vote."""
     searches: bool = False
     """Whether the member takes jobs for its search index."""
+    in_doubt: bool = False
+    """Whether this node will be cut off soon, unless the nodes that vote answer again."""
 
 
 class Load(Struct, frozen=True):

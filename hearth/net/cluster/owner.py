@@ -3,7 +3,8 @@
 import asyncio
 import logging
 import random
-from collections.abc import Callable, Iterable
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable
 from pathlib import Path
 
 import msgspec
@@ -36,7 +37,7 @@ SERVICE = "workers"
 """The name of the service at which workers reach the owner."""
 
 ARRIVE_S = 2.0
-"""Time in which all workers find a new owner. Before, a missing session can still appear."""
+"""Time in which all workers find a new owner. Until they have, a missing session can appear."""
 
 INHERIT_S = 20.0
 """Time for which an owner that ends waits for workers that give their sessions away."""
@@ -67,6 +68,8 @@ class Joining(Struct, frozen=True):
     """Whether the worker does jobs for an owner on another node."""
     copies: frozenset[int] | None = None
     """The homes of which the worker has copies. Earlier versions do not tell."""
+    crew: int = 0
+    """The number of workers on its node. Earlier versions do not tell."""
 
 
 class Welcome(Struct):
@@ -84,7 +87,7 @@ def digest_of(session_id: str) -> int:
 
 
 class ClusterOwner(Owner):
-    """The owner on the node at `address`."""
+    """The owner on the node at `address`. `unharmed` returns the nodes that have not failed."""
 
     def __init__(
         self,
@@ -93,6 +96,7 @@ class ClusterOwner(Owner):
         path: Path,
         address: Address,
         helpers: NodeHelpers,
+        unharmed: Callable[[], Collection[Address]],
         *,
         migrations: int,
         count: Callable[[Principal], None],
@@ -111,7 +115,7 @@ class ClusterOwner(Owner):
         assert isinstance(world.bus, Feed)
         feed = self._feed = world.bus
         feed.log, feed.homes = world.log, world.homes
-        self._address, self._helpers = address, helpers
+        self._address, self._helpers, self._unharmed = address, helpers, unharmed
         self._first_row = feed.position.row = world.log.last_row()
         self._began = world.clock.now()
         self._ending = False
@@ -197,6 +201,7 @@ class ClusterOwner(Owner):
         wire.worker, self.workers[wire] = worker.number, replace(worker, copies=None)
         feed.add(wire, worker.copies)
         self._digests[wire] = 0
+        self._changed.set()
         if worker.helps and worker.address != self._address:
             self._helpers.add(worker.name, wire)
         logger.info("worker joined node=%s worker=%d", worker.name, worker.number)
@@ -231,15 +236,22 @@ class ClusterOwner(Owner):
 
     async def _find(self, session_id: str, asking: Wire | None) -> bytes:
         wait_s = self._began + ARRIVE_S - self._world.clock.now()
+        is_early = wait_s > 0 and not self._have_arrived()
         place = self._sessions.get(session_id)
         wire = place[1] if place is not None and place[1].is_open else None
         found = await self._search(session_id, asking)
-        if wire is not None and not wire.is_open:
-            wait_s = max(wait_s, REJOIN_S)
-        if found or wait_s <= 0:
+        has_left = wire is not None and not wire.is_open
+        if found or not (is_early or has_left):
             return found
-        await asyncio.sleep(wait_s)
+        await asyncio.sleep(REJOIN_S if has_left else 0.0)
+        await self._until(self._have_arrived, self._began + ARRIVE_S - self._world.clock.now())
         return await self._search(session_id, asking)
+
+    def _have_arrived(self) -> bool:
+        """Return whether all workers have found this owner, except those of failed nodes."""
+        here = Counter(each.address for each in self.workers.values())
+        complete = {w.address for w in self.workers.values() if 0 < w.crew <= here[w.address]}
+        return complete >= {self._address, *self._unharmed()}
 
     async def _search(self, session_id: str, asking: Wire | None) -> bytes:
         """Ask the workers for a session. End a search that blocks a call (decision 0120)."""

@@ -7,7 +7,7 @@ from aiohttp import web
 
 from hearth.core.errors import OTHER_NODE, SHUTTING_DOWN, Refused
 from hearth.core.wire import encode
-from hearth.net.cluster.line import APART
+from hearth.net.cluster.line import APART, NodeLine
 from hearth.net.rest.callers import Call
 from hearth.net.rest.replies import JSON
 from hearth.net.rest.serve import ROLES, Rest
@@ -20,15 +20,21 @@ _ROLES = {"gateway": "gateway", "api": "rest", "upload": "rest", "cdn": "rest", 
 
 
 class Roles:
-    """Stands before `rest` on a node with these `roles`. While `apart` is set, it serves none."""
+    """Stands before `rest` on a node with these `roles`. While `line` is apart, it serves none."""
 
-    def __init__(self, rest: Rest, roles: Collection[str], apart: asyncio.Event) -> None:
-        self._rest, self._roles, self._apart = rest, roles, apart
+    def __init__(self, rest: Rest, roles: Collection[str], line: NodeLine) -> None:
+        self._rest, self._roles, self._apart, self._guide = rest, roles, line.apart, line.guide
+
+    def _takes_sockets(self) -> bool:
+        """Return False if a client that has just left this node must not return."""
+        return not self._apart.is_set() and not self._guide.view.in_doubt
 
     async def handle(self, request: web.BaseRequest) -> web.StreamResponse:
         """Answer one request."""
         first = request.path.removeprefix("/").partition("/")[0]
         role = request.query.get("role") if first == "readyz" else _ROLES.get(first)
+        if first in ("gateway", "voice") and not self._takes_sockets():
+            return unavailable(request, Refused(SHUTTING_DOWN))
         if role not in ROLES:  # `rest` tells the caller of `/readyz` that a role is unknown.
             return await self._rest.handle(request)
         if role not in self._roles:
@@ -44,7 +50,7 @@ class Roles:
 
     def upgrade(self, transport: asyncio.Transport, data: bytes) -> bool:
         """Begin a gateway connection if this node serves it; see `Rest.upgrade`."""
-        serves = "gateway" in self._roles and not self._apart.is_set()
+        serves = "gateway" in self._roles and self._takes_sockets()
         return serves and self._rest.upgrade(transport, data)
 
 

@@ -93,6 +93,10 @@ class Voices:
             self._places.get(session_id, {}).pop(key, None)
         return {(session_id, key) for session_id, keys in self._places.items() for key in keys}
 
+    def callers(self) -> list[str]:
+        """Return the IDs of the sessions that have brought their users into voice."""
+        return [*self._places]
+
     def forget(self, session: Session) -> list[int]:
         """Forget a session that has ended; return the homes where its user is in voice."""
         return [*self._places.pop(session.id, ())]

@@ -3,13 +3,15 @@
 import asyncio
 import os
 import signal
-from collections.abc import Callable
+from collections.abc import AsyncIterator, Callable
 from itertools import pairwise
 from typing import Any
 
+import aiohttp
 import discord
 import pytest
 
+from hearth.net.gateway.connection import ABSENT_S
 from tests.conformance.discord_js.conftest import Node
 from tests.conformance.discord_py.conftest import Bot
 from tests.conformance.voice.conftest import HEARD, JOIN, PLAY, Ear, Frames, Room, Tone
@@ -178,26 +180,48 @@ async def test_both_bots_reconnect_after_crashes_and_restarts(
     await open_ways(room, node, bot, client, ear, "back")
 
 
+@pytest.fixture
+async def workers(room: Room, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Room]:
+    """Give the server of the room eight workers, so that most connections have their own."""
+    await asyncio.to_thread(room.server.stop)
+    monkeypatch.setitem(room.server.env, "HEARTH_SERVER_WORKERS", "8")
+    await asyncio.to_thread(room.server.start)
+    yield room
+    await room.close()
+    await asyncio.to_thread(room.server.stop)
+
+
 @pytest.mark.soak
 @pytest.mark.timeout(300)
-async def test_bots_of_other_workers_go_on_after_a_crash_of_the_first(
-    room: Room, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    server: Any = room.server
-    await asyncio.to_thread(server.stop)
-    monkeypatch.setitem(server.env, "HEARTH_SERVER_WORKERS", "8")
-    await asyncio.to_thread(server.start)
-    try:
-        owner = owner_of(server)
-        bot, client, ear, node = await together(room)
-        while connections(server)[owner]:
-            await room.close()
-            room = Room(server, room.ca)
-            bot, client, ear, node = await together(room)
-        before = client.token
-        os.kill(owner, signal.SIGKILL)
-        await until(lambda: client.token != before)
-        await open_ways(room, node, bot, client, ear, "killed")
-    finally:
-        await room.close()
-        await asyncio.to_thread(server.stop)
+async def test_bots_go_on_after_a_crash_of_the_owner(workers: Room) -> None:
+    bot, client, ear, node = await together(workers)
+    before = client.token
+    os.kill(owner_of(workers.server), signal.SIGKILL)
+    await until(lambda: client.token != before)
+    await open_ways(workers, node, bot, client, ear, "killed")
+
+
+def _worker_of(room: Room, socket: aiohttp.ClientWebSocketResponse) -> int:
+    held = connections(room.server, socket.get_extra_info("sockname")[1])
+    return max(held, key=held.__getitem__)
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(300)
+async def test_bots_stay_in_their_call_after_a_new_log_in(workers: Room) -> None:
+    """All workers crash but one. discord.py gives a call up whose voice socket ends too."""
+    room = workers
+    bot, client, ear, node = await together(room)
+    while _worker_of(room, client.ws.ws) == _worker_of(room, bot.ws.socket):
+        await client.disconnect()
+        client = await room.voice_channel(bot).connect(timeout=CONNECT_S)
+        ear = Ear(client)
+    spared = owner_of(room.server), _worker_of(room, client.ws.ws)
+    for pid in {*connections(room.server)} - {*spared}:
+        os.kill(pid, signal.SIGKILL)
+    await bot.told("ready")
+    # The calls of lost sessions end after this time.
+    await asyncio.sleep(ABSENT_S + 1)
+    await open_ways(room, node, bot, client, ear, "killed")
+    assert len(room.voice_channel(bot).members) == 2
+    await client.disconnect()
