@@ -5,6 +5,7 @@ import math
 import time
 from collections.abc import AsyncGenerator, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager, suppress
+from typing import Any
 
 import aiohttp
 
@@ -32,7 +33,7 @@ class Caller:
         self.host = ""
         """The address that the last packet came from."""
         self.returns = 0
-        """How often `stay` has logged in again."""
+        """How often the client has logged in again."""
 
     async def run(self, channel: int) -> None:
         """Stay in a channel until this task is cancelled, or the gateway session ends."""
@@ -71,17 +72,21 @@ class Caller:
         with suppress(AssertionError, aiohttp.ClientError, OSError):
             await bot.connect()
             while True:
-                bot.send(bytes(60))
+                await self._exchange(bot)
                 if bot.sequence % 250 == 0:
                     await bot.say(3, {"t": 1})
                     assert self.client.gateway is not None
                     await self.client.gateway.send(1, None)
-                await asyncio.sleep(PACKET_S)
-                if not bot.datagrams.came.empty():
-                    bot.drain()
-                    now = time.monotonic()
-                    self.gap_s = max(self.gap_s, now - (self.heard_at or now))
-                    self.heard_at, self.host = now, bot.ready["ip"]
+
+    async def _exchange(self, bot: VoiceBot) -> None:
+        """Send one packet, and note whether any has arrived."""
+        bot.send(bytes(60))
+        await asyncio.sleep(PACKET_S)
+        if not bot.datagrams.came.empty():
+            bot.drain()
+            now = time.monotonic()
+            self.gap_s = max(self.gap_s, now - (self.heard_at or now))
+            self.heard_at, self.host = now, bot.ready["ip"]
 
     async def close(self) -> None:
         """Close all connections."""
@@ -93,6 +98,100 @@ class Caller:
         return time.monotonic() - self.heard_at > QUIET_S
 
 
+class Returning(Caller):
+    """A client that returns at once after each failure. Its sound goes on meanwhile, if it can."""
+
+    def __init__(self, client: Client, guild: int) -> None:
+        super().__init__(client, guild)
+        self._session: dict[str, Any] = {}
+        self._state: dict[str, Any] = {}
+        self._talking: asyncio.Task[None] | None = None
+        self._gateway: aiohttp.ClientWebSocketResponse | None = None
+        self._channel = 0
+
+    async def run(self, channel: int) -> None:
+        """Stay in a channel until this task is cancelled."""
+        self._channel, url = channel, f"{self.client.server.url}/gateway?v=10&encoding=json"
+        async with aiohttp.ClientSession() as http:
+            try:
+                while True:
+                    with suppress(aiohttp.ClientError, OSError):
+                        self._gateway = await http.ws_connect(url)
+                        await self._listen(self._gateway)
+                        await self._gateway.close(code=4000)
+                    await asyncio.sleep(PACKET_S)
+            finally:
+                if self._talking is not None:
+                    await _end(self._talking)
+                if self._gateway is not None:
+                    await self._gateway.close()
+
+    async def _listen(self, gateway: aiohttp.ClientWebSocketResponse) -> None:
+        wish = {"token": self.client.token, "properties": {}}
+        await gateway.send_json({"op": 6 if self._session else 2, "d": wish | self._session})
+        while (frame := await gateway.receive()).type is aiohttp.WSMsgType.TEXT:
+            told = frame.json()
+            name, d = told.get("t"), told["d"]
+            if told["op"] == 7:
+                return
+            if told["op"] == 9:
+                self._session = {}
+                self.returns += 1
+                await gateway.send_json({"op": 2, "d": wish})
+            elif name == "READY":
+                self._session["session_id"] = d["session_id"]
+                await self._join()
+            elif name == "VOICE_STATE_UPDATE" and d["user_id"] == str(self.client.id):
+                self._state = d
+            elif name == "VOICE_SERVER_UPDATE":
+                if self._talking is not None:
+                    await _end(self._talking)
+                self.bot = VoiceBot(self.client, self.bot.guild)
+                self.bot.state, self.bot.server = self._state, d
+                self._talking = asyncio.create_task(self._connect(self.bot))
+            if name:
+                self._session["seq"] = told["s"]
+
+    async def _join(self) -> None:
+        assert self._gateway is not None
+        place = {"guild_id": str(self.bot.guild), "channel_id": str(self._channel)}
+        await self._gateway.send_json({"op": 4, "d": place})
+
+    async def _connect(self, bot: VoiceBot) -> None:
+        """Talk with one token, and resume the voice socket if it ends."""
+        sounding: asyncio.Task[None] | None = None
+        try:
+            while bot.code in (None, 1001):
+                with suppress(AssertionError, aiohttp.ClientError, OSError):
+                    if sounding is None:
+                        await bot.connect()
+                        sounding = asyncio.create_task(self._sound(bot))
+                    else:
+                        await bot.dial()
+                        await bot.say(7, bot.identity() | {"seq_ack": _last_number(bot)})
+                    while await bot.message(math.inf):
+                        pass
+                await asyncio.sleep(PACKET_S)
+            if bot.code != 4014:  # Otherwise, a new token comes by itself.
+                with suppress(aiohttp.ClientError, OSError):
+                    await self._join()
+            await asyncio.Future()
+        finally:
+            if sounding is not None:
+                await _end(sounding)
+            if bot.http is not None:  # First, because a node that hangs answers no close frame.
+                await bot.http.close()
+            await bot.close()
+
+    async def _sound(self, bot: VoiceBot) -> None:
+        while True:
+            await self._exchange(bot)
+
+
+def _last_number(bot: VoiceBot) -> int:
+    return max((each.get("seq", -1) for each in bot.told), default=-1)
+
+
 async def hear(callers: Sequence[Caller], *hosts: str) -> None:
     """Wait until everybody gets new sound from one of these addresses."""
     began = time.monotonic() + 2 * PACKET_S
@@ -101,10 +200,10 @@ async def hear(callers: Sequence[Caller], *hosts: str) -> None:
 
 @asynccontextmanager
 async def calling(
-    guild: int, channel: int, *clients: Client, stay: bool = False
+    guild: int, channel: int, *clients: Client, stay: bool = False, kind: type[Caller] = Caller
 ) -> AsyncGenerator[list[Caller]]:
     """Let people talk during the block. With `stay`, they return after losing their sessions."""
-    callers = [Caller(each, guild) for each in clients]
+    callers = [kind(each, guild) for each in clients]
     async with asyncio.TaskGroup() as group, AsyncExitStack() as stack:
         for each in callers:
             stack.push_async_callback(each.close)

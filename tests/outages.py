@@ -6,16 +6,16 @@ import signal
 import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, asynccontextmanager, contextmanager
+from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, contextmanager
 from pathlib import Path
 from typing import Any, Literal
 
 import pytest
 
 from hearth.core.cluster.leases import RENEW_S, SILENT_S
-from tests.callers import Caller, calling, hear
+from tests.callers import Caller, Returning, calling, hear
 from tests.doors.conftest import Den
-from tests.harness import Client
+from tests.harness import Client, Server, until
 from tests.nodes import Node, cluster, insist, linked, owner, put_apart
 from tests.s3_server import S3Server
 from tests.traffic import Traffic
@@ -123,10 +123,10 @@ async def undisturbed(nodes: Sequence[Node], attempt: Callable[[], Awaitable[obj
 
 
 class Crowd:
-    """A guild with two people for each node."""
+    """A guild with two people for each node. Half of them use the `proxy`, if there is one."""
 
-    def __init__(self, nodes: Sequence[Node]) -> None:
-        self.nodes = nodes
+    def __init__(self, nodes: Sequence[Node], proxy: Server | None = None) -> None:
+        self.nodes, self.proxy = nodes, proxy
         self.people: list[Client] = []
         self.guild = 0
         self._voice_channel = 0
@@ -153,13 +153,12 @@ class Crowd:
         """Return the traffic for a new channel."""
         if not self.guild:
             await undisturbed(self.nodes, lambda: asyncio.to_thread(self._gather))
-        return Traffic(
-            self.nodes, self.people, await self._create(f"/guilds/{self.guild}/channels")
-        )
+        channel = await self._create(f"/guilds/{self.guild}/channels")
+        return Traffic(self.nodes, self.people, channel, self.proxy)
 
     @asynccontextmanager
     async def call(self, without: Node) -> AsyncGenerator[list[Caller]]:
-        """Let one person at each other node talk.
+        """Let one person at each other node talk, and then one for each node through the proxy.
 
         Their room is on the node `without`, unless that is the owner. Each node needs a region.
         """
@@ -171,7 +170,15 @@ class Crowd:
         pairs = zip((each for each in self.nodes if each is not without), self.people, strict=False)
         people = [Client(node, who.id, who.token, name=who.name) for node, who in pairs]
         hosts = [each.host for each in self.nodes]
-        async with calling(self.guild, self._voice_channel, *people, stay=True) as callers:
+        async with AsyncExitStack() as stack:
+            at = self.guild, self._voice_channel
+            callers = await stack.enter_async_context(calling(*at, *people, stay=True))
+            for who in self.people[len(self.nodes) :] if self.proxy else ():
+                person = Client(self.proxy, who.id, who.token, name=who.name)
+                callers.extend(
+                    await stack.enter_async_context(calling(*at, person, kind=Returning))
+                )
+                await until(lambda: callers[-1].bot.state)
             await hear(callers, *(hosts if is_owner else [without.host]))
             for each in callers:
                 each.gap_s, each.returns = 0.0, 0

@@ -98,9 +98,10 @@ def caddy(
 def haproxy(
     folder: Path, servers: Sequence[Server], port: int, certificate: str, key: str
 ) -> list[str]:
-    """Return the command that runs packaging/haproxy.cfg."""
+    """Return the command that runs packaging/haproxy.cfg. Without a certificate, it has no TLS."""
     both = folder / "both.pem"
-    both.write_text(Path(certificate).read_text() + Path(key).read_text())
+    if certificate:
+        both.write_text(Path(certificate).read_text() + Path(key).read_text())
     file = folder / "haproxy.cfg"
     lines = "".join(f"server {each.data.name} {each.host}:{each.port}\n" for each in servers)
     logged = "log stdout format iso local0\noption httplog\noption dontlog-normal\n"
@@ -108,10 +109,11 @@ def haproxy(
         changed(
             "haproxy.cfg",
             (r"bind :443 ssl crt \S+", f"bind 127.0.0.1:{port} ssl crt {both}"),
+            (r" ssl crt .*", r"\g<0>" if certificate else ""),
             (r"mode http\n", rf"\g<0>{logged}"),
             *(
                 (rf"(?s)(\nbackend {backend}.*?)server node1 \S+", rf"\1{lines}")
-                for backend in (*ROLES, "assets")
+                for backend in (*ROLES, "api", "bots", "assets")
             ),
         )
     )
@@ -123,14 +125,18 @@ class Proxy:
     changed.
     """
 
-    def __init__(self, recipe: Recipe, folder: Path, *servers: Server, port: int = 0) -> None:
+    def __init__(
+        self, recipe: Recipe, folder: Path, *servers: Server, port: int = 0, tls: bool = True
+    ) -> None:
         self.server = servers[0]
         self._sockets: list[socket.socket] = []
         self.port = port or own_port()
-        done = hearth("admin", "--data", folder / "certificates", "cert", "--json")
-        made = json.loads(done.stdout)
-        self.authority: str = made["ca"]
-        self.trust = ssl.create_default_context(cafile=self.authority)
+        made = {"certificate": "", "key": ""}
+        if tls:
+            done = hearth("admin", "--data", folder / "certificates", "cert", "--json")
+            made = json.loads(done.stdout)
+            self.authority: str = made["ca"]
+            self.trust = ssl.create_default_context(cafile=self.authority)
         command = recipe(folder, servers, self.port, made["certificate"], made["key"])
         command[0] = program(recipe)
         env = {**os.environ, "XDG_DATA_HOME": str(folder), "XDG_CONFIG_HOME": str(folder)}

@@ -88,8 +88,11 @@ class Visitor:
 class Listener(Visitor):
     """A client that always returns: it resumes, or identifies again if its session is lost."""
 
-    def __init__(self, who: Client, channel: int, nodes: Sequence[Server]) -> None:
+    def __init__(
+        self, who: Client, channel: int, nodes: Sequence[Server], *, is_browser: bool = False
+    ) -> None:
         super().__init__(who, channel, nodes)
+        self._is_browser = is_browser
         self.sessions: list[Session] = []
         self.session: Session | None = None
 
@@ -97,7 +100,8 @@ class Listener(Visitor):
         """Listen until the task is cancelled."""
         while True:
             try:
-                socket = await http.ws_connect(f"{self.node.url}/gateway?v=10&encoding=json")
+                url, origin = self.node.url, self.node.url if self._is_browser else None
+                socket = await http.ws_connect(f"{url}/gateway?v=10&encoding=json", origin=origin)
                 code = 4000  # The session stays.
                 try:
                     await self._talk(socket)
@@ -144,15 +148,27 @@ class Listener(Visitor):
 
 
 class Traffic:
-    """Two writers and two listeners for each node: one stays at it, and the other one moves on."""
+    """Two writers and two listeners for each node: one stays at it, and the other one moves on.
 
-    def __init__(self, nodes: Sequence[Server], people: Sequence[Client], channel: int) -> None:
+    With a `proxy`, the second ones use it, and so does a third listener that looks like a browser.
+    """
+
+    def __init__(
+        self,
+        nodes: Sequence[Server],
+        people: Sequence[Client],
+        channel: int,
+        proxy: Server | None = None,
+    ) -> None:
         """The channel must be empty."""
         ways = [[node] for node in nodes]
-        ways += [[*nodes[at:], *nodes[:at]] for at in range(len(nodes))]
+        ways += [[proxy] if proxy else [*nodes[at:], *nodes[:at]] for at in range(len(nodes))]
         pairs = [*zip(people, ways, strict=True)]
         self.writers = [Visitor(who, channel, way) for who, way in pairs]
         self.listeners = [Listener(who, channel, way) for who, way in pairs]
+        for who, way in pairs[len(nodes) :] if proxy else ():
+            self.listeners.append(Listener(who, channel, way, is_browser=True))
+        self._proxy = proxy
         self.posts: list[Post] = []
         self._readers = self.writers[: len(nodes)]
         self._staying = [*self._readers, *self.listeners[: len(nodes)]]
@@ -182,8 +198,15 @@ class Traffic:
 
     def pause_s(self, failed: Server) -> float:
         """Return the longest time without an answer or an event, for clients of other nodes."""
-        others = [each for each in self._staying if each.first is not failed]
-        return max(late - early for each in others for early, late in pairwise(each.times))
+        return _longest_s([each for each in self._staying if each.first is not failed])
+
+    def proxied_pauses_s(self) -> tuple[float, float]:
+        """Return the same for all writers, and for all listeners, that use the proxy."""
+        writers, listeners = (
+            [each for each in kind if each.first is self._proxy]
+            for kind in (self.writers, self.listeners)
+        )
+        return _longest_s(writers), _longest_s(listeners)
 
     def lost(self, nodes: Sequence[Server]) -> int:
         """Return how often listeners that began at these nodes had to identify again."""
@@ -233,6 +256,10 @@ class Traffic:
         starts = (at for at, p in enumerate(self.posts) if p.id in told or p.sent > session.begun)
         due = [post.id for post in self.posts[next(starts, 0) :]][: len(told)]
         assert told == due, f"session {session.id}: {difference(told, due)}"
+
+
+def _longest_s(clients: Sequence[Visitor]) -> float:
+    return max(late - early for each in clients for early, late in pairwise(each.times))
 
 
 def difference(got: Sequence[object], due: Sequence[object]) -> str:

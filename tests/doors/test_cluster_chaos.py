@@ -15,7 +15,9 @@ import pytest
 
 from tests import apart
 from tests.callers import hear
+from tests.harness import Server
 from tests.outages import Crowd, Outage, kill, show, three_nodes, undisturbed, whole
+from tests.proxies import Proxy, haproxy
 from tests.s3_server import S3Server
 
 SEEDS = 200
@@ -53,14 +55,14 @@ class Plan(NamedTuple):
 
 
 class Result(NamedTuple):
-    """The effects of a failure on the clients of the other nodes."""
+    """The effects of a failure on all clients of the proxy, and on those of the other nodes."""
 
     pause_s: float
     """Of text."""
     gap_s: float
     """Of sound."""
     lost: int
-    """Number of sessions."""
+    """Number of sessions at the other nodes."""
     had_room: bool
     """Whether the call ran on the node that failed."""
     details: str
@@ -72,10 +74,12 @@ class Result(NamedTuple):
 
 @pytest.fixture(scope="module")
 def crowd(tmp_path_factory: pytest.TempPathFactory, s3: S3Server) -> Iterator[Crowd]:
-    """Start three nodes. They can be cut off if this system has network namespaces."""
+    """Start three nodes and HAProxy. Nodes can be cut off if this system has network namespaces."""
     folder, regions = tmp_path_factory.mktemp("chaos"), ("east", "north", "west")
     with three_nodes(folder, s3, apart=apart.is_possible(), regions=regions) as nodes:
-        yield Crowd(nodes)
+        proxy = Proxy(haproxy, folder, *nodes, tls=False)
+        yield Crowd(nodes, Server(folder / "proxy", port=proxy.port))
+        proxy.stop()
 
 
 async def run(crowd: Crowd, plan: Plan) -> Result:
@@ -98,11 +102,18 @@ async def run(crowd: Crowd, plan: Plan) -> Result:
                     await hear(callers, *(each.host for each in nodes if each is not node))
     except TimeoutError as error:
         raise AssertionError(f"no end of {plan!r}\n{traffic}") from error
-    here = traffic.lost([node])
-    details = f"{node.data.name} messages={len(traffic.posts)} sessions_lost_there={here}"
-    gap_s = max(each.gap_s for each in callers)
-    lost = traffic.lost(nodes) - here + sum(each.returns for each in callers)
-    return Result(traffic.pause_s(node), gap_s, lost, had_room, details)
+    direct, proxied = callers[: len(nodes) - 1], callers[len(nodes) - 1 :]
+    pauses = traffic.pause_s(node), *traffic.proxied_pauses_s()
+    gaps = [max(each.gap_s for each in some) for some in (direct, proxied)]
+    lost = traffic.lost(nodes) - traffic.lost([node]) + sum(each.returns for each in direct)
+    again = traffic.lost([crowd.proxy]) + sum(each.returns for each in proxied)
+    details = (
+        "direct_writing_listening={:.1f}/{:.1f}/{:.1f} direct_proxied={:.1f}/{:.1f} ".format(
+            *pauses, *gaps
+        )
+        + f"{node.data.name} messages={len(traffic.posts)} logins_by_proxy={again}"
+    )
+    return Result(max(pauses), max(gaps), lost, had_room, details)
 
 
 @pytest.mark.timeout(300)
