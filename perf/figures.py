@@ -278,12 +278,21 @@ NAMES = {
     "standby.postgres": Name(
         "storage", "PostgreSQL fails, standby promoted after 1 s", "pause of writing", "s"
     ),
+    "standby.postgres.hung": Name(
+        "storage", "PostgreSQL hangs, standby promoted after 1 s", "pause of writing", "s"
+    ),
     "standby.redis": Name(
         "storage", "Redis fails, replica promoted after 1 s", "pause of writing", "s"
     ),
     "standby.cluster": Name(
         "cluster",
         "the owner fails with PostgreSQL, standby promoted after 1 s",
+        "pause of writing",
+        "s",
+    ),
+    "standby.cluster.hung": Name(
+        "cluster",
+        "the owner fails and PostgreSQL hangs, standby promoted after 1 s",
         "pause of writing",
         "s",
     ),

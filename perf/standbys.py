@@ -1,7 +1,8 @@
 """Measures the pause of writing when a standby of PostgreSQL or a replica of Redis takes over.
 
 The primary fails, and its port answers nothing from then on. The other server is promoted a second
-later, when Hearth has tried it in vain. Times count from the failure.
+later, when Hearth has tried it in vain. Times count from the failure. A primary of
+PostgreSQL can also hang: its connections then stay open.
 """
 
 from __future__ import annotations
@@ -27,16 +28,16 @@ GOAL_S, LONGEST_S = 10.0, 60.0
 ROUNDS = 3
 
 
-async def database_pause(ann: Client, engines: Pairs) -> float:
+async def database_pause(ann: Client, engines: Pairs, hangs: bool) -> float:
     """Return the seconds until a community can be created again."""
 
     async def writes() -> bool:
         return (await ann.post("/guilds", {"name": "Den"})).status < 300
 
     began = time.monotonic()
-    async with engines.database_lost():
+    async with engines.database_lost(hangs=hangs):
         await until_yes(writes)
-    return time.monotonic() - began
+        return time.monotonic() - began
 
 
 async def counters_pause(ann: Client, engines: Pairs) -> float:
@@ -47,13 +48,13 @@ async def counters_pause(ann: Client, engines: Pairs) -> float:
     return time.monotonic() - began
 
 
-def server_pauses() -> tuple[float, float]:
+def server_pauses(*, hangs: bool = False) -> tuple[float, float]:
     """Let both primaries of one server fail, one after the other."""
 
     async def both(ann: Client) -> tuple[float, float]:
         async with asyncio.timeout(LONGEST_S):
             counters_s = await counters_pause(ann, engines)
-            database_s = await database_pause(ann, engines)
+            database_s = await database_pause(ann, engines, hangs)
         await ann.close()
         return database_s, counters_s
 
@@ -69,17 +70,17 @@ def server_pauses() -> tuple[float, float]:
         return asyncio.run(both(server.person("ann")))
 
 
-def cluster_pause() -> float:
+def cluster_pause(*, hangs: bool = False) -> float:
     """Return the seconds without changes if the owner of three nodes fails with the primary."""
 
     async def pause(crowd: Crowd) -> float:
         traffic = await crowd.traffic()
         async with asyncio.timeout(LONGEST_S), traffic.running(), crowd.failure("kill", 0) as node:
             began = time.monotonic()
-            async with engines.database_lost():
+            async with engines.database_lost(hangs=hangs):
                 await traffic.flows(without=node)
                 await crowd.create_guild()
-            return time.monotonic() - began
+                return time.monotonic() - began
 
     with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
@@ -89,15 +90,24 @@ def cluster_pause() -> float:
         return asyncio.run(pause(Crowd(nodes)))
 
 
-KEYS = "standby.postgres", "standby.redis", "standby.cluster"
+KEYS = (
+    "standby.postgres",
+    "standby.redis",
+    "standby.cluster",
+    "standby.postgres.hung",
+    "standby.cluster.hung",
+)
 
 
 @row(*KEYS)
 def standbys(scale: Scale) -> list[Figure]:
-    runs: list[tuple[float, float, float]] = []
+    runs: list[tuple[float, ...]] = []
     for _ in range(min(scale.rounds, ROUNDS)):
-        runs.append((*server_pauses(), cluster_pause()))
-        say("  PostgreSQL {:.1f} s, Redis {:.1f} s, with the owner {:.1f} s".format(*runs[-1]))
+        ended = *server_pauses(), cluster_pause()
+        say("  PostgreSQL {:.1f} s, Redis {:.1f} s, with the owner {:.1f} s".format(*ended))
+        hung = server_pauses(hangs=True)[0], cluster_pause(hangs=True)
+        say("  PostgreSQL hangs {:.1f} s, with the owner {:.1f} s".format(*hung))
+        runs.append((*ended, *hung))
     return [
         Figure(key, spread([*times], 1), f"< {GOAL_S:.0f}", max(times) < GOAL_S, {"seconds": times})
         for key, times in zip(KEYS, zip(*runs, strict=True), strict=True)

@@ -4,8 +4,11 @@ import atexit
 import itertools
 import os
 import shutil
+import signal
 import subprocess
 import tempfile
+from collections.abc import Generator
+from contextlib import contextmanager, suppress
 from functools import cache
 from pathlib import Path
 
@@ -75,6 +78,25 @@ class Server:
     def stop(self, mode: str = "fast") -> None:
         """Stop the server. With mode `immediate`, it ends as in a crash."""
         self._run("pg_ctl", "-m", mode, "-w", "-s", "stop")
+
+    @contextmanager
+    def hanging(self) -> Generator[None]:
+        """Stop all processes of the server during the block, and then end it as in a crash.
+
+        The kernel still accepts connections and acknowledges packets.
+        """
+        first = self.pid()
+        os.kill(first, signal.SIGSTOP)
+        others = [*map(int, Path(f"/proc/{first}/task/{first}/children").read_text().split())]
+        try:
+            for pid in others:
+                os.kill(pid, signal.SIGSTOP)
+            yield
+        finally:
+            for pid in (*others, first):
+                with suppress(ProcessLookupError):
+                    os.kill(pid, signal.SIGCONT)
+            self.stop("immediate")
 
     def promote(self) -> None:
         """Make a standby the primary."""

@@ -15,6 +15,9 @@ from tests.valkey import Valkey, address
 PROMOTE_S = 1.0
 """Time between a failure and the promotion, in which Hearth tries the other server in vain."""
 
+RESUME_S = 10.0
+"""Maximum time between the promotion and the next write."""
+
 
 class Pairs(NamedTuple):
     """The four servers, and the settings that name them."""
@@ -33,19 +36,25 @@ class Pairs(NamedTuple):
         self.replica.ask("REPLICAOF", "NO", "ONE")
 
     @asynccontextmanager
-    async def database_lost(self) -> AsyncGenerator[None]:
-        """End the primary and silence its port. Promote the standby during the block."""
+    async def database_lost(self, *, hangs: bool = False) -> AsyncGenerator[None]:
+        """End the primary and silence its port. Promote the standby during the block.
+
+        A primary that `hangs` keeps its connections open instead.
+        """
 
         async def promote() -> None:
             await asyncio.sleep(PROMOTE_S)
             await asyncio.to_thread(self.standby.promote)
 
         await until(lambda: self.standby.has_all_of(self.primary))
-        self.primary.stop("immediate")
-        with socket.create_server(("127.0.0.1", self.primary.port)):
+        with self.primary.hanging() if hangs else self._ended():
             async with asyncio.TaskGroup() as group:
                 group.create_task(promote())
                 yield
+
+    def _ended(self) -> socket.socket:
+        self.primary.stop("immediate")
+        return socket.create_server(("127.0.0.1", self.primary.port))
 
 
 @contextmanager

@@ -7,15 +7,18 @@ import socket
 import threading
 import time
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import ExitStack, closing, nullcontext, suppress
 
 import pytest
 
 from hearth.core.models.users import User
 from hearth.core.ports.failures import Unavailable
 from hearth.store.sql import postgres_line
+from hearth.store.sql.database import Connection
 from hearth.store.sql.postgres import numbered
+from tests.harness import until
 from tests.postgres import Server, open_directory, server
+from tests.standbys import RESUME_S
 
 ANN = User(id=1, username="ann")
 
@@ -36,6 +39,10 @@ class Relay:
     def close(self) -> None:
         """Accept no more connections."""
         self._listener.close()
+
+    def refuse(self) -> None:
+        """Refuse new connections, and keep the open ones."""
+        self._listener.shutdown(socket.SHUT_RDWR)
 
     def _accept(self) -> None:
         with suppress(OSError):
@@ -121,6 +128,78 @@ async def test_a_silent_server_is_given_up(monkeypatch: pytest.MonkeyPatch) -> N
                 assert await directory.users([1]) == [ANN]
                 break
     await directory.close()
+
+
+@pytest.fixture
+def pair() -> Iterator[tuple[Server, Server]]:
+    """Start a primary and its standby."""
+    with ExitStack() as stack:
+        stack.callback((primary := Server()).delete)
+        stack.callback((standby := Server(follows=primary)).delete)
+        yield primary, standby
+
+
+@pytest.mark.parametrize("arrives", [False, True])
+async def test_a_commit_at_a_primary_that_hangs_is_settled(
+    pair: tuple[Server, Server], arrives: bool
+) -> None:
+    """The promoted standby knows the outcome. Idle connections follow without a failed call."""
+    primary, standby = pair
+    directory = await open_directory(standby.added_to(address := primary.create()))
+    await directory.commit([ANN], [])
+    await until(lambda: standby.has_all_of(primary))
+    reached, hangs = threading.Event(), threading.Event()
+
+    def rename(connection: Connection) -> None:
+        connection.execute("UPDATE users SET username = 'bob'")
+        reached.set()
+        assert arrives or hangs.wait(RESUME_S)
+
+    def value(url: str, statement: bytes) -> object:
+        with closing(postgres_line.connect(postgres_line.parsed(url, "test"))) as wire:
+            return wire.execute(statement).fetchall()[0][0]
+
+    if arrives:  # The primary sends the commit to its standby, and waits for one that is missing.
+        primary.run("ALTER SYSTEM SET synchronous_standby_names = 'missing'")
+        primary.run("SELECT pg_reload_conf()")
+        await until(lambda: value(address, b"SHOW synchronous_standby_names"))
+        primary.run("CHECKPOINT")  # The process for checkpoints applies this setting.
+    writing = asyncio.create_task(directory._database.write(rename))
+    await until(reached.is_set)
+    if arrives:
+        copy = standby.url(address.rpartition("/")[2]) + "?target_session_attrs=any"
+        await until(lambda: value(copy, b"SELECT username FROM users") == "bob")
+    assert not writing.done()
+    with primary.hanging():
+        hangs.set()
+        await asyncio.to_thread(standby.promote)
+        async with asyncio.timeout(RESUME_S):
+            with nullcontext() if arrives else pytest.raises(Unavailable, match="another host"):
+                await writing
+            for _ in range(2):
+                [user] = await directory.users([1])
+                assert user.username == ("bob" if arrives else "ann")
+            await directory.commit([ANN], [])
+        await directory.close()
+
+
+@pytest.mark.parametrize("other", ["standby", "promoted", "same"])
+def test_a_long_statement_at_a_healthy_primary_goes_on(
+    pair: tuple[Server, Server], other: str
+) -> None:
+    """The other host is a standby, a second primary, or another way to the same server."""
+    primary, standby = pair
+    with closing(Relay(primary.port)) as relay:
+        if other == "promoted":
+            standby.promote()
+        address = standby.added_to(primary.url())
+        if other == "same":
+            address = primary.added_to(primary.url().replace(str(primary.port), str(relay.port)))
+        with closing(postgres_line.connect(postgres_line.parsed(address, "test"))) as wire:
+            relay.refuse()
+            long_s = postgres_line.QUIET_S + postgres_line.PROBE_S + 0.5
+            wire.execute("SELECT pg_sleep(%s)", (long_s,))
+            assert not wire.is_replaced()
 
 
 def is_reader(pid: int, of: Server) -> bool:

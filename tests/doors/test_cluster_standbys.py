@@ -1,14 +1,15 @@
 """The primaries of PostgreSQL and Valkey fail under three nodes."""
 
+import asyncio
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
-from tests.harness import until
+from tests.harness import Client, until, until_yes
 from tests.outages import Crowd, three_nodes
 from tests.s3_server import S3Server
-from tests.standbys import Pairs, pairs
+from tests.standbys import PROMOTE_S, RESUME_S, Pairs, pairs
 
 pytestmark = [pytest.mark.soak, pytest.mark.timeout(300)]
 
@@ -38,3 +39,34 @@ async def test_the_nodes_go_on_with_the_standby_and_the_replica(
             before = {*engines.replica.keys("counters")}
             await crowd.create_guild()
             await until(lambda: {*engines.replica.keys("counters")} - before)
+
+
+async def test_all_nodes_leave_a_primary_that_hangs(crowd: Crowd, engines: Pairs) -> None:
+    """The owner writes to the standby, and the workers of each node read from there."""
+    traffic, owner = await crowd.traffic(), await crowd.at(0)
+    ann = crowd.people[0]
+
+    async def goes_on(who: Client) -> None:
+        async def writes() -> bool:
+            answer = await who.post("/guilds", {"name": "Den"})
+            assert answer.status in (201, 503), answer.body
+            return answer.status == 201
+
+        async def identifies() -> bool:
+            try:
+                return bool(await who.connect())  # The worker itself reads the account.
+            except TimeoutError:
+                assert who.gateway is not None
+                assert await who.gateway.closed() == 4000
+                return False
+            finally:
+                await who.close()
+
+        await until_yes(writes)
+        await until_yes(identifies)
+
+    async with traffic.running(), engines.database_lost(hangs=True):
+        async with asyncio.timeout(PROMOTE_S + RESUME_S):
+            clients = [Client(each, ann.id, ann.token, name=ann.name) for each in crowd.nodes]
+            await asyncio.gather(*map(goes_on, clients))
+        assert await crowd.at(0) is owner

@@ -4,8 +4,10 @@ import logging
 import select
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Generator
+from contextlib import closing, suppress
 from itertools import cycle
+from math import inf
 from typing import Any
 
 import psycopg
@@ -28,6 +30,12 @@ LONG_S = 6 * 3_600.0
 
 CONNECT_S = 3
 """Seconds for connecting to one host of the address."""
+
+QUIET_S = 1.0
+"""Seconds without an answer after which all hosts are probed, if the address has several."""
+
+PROBE_S = 2
+"""Seconds for the hosts to answer a probe, and the minimum interval between two probes."""
 
 PATIENCE_S = 1.0
 """Seconds after a loss in which calls wait for the new connection. Later calls fail at once."""
@@ -84,14 +92,105 @@ A silent host before it would cost each new connection `CONNECT_S`, and a new ow
 """
 
 
+_REPLACED = "another host accepts writes now"
+
+
+class Probes:
+    """Finds out which servers of a list of hosts accept writes. All connections share the result.
+
+    The kernel of a server that hangs still acknowledges packets, so TCP notices nothing. A server
+    is known by the time of its start, because several hosts can lead to the same server.
+    """
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._began_at = -inf
+        self._result: tuple[float, frozenset[object]] = -inf, frozenset()
+        """When the last finished probe began, and the servers that accepted writes."""
+
+    def start(self, parameters: dict[str, Any]) -> None:
+        """Probe all hosts in the background, unless a probe has just begun."""
+        with self._lock:
+            now = time.monotonic()
+            if now < self._began_at + PROBE_S:
+                return
+            self._began_at = now
+        _in_background(self._probe, parameters, now)
+
+    def is_replaced(self, server: object, since: float) -> bool:
+        """Return whether a probe after `since` found that only other servers accept writes."""
+        began_at, writing = self._result
+        return began_at > since and bool(writing) and server not in writing
+
+    def _probe(self, parameters: dict[str, Any], began_at: float) -> None:
+        answers: dict[Host, object] = {}
+        own: dict[str, Any] = {
+            "connect_timeout": PROBE_S,
+            "target_session_attrs": "read-write",
+            "application_name": "hearth-probe",
+        }
+
+        def ask(host: str, port: str) -> None:
+            address = make_conninfo("", **parameters | own | {"host": host, "port": port})
+            with suppress(psycopg.Error), closing(Wire.connect(address, autocommit=True)) as wire:
+                answers[wire.info.host, wire.info.port] = wire.started(PROBE_S)
+
+        for thread in [_in_background(ask, *each) for each in _hosts_of(parameters)]:
+            thread.join(max(0.0, began_at + PROBE_S - time.monotonic()))
+        writing, listed = answers.copy(), _listed(parameters)
+        if writing and _primaries.get(listed) not in writing:
+            _primaries[listed] = next(iter(writing))
+        self._result = began_at, frozenset(writing.values())
+
+
+_probes: dict[object, Probes] = {}
+"""The probes of this process, for each list of hosts."""
+
+
 class Wire(psycopg.Connection[Any]):
-    """A connection whose every wait ends after `limit_s`."""
+    """A connection whose every wait ends after `limit_s`, or once its server is replaced."""
 
     limit_s = SILENCE_S
+    _probes: Probes | None = None
 
     def wait(self, gen: Any, interval: float = 0.1, timeout: float | None = None) -> Any:
         """Wait as psycopg does, but never without a limit."""
+        if self._probes is not None:
+            gen = self._watched(gen, self._probes)
         return super().wait(gen, interval, self.limit_s if timeout is None else timeout)
+
+    def watch(self, parameters: dict[str, Any]) -> None:
+        """Probe the hosts of `parameters` from now on, whenever this server is silent."""
+        self._parameters, self._since = parameters, time.monotonic()
+        self._server = self.started(CONNECT_S)
+        self._probes = _probes.setdefault(_listed(parameters), Probes())
+
+    def started(self, limit_s: float) -> object:
+        """Return the time at which the server started, which tells it apart from others."""
+        usual_s, self.limit_s = self.limit_s, limit_s
+        row = self.execute("SELECT extract(epoch FROM pg_postmaster_start_time())::text").fetchone()
+        self.limit_s = usual_s
+        return row
+
+    def is_replaced(self) -> bool:
+        """Return whether another server accepts writes, and the server of this wire does not."""
+        return self._probes is not None and self._probes.is_replaced(self._server, self._since)
+
+    def _watched(self, steps: Generator[Any, Any, Any], probes: Probes) -> Generator[Any, Any, Any]:
+        """Run the steps of psycopg, which get a false value after each interval of silence."""
+        heard_at = time.monotonic()
+        try:
+            wanted = next(steps)
+            while True:
+                if ready := (yield wanted):
+                    heard_at = time.monotonic()
+                elif self.is_replaced():
+                    raise errors._WaitTimeout(_REPLACED)  # pyright: ignore[reportPrivateUsage]
+                elif time.monotonic() > heard_at + QUIET_S:
+                    probes.start(self._parameters)
+                wanted = steps.send(ready)
+        except StopIteration as done:
+            return done.value
 
     def be_patient(self, on: bool) -> None:
         """Allow or end long statements."""
@@ -126,7 +225,7 @@ def parsed(address: str, name: str) -> dict[str, Any]:
 
 def connect(parameters: dict[str, Any], lost: Host | None = None) -> Wire:
     """Return a new connection. The host `lost` is tried last. Raises the errors of psycopg."""
-    listed = parameters.get("host"), parameters.get("port")
+    listed = _listed(parameters)
     ordered = in_order(parameters, _primaries.get(listed), lost)
     wire = Wire.connect(make_conninfo("", **ordered), autocommit=True)
     try:
@@ -137,6 +236,8 @@ def connect(parameters: dict[str, Any], lost: Host | None = None) -> Wire:
         wire.adapters.register_dumper(int, Int8Dumper)
         # Sums of numbers with 64 bits are of this type.
         wire.adapters.register_loader("numeric", IntLoader)
+        if _hosts_of(parameters):
+            wire.watch(parameters)
         wire.execute(_SESSION.encode())
     except BaseException:
         wire.close()
@@ -146,8 +247,7 @@ def connect(parameters: dict[str, Any], lost: Host | None = None) -> Wire:
 
 def in_order(parameters: dict[str, Any], first: Host | None, last: Host | None) -> dict[str, Any]:
     """Return parameters that try `first` before the other hosts, and `last` after them."""
-    hosts, ports = (str(parameters.get(name, "")).split(",") for name in ("host", "port"))
-    if len(hosts) == 1 or "hostaddr" in parameters:
+    if not (several := _hosts_of(parameters)):
         return parameters
 
     def rank(listed: tuple[str, str]) -> tuple[bool, bool]:
@@ -156,8 +256,25 @@ def in_order(parameters: dict[str, Any], first: Host | None, last: Host | None) 
 
         return is_this(last), not is_this(first)
 
-    hosts, ports = zip(*sorted(zip(hosts, cycle(ports)), key=rank), strict=True)
+    hosts, ports = zip(*sorted(several, key=rank), strict=True)
     return {**parameters, "host": ",".join(hosts), "port": ",".join(ports)}
+
+
+def _hosts_of(parameters: dict[str, Any]) -> list[tuple[str, str]]:
+    """Return the names and ports of an address with several hosts, or else nothing."""
+    hosts, ports = (str(parameters.get(name, "")).split(",") for name in ("host", "port"))
+    return [] if len(hosts) == 1 or "hostaddr" in parameters else [*zip(hosts, cycle(ports))]
+
+
+def _listed(parameters: dict[str, Any]) -> object:
+    """Return a key for the list of hosts."""
+    return parameters.get("host"), parameters.get("port")
+
+
+def _in_background(work: Callable[..., None], *arguments: object) -> threading.Thread:
+    thread = threading.Thread(target=work, args=arguments, name="sql-probe", daemon=True)
+    thread.start()
+    return thread
 
 
 def is_lost(error: BaseException) -> bool:
@@ -208,10 +325,13 @@ class Line:
     def wire(self) -> Wire:
         """Return the connection. Raises `Unavailable` if there is none a second after its loss."""
         wire = self._wire
-        if wire is not None and not self._has_ended(wire):
-            return wire
         if wire is not None:
-            self.lose(wire, "the connection was closed")
+            if wire.is_replaced():
+                self.lose(wire, _REPLACED)
+            elif self._has_ended(wire):
+                self.lose(wire, "the connection was closed")
+            else:
+                return wire
         self._back.wait(max(0.0, self._lost_at + PATIENCE_S - time.monotonic()))
         wire = self._wire
         if wire is None:
