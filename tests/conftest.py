@@ -63,6 +63,8 @@ LONGEST = (
     "tests/sim/test_owners.py",
     "tests/doors/test_postgres.py",
     "tests/doors/test_rollback.py",
+    "tests/doors/test_addresses.py",
+    "tests/contract/test_postgres.py",
     "tests/doors/test_new_version.py",
     "tests/doors/test_cli_nouns.py",
     "tests/doors/test_bucket.py",

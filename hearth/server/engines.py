@@ -8,6 +8,7 @@ from hearth.config import Config
 from hearth.core.ports.failures import StorageAway, Unreachable, Unusable
 from hearth.server.files import START_S, place_of
 from hearth.server.shelf import check_shelf
+from hearth.store.addresses import Addresses
 from hearth.store.bucket import Bucket, explain
 from hearth.store.file_place import MARK, known_place
 from hearth.store.identity import Identity
@@ -16,7 +17,7 @@ from hearth.store.sql import postgres_claim, postgres_line
 from hearth.store.whole import has_data
 
 TRIES = 3
-"""Attempts of a new node to reach a storage server."""
+"""Attempts to reach a storage server, for a new node or a changed address."""
 
 _SAME = "in section [storage] as on the other nodes."
 
@@ -24,21 +25,27 @@ _SAME = "in section [storage] as on the other nodes."
 async def check_engines(config: Config, identity: Identity | None) -> None:
     """Raise `Unusable` with the setting to change. `identity` is that of the other nodes.
 
-    If this node has been a member before, servers may be away.
+    If this node has been a member before, servers may be away unless their address has changed.
     """
     is_new = not has_data(config.server.data)
+    addresses = Addresses(config.server.data, config.storage)
 
-    async def check(look: Callable[[], Awaitable[None]]) -> None:
-        for _ in range(TRIES - 1 if is_new else 1):
-            with suppress(Unreachable):
-                return await look()
-        if is_new:
-            await look()
+    async def check(setting: str, look: Callable[[], Awaitable[None]]) -> None:
+        must_answer = is_new or addresses.has_changed(setting)
+        for left in reversed(range(TRIES if must_answer else 1)):
+            try:
+                await look()
+            except Unreachable as error:
+                if must_answer and not left:
+                    addresses.require_same(error)
+                    raise
+            else:
+                return await asyncio.to_thread(addresses.keep, setting)
 
     await asyncio.to_thread(_check_database, config)
-    await check(lambda: _check_bucket(config, identity))
+    await check("s3_endpoint", lambda: _check_bucket(config, identity))
     if "jobs" in config.cluster.roles:
-        await check(lambda: asyncio.to_thread(_check_keyspace, config, identity))
+        await check("messages", lambda: asyncio.to_thread(_check_keyspace, config, identity))
     await check_shelf(config)
 
 
@@ -64,7 +71,8 @@ async def _check_bucket(config: Config, identity: Identity | None) -> None:
             mark = await bucket.whole(MARK)
     except (StorageAway, TimeoutError) as error:
         fault = bucket.fault or explain(bucket.place, error)
-        raise (Unusable if fault.code else Unreachable)(f"{fault.text} {fault.todo}") from error
+        text = f"{fault.text} {fault.todo}"
+        raise (Unusable(text) if fault.code else Unreachable(text, "s3_endpoint")) from error
     if identity is not None and known is None and mark is None:
         where = bucket.place.endpoint
         raise Unusable(f"The files of the cluster are not on {where}. Set s3_endpoint {_SAME}")

@@ -10,8 +10,9 @@ from msgspec import Struct
 from hearth.config import Config
 from hearth.config.sections import Storage
 from hearth.core.ports.blobs import Blobs
-from hearth.core.ports.failures import StorageAway, Unusable
+from hearth.core.ports.failures import StorageAway, Unreachable, Unusable
 from hearth.edge.metrics import Metrics
+from hearth.store.addresses import Addresses
 from hearth.store.blobs_disk import DiskBlobs
 from hearth.store.blobs_moving import MovingBlobs
 from hearth.store.directory import SqlDirectory
@@ -236,6 +237,7 @@ async def _open_bucket(
         raise _elsewhere(DISK if known is None else known.place, storage.files)
     ours = owner_of(data, storage.files)
     bucket = Bucket(place_of(storage, storage.files))
+    addresses = Addresses(data, storage)
     owned: bool | None = None
     try:
         async with asyncio.timeout(None if is_new else START_S):
@@ -245,7 +247,10 @@ async def _open_bucket(
         # A server that used the bucket before starts without it: messages need no files.
         if is_new or fault.code:
             raise Unusable(f"{fault.text} {fault.todo}") from error
+        addresses.require_same(Unreachable(f"{fault.text} {fault.todo}", "s3_endpoint"))
         logger.warning("files cannot be opened until the bucket answers place=%s", storage.files)
+    else:
+        await asyncio.to_thread(addresses.keep, "s3_endpoint")
     if is_new:
         keep_place(data, ours)
 

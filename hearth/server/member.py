@@ -10,7 +10,6 @@ import os
 import socket
 from collections.abc import Coroutine, Sequence
 from contextlib import suppress
-from functools import partial
 from pathlib import Path
 from threading import Thread
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
@@ -45,6 +44,7 @@ from hearth.server.standby import Standby
 from hearth.server.status import WORK, Telling, ahead_of, status_of
 from hearth.server.upgrades import expire_daily
 from hearth.server.waiting_sessions import WaitingSessions
+from hearth.store.addresses import Addresses
 from hearth.store.identity import Identity, adopt, identity_of
 from hearth.store.lock import lock
 from hearth.store.message_place import follow_messages
@@ -90,6 +90,7 @@ class Member:
         assert cluster.key is not None
         self._config, self.url = config, url
         self._data = config.server.data
+        self._addresses = Addresses(self._data, config.storage)
         self.name = name_of(cluster)
         self._address = address_of(cluster.address)
         self._seeds = [address_of(each) for each in cluster.nodes] or [self._address]
@@ -314,6 +315,7 @@ class Member:
             # A takeover would be too late to refuse a foreign directory.
             if not await self._prepare() and not has_data(self._data):
                 await self._check_new(places)
+            await asyncio.to_thread(self._addresses.keep, "metadata")
             node = self._node = LocalNode(self.name, self.key, heard=self._heard, ousted=self._end)
             await node.join(self._address, self._seeds)
             # A node that cannot join must never be the only voter.
@@ -341,8 +343,12 @@ class Member:
         self._status = await listen(self._data / STATUS_SOCKET, lambda: Telling(self._tell))
 
     async def _open_places(self, database: str) -> PostgresPlaces:
-        """Connect to the database. Wait for one that was used before."""
-        connect = partial(PostgresPlaces.open, database, SLOTS)
+        """Connect to the database. Wait for one that was used before at this address."""
+
+        async def connect() -> PostgresPlaces:
+            with self._addresses.checked():
+                return await PostgresPlaces.open(database, SLOTS)
+
         return await (patiently(connect) if has_data(self._data) else connect())
 
     async def _check_new(self, places: PostgresPlaces) -> None:

@@ -34,7 +34,7 @@ async def patiently(connect: Callable[[], Awaitable[T]]) -> T:
         except Unreachable as error:
             if str(error) != reason:
                 reason = str(error)
-                logger.warning("waiting for a storage server reason=%s", reason)
+                _tell(error)
         await asyncio.sleep(pause_s)
         pause_s = min(2 * pause_s, LONGEST_PAUSE_S)
 
@@ -60,7 +60,7 @@ async def entered(
                 raise
             if str(error) != reason or time.monotonic() > told_at + _TOLD_S:
                 reason, told_at = str(error), time.monotonic()
-                logger.warning("waiting for a storage server reason=%s", reason)
+                _tell(error)
             with suppress(TimeoutError):
                 await asyncio.wait_for(stop.wait(), pause_s)
             pause_s = min(2 * pause_s, LONGEST_PAUSE_S)
@@ -69,3 +69,9 @@ async def entered(
                 logger.info("storage servers are back")
             return found
     return None
+
+
+def _tell(error: Unreachable) -> None:
+    logger.warning(
+        "waiting for a storage server setting=storage.%s reason=%s", error.setting, error
+    )

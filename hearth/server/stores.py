@@ -22,6 +22,7 @@ from hearth.server.import_sources import offer_sources
 from hearth.server.stored_settings import LiveSettings
 from hearth.server.upgrades import before_migration, require_expected_data
 from hearth.server.world_settings import settings_of
+from hearth.store.addresses import Addresses
 from hearth.store.backup import DataBackups
 from hearth.store.blobs_disk import DiskBlobs
 from hearth.store.images import ImagePool
@@ -67,28 +68,33 @@ async def opened(
         await asyncio.to_thread(require_settled, data, places_of(config.storage))
         await asyncio.to_thread(require_whole, data, elsewhere=metadata is not None)
         key = await asyncio.to_thread(secret_key, data)
-        keep_until = await before_migration(config, clock.wall(), member)
+        addresses = Addresses(data, config.storage)
         owned = None if member is None else member.owned
-        directory = await open_metadata(data, metadata, owned)
+        with addresses.checked():
+            keep_until = await before_migration(config, clock.wall(), member)
+            directory = await open_metadata(data, metadata, owned)
         stack.push_async_callback(directory.close)
+        await asyncio.to_thread(addresses.keep, "metadata")
         has_users = bool(await directory.greatest_id())
         # Closes after the tasks, because one of them writes to it.
         index = await FtsSearch.open(data / "search.db")
         stack.push_async_callback(index.close)
         tasks = Tasks()
         stack.push_async_callback(tasks.close)
-        log = await open_messages(
-            data,
-            config.storage.messages,
-            new=not has_users,
-            alone=metadata is None,
-            lease=None if owned is None else owned.epoch,
-            owns=(lambda: True) if member is None else member.holds,
-            wall=clock.wall,
-            map_size_bytes=config.storage.map_size_bytes,
-            reserve_bytes=reserve_bytes,
-        )
+        with addresses.checked():
+            log = await open_messages(
+                data,
+                config.storage.messages,
+                new=not has_users,
+                alone=metadata is None,
+                lease=None if owned is None else owned.epoch,
+                owns=(lambda: True) if member is None else member.holds,
+                wall=clock.wall,
+                map_size_bytes=config.storage.map_size_bytes,
+                reserve_bytes=reserve_bytes,
+            )
         stack.push_async_callback(log.close)
+        await asyncio.to_thread(addresses.keep, "messages")
         await asyncio.to_thread(note_version, data)
         if member is not None:
             member.watch.log = log

@@ -54,7 +54,7 @@ async def before_migration(config: Config, wall: float, member: "Member | None")
             await member.keep_note(NOTE, note if config.updates.snapshot else b"")
         holder = holder_in(await member.note(NOTE))
     except Unavailable as error:
-        raise Unreachable(str(error)) from error
+        raise Unreachable(str(error), "metadata") from error
     return 0.0 if holder is None else holder.wall + config.updates.snapshot_days * DAY_S
 
 

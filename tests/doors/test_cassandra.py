@@ -117,7 +117,7 @@ async def test_messages_are_refused_while_cassandra_is_away(tmp_path: Path) -> N
 
     # Without Cassandra, a start waits. It can be stopped meanwhile.
     starting = asyncio.create_task(asyncio.to_thread(server.start))
-    await until(lambda: "waiting for a storage server" in server.log.read_text())
+    await until(lambda: "storage server setting=storage.messages" in server.log.read_text())
     assert server.process is not None
     server.process.send_signal(signal.SIGTERM)
     with pytest.raises(RuntimeError, match="no ready line"):

@@ -94,4 +94,11 @@ class Unusable(Exception):
 
 
 class Unreachable(Unusable):
-    """A storage server cannot be reached now. A later start can succeed."""
+    """A storage server cannot be reached now. A later start can succeed.
+
+    `setting` is the name of the setting in section [storage] that has the server's address.
+    """
+
+    def __init__(self, text: str, setting: str) -> None:
+        super().__init__(text)
+        self.setting = setting

@@ -83,7 +83,8 @@ class Line:
             raise Unreachable(
                 f"Hearth cannot connect to {place.name}, port {place.port}. Check that Cassandra"
                 " runs, and compare the address in messages in section [storage]. The reason:"
-                f" {str(error).removeprefix(_AWAY)}"
+                f" {str(error).removeprefix(_AWAY)}",
+                "messages",
             ) from error
 
     async def _connect(self) -> Any:

@@ -116,7 +116,7 @@ def open_cluster(
         return Cluster(line, position, epoch, rows, owns)
     except StorageAway as error:
         line.close()
-        raise Unreachable(f"Hearth cannot use {place.name}: {error}") from error
+        raise Unreachable(f"Hearth cannot use {place.name}: {error}", "messages") from error
     except BaseException:
         line.close()
         raise

@@ -72,7 +72,7 @@ class Line:
         except (exceptions.RedisError, OSError) as error:
             # The rest of this error repeats the command, which can have the password.
             reason = str(error).partition(", with args")[0].rstrip(".") or "no answer in time"
-            raise Unreachable(f"{self.host} cannot be used: {reason}.") from None
+            raise Unreachable(f"{self.host} cannot be used: {reason}.", "counters") from None
 
     async def close(self) -> None:
         """Close the connection without waiting for the server."""
@@ -106,12 +106,13 @@ async def primary(servers: Servers) -> Line:
             if line.is_primary:
                 found = line
                 return line
-            faults.append(Unreachable(f"{line.host} is a replica."))
+            faults.append(Unreachable(f"{line.host} is a replica.", "counters"))
     finally:
         for line, attempt in zip(lines, attempts, strict=True):
             if line is not found:
                 attempt.cancel()
                 await asyncio.gather(attempt, return_exceptions=True)
                 await line.close()
-    away = Unreachable(f"{' '.join(map(str, faults))} Check the servers, or change {_SETTING}.")
+    text = f"{' '.join(map(str, faults))} Check the servers, or change {_SETTING}."
+    away = Unreachable(text, "counters")
     raise next((each for each in faults if not isinstance(each, Unreachable)), away)

@@ -235,10 +235,13 @@ class Postgres:
                 return PostgresConnection(Line(parameters, self._claim.take), self._claim)
             return PostgresConnection(Line(parameters, lambda wire: None))
         except psycopg.Error as error:
-            raise (Unreachable if may_return(error) else Unusable)(
+            text = (
                 f"Hearth cannot use {place_of(parameters)}: {reason_of(error)}. Check metadata in"
                 " section [storage], and run `hearth doctor database`."
-            ) from error
+            )
+            if may_return(error):
+                raise Unreachable(text, "metadata") from error
+            raise Unusable(text) from error
 
     def instant(self) -> PostgresInstant:
         """Return a copy of the data that can begin at any moment."""

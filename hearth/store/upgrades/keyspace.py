@@ -89,7 +89,7 @@ class Keyspace:
             with closing(Line(place)) as line:
                 yield line
         except StorageAway as error:
-            raise Unreachable(f"Hearth cannot use {place.name}: {error}") from error
+            raise Unreachable(f"Hearth cannot use {place.name}: {error}", "messages") from error
 
 
 def keyspace_of(data: Path, address: str | None, map_size_bytes: int) -> Keyspace | None:

@@ -144,7 +144,7 @@ class StoredMetadata:
             if meaning is error:
                 raise
             if isinstance(meaning, Unavailable):
-                raise Unreachable(str(meaning)) from error
+                raise Unreachable(str(meaning), "metadata") from error
             raise meaning from error
 
 
