@@ -518,15 +518,17 @@ class World:
             begin(results)
         if is_batch := len(results) > 1:
             _wake(results)
-        for entry, error in results:
-            note = entry.note
-            assert isinstance(note, Posted)
-            if error is None and note.tell:
-                self.publish(note.home, tell=note.tell)
-        if not is_batch:
-            _wake(results)
-        for hook in self.logged_hooks:
-            hook()
+        try:
+            for entry, error in results:
+                note = entry.note
+                assert isinstance(note, Posted)
+                if error is None and note.tell:
+                    self.publish(note.home, tell=note.tell)
+            if not is_batch:
+                _wake(results)
+        finally:  # Other workers get no commits until the batch has ended.
+            for hook in self.logged_hooks:
+                hook()
 
     def acknowledge(self, ack: MessageAck) -> None:
         """Tell a user's sessions how far the user has read; store it within two seconds."""

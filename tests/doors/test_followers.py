@@ -9,9 +9,9 @@ import pytest
 
 from hearth.core.errors import Refused
 from hearth.core.operations import Principal
-from hearth.net.cluster import feed, missed
+from hearth.net.cluster import feed
 from hearth.net.cluster.digests import repair
-from hearth.net.workers import leftovers, owner
+from hearth.net.workers import leftovers, missed, owner
 from tests.doors.followers import Follower, Followers, following, id_of, told
 from tests.doors.inside import ANN, BOB, CAT, DEN, NEXT, TEXT, Client, Inside, token_of, told_status
 from tests.harness import until

@@ -6,6 +6,7 @@ import random
 import signal
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 
 import aiohttp
@@ -149,16 +150,15 @@ async def run(server: Server, seed: int, deeds: list[str], rounds: int) -> int:
         for _ in range(CLIENTS)
     ]
 
-    async def say(number: int) -> bool:
-        try:
-            answer = await den.ann.post(
-                f"/channels/{den.channel}/messages", {"content": str(number)}
-            )
-        except (aiohttp.ClientError, OSError):
-            return False
-        if answer.status == 200:
-            confirmed.add(number)
-        return answer.status == 200
+    async def say(number: int) -> None:
+        """Repeat a message until it is confirmed. An owner may have stored it before its end."""
+        body = {"content": str(number), "nonce": str(number), "enforce_nonce": True}
+        while number not in confirmed:
+            with suppress(aiohttp.ClientError, OSError):
+                answer = await den.ann.post(f"/channels/{den.channel}/messages", body)
+                assert answer.status in (200, 503), answer.body
+                if answer.status == 200:
+                    confirmed.add(number)
 
     try:
         async with asyncio.TaskGroup() as group:

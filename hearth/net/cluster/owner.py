@@ -12,7 +12,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.core.cluster.nodes import Address
-from hearth.core.commits import Commit
+from hearth.core.commits import Commit, unpack
 from hearth.core.errors import SHUTTING_DOWN, Refused
 from hearth.core.models.channels import Channel
 from hearth.core.models.guilds import Snapshot
@@ -21,8 +21,8 @@ from hearth.core.visibility import Views
 from hearth.net.cluster.feed import Feed, Position
 from hearth.net.cluster.heads import head_of
 from hearth.net.cluster.helpers import NodeHelpers
-from hearth.net.cluster.missed import Missed, missed
 from hearth.net.gateway.connection import Gateway
+from hearth.net.workers.missed import Missed, missed
 from hearth.net.workers.owner import Owner, Told
 from hearth.net.workers.wire import Kind, Wire
 from hearth.world.home import Home
@@ -116,7 +116,7 @@ class ClusterOwner(Owner):
         feed = self._feed = world.bus
         feed.log, feed.homes = world.log, world.homes
         self._address, self._helpers, self._unharmed = address, helpers, unharmed
-        self._first_row = feed.position.row = world.log.last_row()
+        self._first_row = feed.position.row = feed.row
         self._began = world.clock.now()
         self._ending = False
         self.workers: dict[Wire, Joining] = {}
@@ -125,8 +125,6 @@ class ClusterOwner(Owner):
         """The digest of the sessions that each worker has announced."""
         self._closed: set[str] = set()
         """Announced sessions whose connection has closed."""
-        world.logging_hooks.append(lambda results: feed.begin_batch(world.log, results))
-        world.logged_hooks.insert(0, feed.end_batch)
         world.receivers.append(self._send_heads)
 
     def begin(self) -> None:
@@ -191,6 +189,9 @@ class ClusterOwner(Owner):
         position, lacking = worker.position or feed.position, Missed()
         if position.epoch != feed.position.epoch:
             lacking = await missed(self._world, position.row, self._first_row, worker.copies)
+            if lacking is not None:
+                # All events of the worker wait for these homes, so they load before others.
+                await self._world.load_homes({unpack(each).home for each in lacking.commits})
             position = Position(feed.position.epoch, 0, self._first_row)
         if self._ending or not wire.is_open:
             raise Refused(SHUTTING_DOWN)

@@ -6,13 +6,13 @@ Events do not wait for most copies: each is compared when the owner loads its ho
 import asyncio
 import logging
 import time
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import TypeVar
 
 from msgspec.structs import replace
 
-from hearth.core.commits import Commit, apply
+from hearth.core.commits import Commit, apply, unpack
 from hearth.core.fingerprints import fingerprint, stored_parts
 from hearth.core.models.guilds import Snapshot
 from hearth.core.models.threads import Thread, ThreadCount
@@ -20,6 +20,7 @@ from hearth.net.gateway.connection import Gateway
 from hearth.net.workers.door import Gap, Line
 from hearth.net.workers.leftovers import Leftovers, insist, tell_here
 from hearth.net.workers.lost_joins import LostJoins
+from hearth.net.workers.missed import missed
 from hearth.world.home import UNCONFIRMED, Home
 from hearth.world.world import World
 
@@ -71,6 +72,8 @@ class Copies:
         world, gateway, gap = self._world, self._gateway, self._line.gap()
         began = time.monotonic()
         homes, self._former = self._former, {}
+        if gap.complete and gap.rows is not None:
+            gap = await self._with_missed(gap, *gap.rows, homes)
         if gap.is_new or not gap.complete:
             self._doubts_users = True
             await self._read_again()
@@ -96,6 +99,13 @@ class Copies:
         )  # fmt: skip
 
     # While commits wait
+
+    async def _with_missed(self, gap: Gap, after: int, last: int, homes: Container[int]) -> Gap:
+        """Add the changes of these rows. A worker on the owner's machine reads them itself."""
+        found = await missed(self._world, after, last, homes)
+        if found is None:
+            return replace(gap, complete=False)
+        return replace(gap, missed=[*map(unpack, found.commits)], unsure=found.homes)
 
     async def _read_again(self) -> None:
         """Read the tokens, because an owner may have revoked them without telling it."""

@@ -21,7 +21,7 @@ from hearth.core.ports.processes import OwnerChanged
 from hearth.edge.tasks import Tasks
 from hearth.net.workers.backlog import Backlog
 from hearth.net.workers.moves import Moves, Turn
-from hearth.net.workers.owner import Follow, Told
+from hearth.net.workers.owner import KNOWS_ROWS, NO_ROW, Follow, Told
 from hearth.net.workers.reads import Fetch
 from hearth.net.workers.wire import Failed, Gone, Kind, Wire
 from hearth.world import link
@@ -31,6 +31,7 @@ logger = logging.getLogger(__name__)
 
 _encode = msgspec.msgpack.encode
 _decode = msgspec.msgpack.decode
+_decode_logged = msgspec.msgpack.Decoder(tuple[int, list[bytes]]).decode
 
 PATIENCE_S = 30.0
 """Time for which calls wait for a new owner."""
@@ -70,6 +71,8 @@ class Gap(Struct, frozen=True):
     """Events of messages that former owners stored, but did not send."""
     unsure: Collection[int] = ()
     """Homes with missed events that nobody can repeat."""
+    rows: tuple[int, int] | None = None
+    """On one machine: the worker lacks the journal's rows after the first, up to the second."""
 
 
 class Line:
@@ -96,6 +99,8 @@ class Line:
         self._held_of: dict[int, list[Commit]] = {}
         self._missed = False
         """Whether commits were held for an owner that has ended meanwhile."""
+        self._row = NO_ROW
+        """The last row of the journal whose events this worker has."""
         self._level = asyncio.Event()
         """Set while nothing is held."""
         self._level.set()
@@ -130,6 +135,8 @@ class Line:
                 if self._wire.is_open:
                     if self._compare is not None:
                         self._backlog.limit()
+                    else:
+                        self._reach(self.told.row)
                     self._up.set()
                     return
             except OSError:
@@ -146,7 +153,8 @@ class Line:
         """Try once to open the wire. Raises OSError."""
         self._wire = await self._open_here()
         self.joining()
-        return _decode(await self._wire.ask(Kind.HELLO, self.number.to_bytes(2)), type=Told)
+        hello = KNOWS_ROWS + self.number.to_bytes(2)
+        return _decode(await self._wire.ask(Kind.HELLO, hello), type=Told)
 
     async def _open_here(self) -> Wire:
         loop = asyncio.get_running_loop()
@@ -179,7 +187,11 @@ class Line:
 
     def gap(self) -> Gap:
         """Return what happened while this worker had no owner."""
-        return Gap(self.told.complete and not self._missed)
+        complete, rows = self.told.complete and not self._missed, (self._row, self.told.row)
+        if NO_ROW in rows or self._row == self.told.row:
+            return Gap(complete)
+        # Another version may have stored messages in a form that this one cannot read.
+        return Gap(complete and self.told.migrations == self._migrations, rows=rows)
 
     def held_of(self, key: int) -> Sequence[Commit]:
         """Return the commits of a home that wait for `compare`."""
@@ -187,7 +199,7 @@ class Line:
 
     def compared(self) -> None:
         """Note that all copies go on with the present owner."""
-        self._missed = False
+        self._missed, self._row = False, self.told.row
 
     @property
     def has_fingerprints(self) -> bool:
@@ -388,13 +400,12 @@ class Line:
 
     def _heard(self, wire: Wire, kind: Kind, number: int, data: bytes) -> None:
         if kind is Kind.COMMIT:
-            commit = unpack(data)
-            if self._held is None:
-                self.bus.publish(commit)
-            else:
-                self._held.append(commit)
-                self._held_of.setdefault(commit.home, []).append(commit)
-                self.revoke(commit)
+            self._receive(unpack(data))
+        elif kind is Kind.LOGGED:
+            row, commits = _decode_logged(data)
+            for each in commits:
+                self._receive(unpack(each))
+            self._in_turn(partial(self._reach, row))
         elif kind is Kind.HOLD:
             self._up.clear()
             self._held_by = wire
@@ -410,6 +421,17 @@ class Line:
             self.tasks.start(self._inherit(wire, self.moves, number, data), name="inherit")
         elif kind is Kind.TAKE:
             self._in_turn(partial(self._turn, wire, self.moves, number, _decode(data, type=Turn)))
+
+    def _receive(self, commit: Commit) -> None:
+        if self._held is None:
+            self.bus.publish(commit)
+        else:
+            self._held.append(commit)
+            self._held_of.setdefault(commit.home, []).append(commit)
+            self.revoke(commit)
+
+    def _reach(self, row: int) -> None:
+        self._row = max(self._row, row)
 
     def _in_turn(self, step: Callable[[], None]) -> None:
         """Do something after all commits so far."""

@@ -3,7 +3,7 @@
 import asyncio
 import logging
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
 from itertools import islice
@@ -22,6 +22,7 @@ from hearth.core.models.guilds import Snapshot
 from hearth.core.models.presence import MOST_TOGETHER, SessionPresence, SessionPresences
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal
 from hearth.core.ports.failures import Unavailable
+from hearth.core.ports.message_log import Entry, MessageLog
 from hearth.edge.metrics import merged
 from hearth.net.gateway.connection import ABSENT_S, Gateway
 from hearth.net.rest.serve import Voice
@@ -63,6 +64,12 @@ NOTICE_S = 5.0
 GATHER_S = 0.05
 """Time for which presences are gathered. If many people log in, each would wake every worker."""
 
+KNOWS_ROWS = b"\0"
+"""Precedes the two bytes of `HELLO` if a worker reads `LOGGED`. The number stays the same."""
+
+NO_ROW = -1
+"""In place of a row of the journal, if the owner's version names none."""
+
 
 class Told(Struct, array_like=True):
     """Facts from the owner's start that the other workers need."""
@@ -75,6 +82,8 @@ class Told(Struct, array_like=True):
     """The number of migrations of the owner's version. Owners that answer no reads send none."""
     form: bytes = b""
     """The form of the owner's fingerprints, if it sends any."""
+    row: int = NO_ROW
+    """On one machine: the row of the journal after which the worker gets every batch."""
 
 
 class Follow(Struct, array_like=True):
@@ -92,6 +101,11 @@ class OwnerBus(MemoryBus):
         self.wires: dict[Wire, None] = {}
         self.follows: dict[int, set[Wire]] = {}
         """The workers that follow each home."""
+        self.knows_rows: WeakSet[Wire] = WeakSet()
+        """The workers that get each batch of the message log as one frame, with its row."""
+        self.row = 0
+        """The last row of the journal whose events are published."""
+        self._logged: list[bytes] | None = None
 
     def publish(self, commit: Commit) -> None:
         """Hand `commit` to everybody."""
@@ -119,13 +133,31 @@ class OwnerBus(MemoryBus):
             loaded = Loaded(home.key, home.n, fingerprint(snapshot), counts)
             self._send(Commit(0, 0, 0, [loaded]), GATHER_S)
 
+    def begin_batch(
+        self, log: MessageLog, results: Sequence[tuple[Entry, Exception | None]]
+    ) -> None:
+        """Collect the commits of a batch that the log has written, until `end_batch`."""
+        self.row, self._logged = max(self.row, *(entry.row for entry, _ in results)), []
+
+    def end_batch(self) -> None:
+        """Send the collected commits in one frame, so a worker has all of a row or nothing."""
+        data, self._logged = _encode((self.row, self._logged)), None
+        for wire in self.wires:
+            if wire in self.knows_rows:
+                wire.say(Kind.LOGGED, data, gather_s=GATHER_S)  # It waits only without commits.
+
     def _is_heard(self) -> bool:
         return bool(self.wires)
 
     def _send(self, commit: Commit, gather_s: float) -> None:
-        data = pack(commit)
+        data, logged = pack(commit), self._logged
+        if logged is not None:
+            logged.append(data)
         for wire in self.wires:
-            wire.say(Kind.COMMIT, data, gather_s=gather_s)
+            if logged is None or wire not in self.knows_rows:
+                wire.say(Kind.COMMIT, data, gather_s=gather_s)
+            else:
+                wire.flush_soon()  # Other workers must not wait for the fan-out of this process.
 
 
 class Owner:
@@ -151,6 +183,9 @@ class Owner:
         self._bus = world.bus
         self._wires = world.bus.wires
         world.loaded = world.bus.tell_loaded
+        world.bus.row = world.log.last_row()
+        world.logging_hooks.append(partial(world.bus.begin_batch, world.log))
+        world.logged_hooks.insert(0, world.bus.end_batch)
         self._gateway = gateway
         self._path = path
         self._migrations = migrations
@@ -310,8 +345,10 @@ class Owner:
         if kind is Kind.HELLO:
             wire.worker = int.from_bytes(data)
             self._wires[wire] = None
+            if data[:-2] == KNOWS_ROWS:
+                self._bus.knows_rows.add(wire)
             self._changed.set()
-            hello = self._greet(wire, number, complete=not self._begun)
+            hello = self._greet(wire, number, self._bus.row, complete=not self._begun)
             self._world.tasks.start(hello, name="worker")
         elif kind is Kind.UNFOLLOW:
             for key in _decode(data, type=list[int]):
@@ -321,13 +358,13 @@ class Owner:
         else:
             self._world.tasks.start(self._answer(wire, kind, number, data), name="worker")
 
-    async def _greet(self, wire: Wire, number: int, *, complete: bool) -> None:
+    async def _greet(self, wire: Wire, number: int, row: int, *, complete: bool) -> None:
         await self._up.wait()
-        wire.say(Kind.ANSWER, _encode(self._told(complete=complete)), number)
+        wire.say(Kind.ANSWER, _encode(self._told(row, complete=complete)), number)
 
-    def _told(self, *, complete: bool) -> Told:
+    def _told(self, row: int = NO_ROW, *, complete: bool) -> Told:
         origin = self._world.settings.origin
-        return Told(origin, self._gateway.has_voice, complete, self._migrations, form())
+        return Told(origin, self._gateway.has_voice, complete, self._migrations, form(), row)
 
     def _follow(self, wire: Wire, key: int, snapshot: Snapshot) -> None:
         self._bus.follow(key, wire)

@@ -56,9 +56,9 @@ class Kind(IntEnum):
     KEEP = 17
     """Do not delete a file."""
     JOIN = 18
-    """The HELLO of a cluster. This kind and all up to LEFT are for `net/cluster/`."""
+    """The HELLO of a cluster. This kind and all up to LEFT but LOGGED are for clusters."""
     LOGGED = 19
-    """The commits of one batch of the message log."""
+    """The commits of one batch of the message log, and its last row in the journal."""
     HEADS = 20
     """The newest messages and the pins of channels. As a question: send those of some channels."""
     DIGEST = 21
@@ -140,10 +140,15 @@ class Wire(asyncio.Protocol):
         loop = asyncio.get_running_loop()
         wait_s = self._flushed + gather_s - loop.time() if gather_s else 0.0
         if wait_s <= 0:
-            self._soon = True
-            loop.call_soon(self.flush)
+            self.flush_soon()
         elif self._timer is None:
             self._timer = loop.call_later(wait_s, self.flush)
+
+    def flush_soon(self) -> None:
+        """Send all frames in the next step of the event loop, before work that is planned later."""
+        if not self._soon:
+            self._soon = True
+            asyncio.get_running_loop().call_soon(self.flush)
 
     def ask(self, kind: Kind, data: bytes = b"", gather_s: float = 0.0) -> asyncio.Future[bytes]:
         """Send a question; return its answer, which can fail with `Gone` or `Failed`.

@@ -36,7 +36,7 @@ async def missed(
     rows = await world.log.journal(after, last - after)
     if [row.n for row in rows] != [*range(after + 1, last + 1)]:
         return None
-    found, keys = Missed(), set[int]()
+    found = Missed()
     entries = [entry for row in rows for entry in row.entries]
     unknown = {each[1] for each in entries if world.known_home_of(each[1]) is None}
     await asyncio.gather(*map(world.home_of, unknown))
@@ -48,9 +48,6 @@ async def missed(
             found.homes.add(key)
         elif (event := _event(world.log, kind, channel_id, message_id)) is not None:
             found.commits.append(pack(Commit(key, 0, 0, tell=[event])))
-            keys.add(key)
-    # All events of the worker wait for these homes, so they load before those of its calls.
-    await world.load_homes(keys)
     return found
 
 
