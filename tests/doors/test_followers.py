@@ -273,6 +273,31 @@ async def test_a_friend_on_the_node_of_the_owner_goes_offline(
     assert offline == [CAT]
 
 
+async def test_a_friend_goes_offline_for_a_session_that_has_moved(
+    group: Followers, worker: Follower, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Bob's new worker has started after Cat's log-in. Ann was never online."""
+    monkeypatch.setattr(leftovers, "ABSENT_S", 0.1)
+    for friend in ANN, CAT:
+        await group.inside.call("create_relationship", BOB, user_id=friend)
+        await group.inside.call("create_relationship", friend, user_id=BOB)
+    await group.inside.guild(3000, CAT)
+    lost = await group.follower(2)
+    await lost.connect(CAT)
+    before = await worker.connect(BOB)
+    heir = await group.follower(3)
+    bob = Client(heir.gateway)
+    bob.say((6, {"token": f"token{BOB}", "session_id": before.session.id, "seq": before.seq}))
+    await told(bob, "RESUMED")
+    await lost.cut()
+    await group.next_owner()
+    await heir.confirmed()
+    await heir.line.tasks.wait("leftovers")
+    await heir.mend()
+    shown = [(int(d["user"]["id"]), d["status"]) for t, d in bob.take() if t == "PRESENCE_UPDATE"]
+    assert shown == [(CAT, "offline")]
+
+
 async def test_digests_repair_lost_announcements(
     group: Followers,
     worker: Follower,

@@ -61,7 +61,7 @@ class Audience:
         self.online_friends: set[int] = set()
         """Users whom an event has shown to their friends as online."""
         self.online_in_ready: set[int] = set()
-        """Users whom a READY has shown to a friend as online. A former owner may have said so."""
+        """Users who were online at a friend's READY or move. A former owner may have said so."""
 
     def tell_user(
         self, event: Event, home: Home | None, sessions: Sequence[Session] | None = None

@@ -14,7 +14,9 @@ from typing import Protocol
 import msgspec
 from msgspec import Struct
 
+from hearth.actions.people.presences import presences_of
 from hearth.core.errors import SHUTTING_DOWN, Refused
+from hearth.core.ports.failures import Unavailable
 from hearth.net.gateway.arrivals import Arrival
 from hearth.net.gateway.codec import Payload
 from hearth.net.gateway.connection import Gateway
@@ -287,7 +289,8 @@ class Moves:
             sessions = [rebuild(one, ()) for one in found]
             arrivals = [watched.enter_context(hub.arrivals.watch(each)) for each in sessions]
             await hub.world.load_users(one.user_id for one in found)
-            await asyncio.gather(*map(prepare, found, sessions, arrivals))
+            friends = self._note_friends({one.user_id for one in found if not one.bot})
+            await asyncio.gather(friends, *map(prepare, found, sessions, arrivals))
             self._coming |= coming
             turn = Turn([*coming], self._number)
             try:
@@ -301,6 +304,21 @@ class Moves:
                 for left in coming.values():
                     if left.session.id in hub.sessions:
                         hub.end(left.session)
+
+    async def _note_friends(self, user_ids: set[int]) -> None:
+        """Note the online friends of these users, as a log-in does. `Leftovers` needs them.
+
+        The friends may have come online before this worker started.
+        """
+        world, audience = self._gateway.world, self._gateway.hub.audience
+        if world.alone or not user_ids:
+            return
+        with suppress(Refused, Unavailable):  # The sessions matter more.
+            audiences = await world.directory.audiences(user_ids)
+            friends = {friend for _, each in audiences.values() for friend in each}
+            unknown = friends - audience.online_friends - audience.online_in_ready
+            found = await presences_of(world, [*unknown])
+            audience.online_in_ready.update(i for i, each in found.items() if each is not None)
 
     def _arrive(self, session_ids: Iterable[str]) -> None:
         hub = self._gateway.hub
