@@ -88,6 +88,7 @@ class Home:
         "snapshot",
         "touched",
         "views",
+        "went_offline",
     )
 
     def __init__(self, world: Surroundings, key: int) -> None:
@@ -99,6 +100,8 @@ class Home:
         self.views: Views | None = None
         self.presences: tuple[Shown, ...] = ()
         """The presence of each session, in the home of a user."""
+        self.went_offline = False
+        """Whether this owner has ever shown the user as offline."""
         self.touched = world.clock.now()
         """Time of the last use, in monotonic seconds."""
         self.joins: JoinMeter | None = None

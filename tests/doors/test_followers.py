@@ -298,6 +298,26 @@ async def test_a_friend_goes_offline_for_a_session_that_has_moved(
     assert shown == [(CAT, "offline")]
 
 
+async def test_a_person_with_two_sessions_goes_offline_once(
+    group: Followers, worker: Follower, bob: Client
+) -> None:
+    """The new owner knows neither session, and learns of their ends one after the other."""
+    tabs = [await worker.connect(ANN), Client(worker.gateway)]
+    tabs[1].say((2, {"token": f"token{ANN}", "properties": {}}))
+    await told(tabs[1], "SESSIONS_REPLACE")
+    sessions = [each.session for each in tabs]
+    await worker.cut()
+    for each in sessions:
+        worker.gateway.hub.end(each)
+    await group.next_owner()
+    await worker.confirmed()
+    bob.take()
+    for each in sessions:
+        await worker.gateway.announce(each, gone=True)
+    await worker.mend()
+    assert told_status(bob, ANN) == ["offline"]
+
+
 async def test_digests_repair_lost_announcements(
     group: Followers,
     worker: Follower,

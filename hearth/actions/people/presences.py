@@ -105,11 +105,13 @@ def _merged(world: World, session: SessionPresence) -> PresenceChange | None:
         shown = [session_object(each) for each in home.presences]
         world.publish(home, tell=[SessionsReplace(user_id, shown)])
     after, gone = merge(user_id, home.presences), not home.presences
-    was_seen = session.was_seen and is_unknown and after is None
+    was_seen = session.was_seen and is_unknown and after is None and not home.went_offline
     is_news = after != before or was_seen
     if not is_news and not gone:
         return None
     quiet = session.quiet
+    # From now on, others know nothing from a former owner that another session must take back.
+    home.went_offline |= is_news and not quiet and after is None
     return PresenceChange(user_id, after, quiet, gone, is_news and not quiet, was_seen)
 
 
