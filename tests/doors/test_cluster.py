@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import re
 import signal
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -17,6 +18,7 @@ import pytest
 from hearth.commands.stored_settings import with_console
 from hearth.config import load
 from hearth.core.cluster.nodes import Address
+from hearth.net.workers.door import ANSWER_S
 from hearth.store.sql.postgres_places import PostgresPlaces
 from tests import apart, postgres
 from tests.command import hearth
@@ -227,6 +229,43 @@ async def test_a_mention_counts_at_a_log_in_on_another_node(nodes: list[Node]) -
 
 
 @pytest.mark.soak
+@pytest.mark.parametrize("failure", ["frozen", "killed owner"])
+async def test_the_people_of_a_dead_node_go_offline(nodes: list[Node], failure: str) -> None:
+    talk, first = await Talk.begin(nodes), await owner(nodes)
+    ann, name = talk.ann, f"bob{next(_names)}"
+    bob = await asyncio.to_thread(first.person, name)
+    await asyncio.to_thread(first.join, talk.guild, name)
+    ann.server, other = (each for each in nodes if each is not first)
+    bob.server = dead = other if failure == "frozen" else first
+
+    async def next_status() -> str:
+        """Return Bob's next status. Ann must not be shown as offline meanwhile."""
+        while (shown := await ann.event("PRESENCE_UPDATE", 60))["user"]["id"] != str(bob.id):
+            assert shown["status"] == "online"
+        return shown["status"]
+
+    before = await ann.connect()
+    await bob.connect()
+    assert await next_status() == "online"
+    dead.signal(signal.SIGSTOP)  # Its sockets stay open, as after a loss of power.
+    try:
+        if failure != "frozen":
+            dead.kill()
+            await owner([ann.server, other])
+            await linked([ann.server, other])
+        if before.socket.closed:  # Soon after the start of a node, the majority can lapse.
+            await before.close()
+            ann.gateway = await Gateway.open(ann.server)
+            resume = {"token": ann.token, "session_id": before.session_id, "seq": before.seq}
+            await ann.gateway.send(6, resume)
+        assert await next_status() == "offline"
+    finally:
+        if dead.process is not None:
+            dead.kill()
+        await asyncio.gather(bob.close(), ann.close())
+
+
+@pytest.mark.soak
 async def test_sessions_go_on_while_the_owner_replaces_its_processes(nodes: list[Node]) -> None:
     talk, first = await Talk.begin(nodes), await owner(nodes)
     other = next(each for each in nodes if each is not first)
@@ -367,12 +406,16 @@ def _tells_operators(nodes: list[Node]) -> None:
                 "admin", "--data", node.data, "backup", node.data.with_suffix(".backup"), **node.env
             )
             # On a busy machine, another node can take over meanwhile.
-            if before == _state(node) and "accepts no connection" not in shown.stdout:
-                lines = shown.stdout.splitlines()[:3]  # Warnings can follow.
+            lines = shown.stdout.splitlines()[:3]  # Warnings can follow.
+            is_calm = "accepts no connection" not in shown.stdout and " waits" not in "".join(lines)
+            if before == _state(node) and is_calm:
                 assert [line.split()[0] for line in lines] == ["node1", "node2", "node3"]
                 [serves] = [line for line in lines if " serves since " in line]
                 assert serves.split()[1] == before["owner"]
                 assert all("roles gateway rest voice jobs" in line for line in lines)
+                # Only the owner's line does not say whether its workers have an answer yet.
+                lags = [re.search(r", lag (\d+) ms$", line) for line in lines if line != serves]
+                assert all(each and int(each[1]) < 1000 * ANSWER_S for each in lags), lines
                 assert users.returncode == 0
                 assert f"Run it on {serves.split()[0]}." in backup.stderr
                 return
