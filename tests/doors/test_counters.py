@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from hearth.actions.people.auth import FREE_OF_NAME
 from tests.command import hearth
 from tests.doors.conftest import Den
 from tests.doors.test_bucket import send
@@ -93,6 +94,24 @@ async def test_uploads_count_once_for_all_workers(den: Den, server: Server) -> N
     while 0 in connections(server).values():
         den.clients.append(other := Client(server, den.ann.id, den.ann.token, name="ann"))
         assert (await send(other, den.channel, bytes(600))).status == 429
+
+
+@pytest.mark.parametrize("server", ["2"], indirect=True)
+async def test_failed_log_ins_count_once_for_all_workers(den: Den, server: Server) -> None:
+    async def log_in(who: Client) -> int:
+        body = {"login": den.ann.name, "password": "wrong horse"}
+        return (await who.post("/auth/login", body, headers={"Authorization": ""})).status
+
+    guessers: dict[int, Client] = {}
+    while len(guessers) < 2:
+        before = connections(server)
+        den.clients.append(other := Client(server, den.bob.id, den.bob.token, name="bob"))
+        await other.get("/gateway")
+        guessers |= {pid: other for pid, now in connections(server).items() if now > before[pid]}
+    first, second = guessers.values()
+    assert {await log_in(first) for _ in range(FREE_OF_NAME - 1)} == {400}
+    # Both at once, because the wait after the last free attempt is only a second.
+    assert sorted(await asyncio.gather(log_in(first), log_in(second))) == [400, 429]
 
 
 async def test_saved_sessions_are_used_once(den: Den, server: Server, valkey: Valkey) -> None:

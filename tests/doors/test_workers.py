@@ -14,7 +14,7 @@ import pytest
 from hearth.server.run import LATE_S
 from tests.callers import Caller, calling, hear
 from tests.doors.conftest import Den
-from tests.harness import Client, Gateway, Server, until
+from tests.harness import Client, Gateway, Server, until, until_yes
 from tests.voicebot import VoiceBot
 
 WORKERS = 3
@@ -317,6 +317,24 @@ async def test_an_upgrade_replaces_every_worker_and_loses_no_session(den: Den) -
         assert told == [str(number) for number in range(count + 1)]
     assert [each.result() for each in knocking] == [0] * len(knocking)
     await until(lambda: f"workers replaced count={WORKERS}" in den.server.log.read_text())
+
+
+@pytest.mark.parametrize("count", [1, 2])
+async def test_auto_starts_one_worker_for_each_core(tmp_path: Path, count: int) -> None:
+    """Only the cores that the server may use count. One core needs no launcher."""
+    cores = sorted(os.sched_getaffinity(0))[:count]
+    if len(cores) < count:
+        pytest.skip("this machine has one core")
+    server = Server(tmp_path / "data", HEARTH_SERVER_WORKERS="auto")
+    server.prefix = "taskset", "--cpu-list", ",".join(map(str, cores))
+
+    async def has_all() -> bool:
+        return await metric(server, "hearth_workers") == count
+
+    server.start()
+    await until_yes(has_all)
+    assert len(workers(server)) == (count if count > 1 else 0)
+    assert server.stop() == 0
 
 
 def started_with(settings: Path) -> Server:
