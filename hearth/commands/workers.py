@@ -31,6 +31,7 @@ def serve_with_workers(
     `ready` gets each address, and `claim` a claim link if nobody can log in yet. On a new server,
     the first owner runs `set_up`, which returns its exit code.
     """
+    from hearth.net.rest.static import read_assets
     from hearth.server.door import serve_door
     from hearth.server.run import run, serve
     from hearth.server.succession import Changed, is_trial, legacy
@@ -47,6 +48,7 @@ def serve_with_workers(
         try_upgrade(config)
         return 0
 
+    read_assets()
     is_node = config.cluster.address is not None
     if is_node:
         postgres()  # Says how to install the driver, which the next import needs.

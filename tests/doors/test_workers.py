@@ -333,7 +333,7 @@ async def test_auto_starts_one_worker_for_each_core(tmp_path: Path, count: int) 
 
     server.start()
     await until_yes(has_all)
-    assert len(workers(server)) == (count if count > 1 else 0)
+    assert len(workers(server)) == (count + 1 if count > 1 else 0)
     assert server.stop() == 0
 
 

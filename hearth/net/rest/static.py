@@ -143,16 +143,30 @@ class File:
         return web.Response(body=self.forms[""], headers=self.headers)
 
 
+def _paths(dist: Path) -> dict[str, Path]:
+    """Return the files of a build by their paths in a URL, or nothing without a build."""
+    found = sorted(dist.rglob("*")) if (dist / "index.html").exists() else []
+    files = (each for each in found if each.is_file() and each.suffix in _KINDS)
+    return {"/" + each.relative_to(dist).as_posix(): each for each in files}
+
+
+_assets: dict[Path, File] = {}
+
+
+def read_assets() -> None:
+    """Read the files that depend on no setting, so that forks of this process share them."""
+    paths = _paths(DIST).items()
+    _assets.update({path: File(path, name) for name, path in paths if name.startswith("/assets/")})
+
+
 class Static:
     """The files of the web client, read once. Without a build, a page says how to create one."""
 
     def __init__(self, dist: Path | None = DIST, bucket: str | None = None) -> None:
-        self._files: dict[str, File] = {}
-        if dist is not None and (dist / "index.html").exists():
-            for path in sorted(dist.rglob("*")):
-                name = "/" + path.relative_to(dist).as_posix()
-                if path.is_file() and path.suffix in _KINDS:
-                    self._files[name] = File(path, name, bucket)
+        paths = {} if dist is None else _paths(dist)
+        self._files = {
+            name: _assets.get(path) or File(path, name, bucket) for name, path in paths.items()
+        }
 
     @property
     def built(self) -> bool:

@@ -11,6 +11,9 @@ from hearth.core.ports.failures import Conflict, StorageFull, Unusable
 from hearth.store.free_space import disk_full
 from hearth.store.sql.database import Row, Value
 
+_COPY_CACHE_KIB = 256
+"""Page cache of a connection in a worker. Each write of the owner empties it anyway."""
+
 _BUSY_TIMEOUT_MS = 10_000
 """Maximum wait for another process, such as an operator's shell or a backup program."""
 
@@ -183,6 +186,8 @@ class Sqlite:
         pragmas = [f"busy_timeout = {_BUSY_TIMEOUT_MS}", "foreign_keys = ON"]
         # WAL lets readers work beside the writer. FULL puts a commit on the disk before it returns.
         pragmas += ["journal_mode = WAL", "synchronous = FULL"] if write else ["query_only = ON"]
+        if self._only_reads:
+            pragmas.append(f"cache_size = -{_COPY_CACHE_KIB}")
         try:
             for pragma in pragmas:
                 raw.execute(f"PRAGMA {pragma}")
