@@ -6,7 +6,6 @@ from typing import Any, cast, get_args
 
 import msgspec
 from msgspec import Struct
-from msgspec.structs import force_setattr
 
 from hearth.core.events.all import EVENTS
 from hearth.core.events.automod import ProfileActionExecuted
@@ -62,7 +61,7 @@ from hearth.core.models.notifying import Decisions
 from hearth.core.models.oauth import AccessToken, Authorization, AuthorizationCode, SigningKey
 from hearth.core.models.operators import Alert, OperatorEntry
 from hearth.core.models.polls import OpenPoll
-from hearth.core.models.presence import Presence, frugal
+from hearth.core.models.presence import Presence, showing
 from hearth.core.models.private import Recipient, as_member
 from hearth.core.models.reports import Appeal, Report
 from hearth.core.models.request_log import RequestLog
@@ -323,14 +322,17 @@ def with_left_threads(
     return [*tell, *(ThreadMembersUpdate(id, removed=user_ids) for id, user_ids in ended.items())]
 
 
+def _show(snapshot: Snapshot, presence: Presence) -> None:
+    # Equal IDs share one object, which saves 48 bytes for each person online.
+    member = snapshot.members.get(presence.user_id)
+    snapshot.presences[(member or presence).user_id] = showing(presence)
+
+
 def apply(before: Snapshot, commit: Commit) -> Snapshot:
     """Return the snapshot after `commit`. Small tables are copied, large ones change in place."""
     if commit.is_presence and not commit.delete:
         for shown in cast("Sequence[Presence]", commit.save):
-            if (member := before.members.get(shown.user_id)) is not None:
-                # Equal IDs share one object, which saves 32 bytes for each person online.
-                force_setattr(shown, "user_id", member.user_id)
-            before.presences[shown.user_id] = shown
+            _show(before, shown)
         before.n = commit.n
         return before
     after: dict[str, Any] = {"n": commit.n}
@@ -346,6 +348,8 @@ def apply(before: Snapshot, commit: Commit) -> Snapshot:
             after["guild"] = noun
         elif isinstance(noun, ScheduledEvent) and not noun.is_open:
             table("scheduled_events").pop(noun.id, None)
+        elif isinstance(noun, Presence):
+            _show(before, noun)
         elif (place := IN_SNAPSHOT.get(type(noun))) is not None and not _is_thread(noun):
             table(place[0])[getattr(noun, place[1])] = noun
             if isinstance(noun, Recipient):
@@ -416,9 +420,4 @@ def unpack(data: bytes) -> Commit:
 
 def _decoded(parts: list[tuple[str, bytes]]) -> list[Any]:
     """Return objects and events, without those that only a newer version knows."""
-    found: list[Any] = []
-    for name, raw in parts:
-        if name in _TYPES:
-            each = _decoder(name)(raw)
-            found.append(frugal(each) if type(each) is Presence else each)
-    return found
+    return [_decoder(name)(raw) for name, raw in parts if name in _TYPES]

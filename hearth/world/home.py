@@ -10,7 +10,7 @@ from hearth.core.models.attachments import Attachment, AttachmentObject
 from hearth.core.models.channels import FORUMS
 from hearth.core.models.guilds import Snapshot
 from hearth.core.models.members import Member, member_object
-from hearth.core.models.presence import Presence, Shown
+from hearth.core.models.presence import Presence, Shown, showing
 from hearth.core.models.users import User
 from hearth.core.ports.clock import Clock
 from hearth.core.ports.message_log import MessageLog
@@ -170,7 +170,7 @@ class Home:
         return {
             each.user_id
             for each in saved
-            if type(each) is Presence and known.get(each.user_id) == each
+            if type(each) is Presence and known.get(each.user_id) == showing(each)
         }
 
     def member_json(self, member: Member) -> Raw:

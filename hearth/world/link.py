@@ -4,12 +4,12 @@ The caller uses `pack_call`, the owner `answer`, and the caller `unpack_reply`. 
 provides the transport.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import cache
-from typing import Any
+from typing import Any, TypeVar, cast
 
 import msgspec
-from msgspec import Struct
+from msgspec import Raw, Struct
 from msgspec.structs import force_setattr
 
 from hearth.core import errors
@@ -17,11 +17,14 @@ from hearth.core.errors import Refused
 from hearth.core.limits import Limit
 from hearth.core.models.attachments import Upload
 from hearth.core.models.guilds import Snapshot
-from hearth.core.models.presence import frugal
+from hearth.core.models.members import Member
+from hearth.core.models.presence import Showing, showing
 from hearth.core.models.users import User
 from hearth.core.operations import OPERATIONS, UNSUPPORTED, File, Png, Principal, Reply
 from hearth.world.gate import call, count
 from hearth.world.world import World
+
+S = TypeVar("S", bound=Struct)
 
 
 class Asked(Struct, array_like=True):
@@ -107,7 +110,7 @@ def _decoded(raw: bytes | None, form: type[Struct] | None) -> Struct | None:
 
 
 @cache
-def _decoder(form: type[Struct]) -> Callable[[bytes], Struct]:
+def _decoder(form: type[Struct]) -> Callable[[bytes | Raw], Struct]:
     return msgspec.msgpack.Decoder(form).decode
 
 
@@ -138,35 +141,45 @@ def pack_snapshot(snapshot: Snapshot | None, n: int) -> bytes:
         return _encode(None)
     known = snapshot.users  # All users of this process.
     users = {i: known[i] for i in snapshot.members if i in known}
-    return _encode(msgspec.structs.replace(snapshot, users=users, joined=None, n=n))
+    # Workers of earlier versions read the user of each presence.
+    presences = {user_id: each.of(user_id) for user_id, each in snapshot.presences.items()}
+    whole = msgspec.structs.replace(snapshot, users=users, presences=presences, joined=None, n=n)
+    return _encode(whole)
+
+
+_decode_parts = msgspec.msgpack.Decoder(dict[str, Raw] | None).decode
+_decode_table = msgspec.msgpack.Decoder(dict[int, Raw]).decode
 
 
 def unpack_snapshot(frame: bytes) -> Snapshot | None:
-    """Return the snapshot that `pack_snapshot` turned into bytes."""
-    snapshot = msgspec.msgpack.decode(frame, type=Snapshot | None)
-    if snapshot is not None:
-        snapshot.presences = {each.user_id: frugal(each) for each in snapshot.presences.values()}
-        _share_parts(snapshot)
-    return snapshot
+    """Return the snapshot that `pack_snapshot` turned into bytes.
 
-
-def _share_parts(snapshot: Snapshot) -> None:
-    """Let equal IDs, names and roles be one object. This saves 250 bytes for each member.
-
-    The structs are frozen, but nobody else has them yet.
+    The large tables are decoded row by row, so that equal IDs, names and roles become one object at
+    once. Duplicates would take 300 bytes for each member, and leave gaps in memory if freed later.
     """
-    decoded, users = snapshot.users, dict[int, User]()
-    values: dict[object, object] = {}
-    # Decoded IDs lie between their duplicates, which would leave gaps in memory. New ones do not.
-    snapshot.members = {id + 0: member for id, member in snapshot.members.items()}
-    for id, member in snapshot.members.items():
-        force_setattr(member, "user_id", id)
+    parts = _decode_parts(frame)
+    if parts is None:
+        return None
+    small = _encode({**parts, "members": {}, "users": {}, "presences": {}})
+    snapshot = cast(Snapshot, _decoder(Snapshot)(small))
+    members, values = snapshot.members, dict[object, object]()
+    # The structs are frozen, but nobody else has them yet.
+    for _, member in _rows(parts["members"], Member):
         force_setattr(member, "guild_id", values.setdefault(member.guild_id, member.guild_id))
         if member.roles:
             force_setattr(member, "roles", values.setdefault(member.roles, member.roles))
-        if (user := decoded.get(id)) is not None:
-            users[id] = user
-            force_setattr(user, "id", id)
-            if user.skeleton == user.username:
-                force_setattr(user, "skeleton", user.username)
-    snapshot.users = users
+        members[member.user_id] = member
+    for id, user in _rows(parts["users"], User):
+        if id in members:
+            force_setattr(user, "id", members[id].user_id)
+        if user.skeleton == user.username:
+            force_setattr(user, "skeleton", user.username)
+        snapshot.users[user.id] = user
+    for id, shown in _rows(parts["presences"], Showing):
+        snapshot.presences[members[id].user_id if id in members else id] = showing(shown)
+    return snapshot
+
+
+def _rows(table: Raw, form: type[S]) -> Iterator[tuple[int, S]]:
+    decode = _decoder(form)
+    return ((id, cast(S, decode(row))) for id, row in _decode_table(table).items())

@@ -188,7 +188,9 @@ class Announced(Struct):
 @operation()
 async def announce_presence(here: InGuild, body: Announced) -> None:
     """Store presences of members in the guild's snapshot, and tell its sessions."""
-    members, stored = here.snapshot.members, here.snapshot.presences
+    members, shown = here.snapshot.members, here.snapshot.presences
+    ids = (each.user_id for each in body.changes)
+    stored = {user_id: shown[user_id].of(user_id) for user_id in ids if user_id in shown}
     newest: dict[int, Presence | None] = {}
     former: dict[int, Presence] = {}
     tell: list[Event] = []

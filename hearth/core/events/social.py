@@ -9,7 +9,7 @@ from typing import Any, ClassVar
 from msgspec import UNSET, Raw
 
 from hearth.core.events.base import PEOPLE, Audience, Context, Event, event
-from hearth.core.models.presence import NO_ACTIVITIES, Presence, SessionObject
+from hearth.core.models.presence import NO_ACTIVITIES, Presence, SessionObject, Showing
 from hearth.core.models.settings import NotificationSettingsObject
 from hearth.core.models.social import RelationshipObject
 from hearth.core.wire import timestamp
@@ -79,7 +79,7 @@ class FriendPresence(ToUser):
         return friend_presence(self.id, self.presence)
 
 
-def friend_presence(user_id: int, presence: Presence | None) -> dict[str, Any]:
+def friend_presence(user_id: int, presence: Presence | Showing | None) -> dict[str, Any]:
     """Return a presence as friends get it, without a guild."""
     return {
         "user": {"id": str(user_id)},

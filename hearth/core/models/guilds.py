@@ -11,7 +11,7 @@ from hearth.core.models.channels import Channel
 from hearth.core.models.emojis import Emoji, EmojiObject, emoji_object
 from hearth.core.models.integrations import Integration
 from hearth.core.models.members import Member
-from hearth.core.models.presence import Presence
+from hearth.core.models.presence import Showing
 from hearth.core.models.private import Recipient
 from hearth.core.models.raids import IncidentsObject
 from hearth.core.models.roles import Role, RoleObject, role_object
@@ -87,7 +87,7 @@ class Snapshot(Struct, kw_only=True):
     roles: dict[int, Role]
     members: dict[int, Member]
     users: dict[int, User]
-    presences: dict[int, Presence]
+    presences: dict[int, Showing]
     recipients: dict[int, Recipient] = {}
     integrations: dict[int, Integration] = {}
     """By the ID of the bot."""

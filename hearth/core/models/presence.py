@@ -22,6 +22,20 @@ class Presence(Struct, frozen=True, gc=False, kw_only=True):
     clients: dict[str, str]
 
 
+class Showing(Struct, frozen=True, gc=False):
+    """A `Presence` without its user, as guilds keep it. Many users share one object."""
+
+    status: str
+    activities: bytes
+    clients: dict[str, str]
+
+    def of(self, user_id: int) -> Presence:
+        """Return the presence of a user who shows this."""
+        return Presence(
+            user_id=user_id, status=self.status, activities=self.activities, clients=self.clients
+        )
+
+
 class PresenceUserObject(Struct, gc=False):
     """The user of a presence, with the ID only."""
 
@@ -38,7 +52,9 @@ class PresenceObject(Struct, gc=False, kw_only=True):
     client_status: dict[str, str]
 
 
-def presence_object(user_id: int, presence: Presence | None, guild_id: int) -> PresenceObject:
+def presence_object(
+    user_id: int, presence: Presence | Showing | None, guild_id: int
+) -> PresenceObject:
     """Return a member's presence as JSON; None means offline."""
     return PresenceObject(
         user=PresenceUserObject(str(user_id)),
@@ -235,18 +251,25 @@ def merge(user_id: int, sessions: Iterable[Shown]) -> Presence | None:
 NO_ACTIVITIES = b"[]"
 
 
-def frugal(presence: Presence) -> Presence:
-    """Return an equal presence that shares its parts with others.
+def showing(presence: Presence | Showing) -> Showing:
+    """Return what a presence shows. An object for each user would take up to 500 bytes."""
+    status, activities, clients = presence.status, presence.activities, presence.clients
+    if len(clients) != 1:
+        return Showing(intern(status), activities, clients)
+    ((client, its_status),) = clients.items()
+    if activities == NO_ACTIVITIES:
+        return _plain(status, client, its_status)
+    return Showing(intern(status), activities, _one_client(client, its_status))
 
-    A presence from another process has its own copy of each part, which takes 500 bytes.
-    """
-    clients = presence.clients
-    return Presence(
-        user_id=presence.user_id,
-        status=intern(presence.status),
-        activities=presence.activities if presence.activities != NO_ACTIVITIES else NO_ACTIVITIES,
-        clients=_one_client(*next(iter(clients.items()))) if len(clients) == 1 else clients,
-    )
+
+def renew_showings() -> None:
+    """Let `showing` return none of the objects that it has returned so far."""
+    _plain.cache_clear()
+
+
+@lru_cache
+def _plain(status: str, client: str, its_status: str) -> Showing:
+    return Showing(status, NO_ACTIVITIES, _one_client(client, its_status))
 
 
 @lru_cache

@@ -159,9 +159,9 @@ def guild_object_for(session: Session, home: Home) -> dict[str, Any]:
     presences: list[Any] = []
     if with_presences:
         presences = [
-            presence_object(presence.user_id, presence, home.key)
-            for presence in snapshot.presences.values()
-            if not (bot and presence.user_id == session.user_id)
+            presence_object(user_id, presence, home.key)
+            for user_id, presence in snapshot.presences.items()
+            if not (bot and user_id == session.user_id)
         ]
     visible = home.views.ids(cohort.sight)
     seen = set(visible)

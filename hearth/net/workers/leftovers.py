@@ -15,7 +15,7 @@ from hearth.core.events.base import Event
 from hearth.core.events.presence import PresenceUpdate
 from hearth.core.events.social import FriendPresence
 from hearth.core.events.voice import CallDelete, StageInstanceDelete, VoiceStateUpdate
-from hearth.core.models.presence import Presence
+from hearth.core.models.presence import Presence, Showing, renew_showings
 from hearth.core.models.voice import Call, StageInstance, VoiceState
 from hearth.core.ports.failures import Unavailable
 from hearth.net.gateway.audience import Audience
@@ -34,6 +34,8 @@ STEP = 500
 
 Left = tuple[Home, Noun]
 
+LeftPresences = tuple[Home, dict[int, Showing]]
+
 
 class Leftovers:
     """The leftovers in `world`. Presences stay for `ABSENT_S`, and voice states for `voice_s`."""
@@ -45,7 +47,7 @@ class Leftovers:
         self._waiting: asyncio.Task[None] | None = None
         self._unnoted: dict[int, Home] = {}
         self._voice: list[Left] = []
-        self._presences: list[Left] = []
+        self._presences: list[LeftPresences] = []
 
     def begin(self, homes: Mapping[int, Home], confirmed: asyncio.Event) -> None:
         """Doubt what these copies hold, because there is a new owner.
@@ -54,6 +56,7 @@ class Leftovers:
         """
         if self._waiting is not None:
             self._waiting.cancel()
+        renew_showings()
         for shown in self._audience.online_friends, self._audience.online_in_ready:
             self._doubted |= shown
             shown.clear()
@@ -63,8 +66,9 @@ class Leftovers:
     def note(self, key: int) -> None:
         """Note what a copy holds. Call this before it gets the first commit of the new owner."""
         if (home := self._unnoted.pop(key, None)) is not None:
-            self._voice += _held(home, _VOICE)
-            self._presences += _held(home, ("presences",))
+            self._voice += _voice_of(home)
+            if home.snapshot is not None and home.snapshot.presences:
+                self._presences.append((home, dict(home.snapshot.presences)))
 
     async def _wait(self, confirmed: asyncio.Event) -> None:
         await self._line.caught_up()
@@ -75,11 +79,12 @@ class Leftovers:
                 await asyncio.sleep(0)
         voice, presences = self._voice, self._presences
         self._unnoted, self._voice, self._presences = {}, [], []
-        self._remove(voice)
+        self._remove([*filter(self._stays, voice)])
         await confirmed.wait()
         await asyncio.sleep(ABSENT_S - self._voice_s)
-        removed = self._remove(presences)
-        self._doubted.update(each.user_id for each in removed if isinstance(each, Presence))
+        removed = [(home, each) for home, held in presences for each in self._kept(home, held)]
+        self._remove(removed)
+        self._doubted.update(each.user_id for _, each in removed)
         self._doubted -= self._audience.online_friends
         for user_id in [*self._doubted]:
             await insist(partial(self._tell_friends, user_id))
@@ -101,12 +106,16 @@ class Leftovers:
         table, key = IN_SNAPSHOT[type(noun)]
         return getattr(home.snapshot, table).get(getattr(noun, key)) is noun
 
-    def _remove(self, left: Iterable[Left]) -> list[Noun]:
-        """Remove and return those that the owner has not replaced."""
-        found = [*filter(self._stays, left)]
-        for home, noun in found:
+    def _kept(self, home: Home, held: Mapping[int, Showing]) -> list[Presence]:
+        """Return those of a home's presences that the owner has not replaced."""
+        if self._world.homes.get(home.key) is not home or home.snapshot is None:
+            return []
+        now = home.snapshot.presences
+        return [each.of(user_id) for user_id, each in held.items() if now.get(user_id) is each]
+
+    def _remove(self, left: Iterable[Left]) -> None:
+        for home, noun in left:
             tell_here(self._world, home, _ending(noun), [noun])
-        return [noun for _, noun in found]
 
 
 async def insist(work: Callable[[], Awaitable[None]]) -> None:
@@ -128,8 +137,8 @@ def tell_here(world: World, home: Home, tell: Sequence[Event], delete: Sequence[
         receiver(home, home.views, commit)
 
 
-def _held(home: Home, tables: Sequence[str]) -> Iterator[Left]:
-    for table in tables if home.snapshot is not None else ():
+def _voice_of(home: Home) -> Iterator[Left]:
+    for table in _VOICE if home.snapshot is not None else ():
         if held := getattr(home.snapshot, table):
             yield from zip(repeat(home), held.values())
 
