@@ -16,6 +16,7 @@ import aiohttp
 import pytest
 
 from tests.command import hearth
+from tests.engines import missing
 from tests.harness import Server, own_port, until
 from tests.pebble import CACHE
 
@@ -28,10 +29,12 @@ ROLES = "rest", "gateway"
 
 
 def program(recipe: Recipe) -> str:
-    """Return the program of a configuration, or skip the test."""
+    """Return the program of a configuration, or skip the test. CI needs those for clusters."""
     folders = os.environ.get("PATH", ""), "/usr/sbin", str(CACHE / "hearth/traefik-3.7.1/bin")
     found = shutil.which(recipe.__name__, path=os.pathsep.join(folders))
     if found is None:
+        if recipe in (haproxy, nginx):
+            missing(recipe.__name__)
         pytest.skip(f"{recipe.__name__} is not installed: see packaging/test-deps.sh")
     return found
 

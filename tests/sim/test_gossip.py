@@ -268,3 +268,17 @@ def test_nodes_know_whether_another_one_could_serve(seed: int) -> None:
     cluster.all[7].stop()
     cluster.settle()
     assert not any(view.has_spare for view in views)
+
+
+def test_only_nodes_that_fail_count_as_harmed() -> None:
+    """The workers of a node go on while its member restarts, or after it has left in order."""
+    cluster = Cluster(1, 5, loss=0.0)
+    cluster.settle()
+    judge, crashed, restarted, left, working = cluster.all
+    crashed.stop()
+    restarted.stop()
+    left.leave()
+    cluster.settle()
+    restarted.start()
+    cluster.settle()
+    assert judge.gossip.unharmed == {each.address for each in (restarted, left, working)}

@@ -326,3 +326,15 @@ def test_voters_are_replaced(present: list[int], running: list[int], expected: l
         return tuple(Address("10.0.0.1", number) for number in numbers)
 
     assert better(Voters(4, at(present)), at(running)) == (expected and Voters(5, at(expected)))
+
+
+def test_a_lease_is_late_after_two_lost_renewals() -> None:
+    me = Address("10.0.0.1", 1)
+    voters = Voters(1, (me,))
+    lease = Lease(voters, 0.0, count(1).__next__)
+    ((_, question),) = lease.tick(0.0)
+    lease.receive(0.0, me, Vote(question.number, True, voters))
+    assert [(lease.is_late(now), lease.is_valid(now)) for now in (1.1, 1.3)] == [
+        (False, True),
+        (True, True),
+    ]
