@@ -17,7 +17,8 @@ _THREADS = "{} opens a community with 1,000 active and 50,000 archived threads"
 _CLICKS = "200 clicks/s, each answered with {}"
 _IMPORT = "import of 1 million messages, beside 50 messages/s to 100 people"
 _BIG = "10 million messages, 50,000 members"
-_FAILURES = "200 random failures; clients on the other nodes"
+_FAILURES = "200 random failures; clients on all nodes"
+_OUTAGES = ("kill", "is killed"), ("freeze", "hangs"), ("cut", "is cut off")
 _CALL = "30 people, 8 of them talk, voice in a process of its own"
 
 NAMES = {
@@ -131,7 +132,7 @@ NAMES = {
     "certificate": Name(
         "certificates", "renewal by a test authority", "until visitors get the new one", "s"
     ),
-    "successor": Name("several workers", "the first worker is killed", "pause of text", "s"),
+    "successor": Name("several workers", "the owner is killed", "pause of text", "s"),
     "townworkers": Name(
         "several workers", "the same with 100,000 accounts, 10,000 online", "pause of text", "s"
     ),
@@ -205,7 +206,7 @@ NAMES = {
             "voice", f"{node} {how}; a browser uses it through HAProxy", "gap for the browser", "s"
         )
         for whose, node in (("room", "node of a call"), ("owner", "owner"))
-        for outage, how in (("kill", "is killed"), ("freeze", "hangs"))
+        for outage, how in _OUTAGES
     },
     "burst": Name("voice", "10 % loss for 3 s", "longest time without a new picture", "s"),
     "outage.kill": Name("cluster", "the owner is killed", "pause of text", "s"),
@@ -213,9 +214,19 @@ NAMES = {
     "outage.cut": Name("cluster", "the owner is cut off", "pause of text", "s"),
     "outage.stop": Name("cluster", "the owner stops in order", "pause of text", "s"),
     "outage.other": Name("cluster", "another node freezes", "pause of text", "s"),
+    **{
+        f"pause.own.{whose}.{outage}": Name(
+            "cluster",
+            f"{node} {how}; a browser uses it through HAProxy",
+            "pause of reading / of writing",
+            "s",
+        )
+        for whose, node in (("other", "another node"), ("owner", "the owner"))
+        for outage, how in _OUTAGES
+    },
     "failures.text": Name("cluster", _FAILURES, "longest pause of text", "s"),
     "failures.voice": Name("cluster", _FAILURES, "longest gap in a call", "s"),
-    "failures.sessions": Name("cluster", _FAILURES, "lost sessions", "sessions"),
+    "failures.sessions": Name("cluster", _FAILURES, "lost sessions of the other nodes", "sessions"),
     "upgrades": Name(
         "cluster", "an hour of upgrades; two bots and a browser", "noticed faults", "faults"
     ),

@@ -36,7 +36,7 @@ FAILURES: dict[str, tuple[str, Outage]] = {
 OWN_FAILURES: dict[str, tuple[str, Outage]] = {
     f"gap.own.{whose}.{outage}": (whose, outage)
     for whose in ("room", "owner")
-    for outage in OUTAGES[:2]
+    for outage in OUTAGES[:3]
 }
 """The same, but the browser's gateway connection leads to this node."""
 
@@ -175,7 +175,7 @@ def _gaps(failures: Mapping[str, tuple[str, Outage]], *, proxied: bool) -> list[
         regions, trusted = ("east", "north", "west"), "127.0.0.1" if proxied else ""
         nodes = stack.enter_context(
             three_nodes(
-                folder, s3, apart=not proxied, regions=regions, HEARTH_HTTP_TRUSTED_PROXIES=trusted
+                folder, s3, apart=True, regions=regions, HEARTH_HTTP_TRUSTED_PROXIES=trusted
             )
         )
         proxy = None

@@ -32,6 +32,7 @@ import jobs
 import loading
 import media
 import notified
+import own_pauses
 import packaged
 import pauses
 import picker
@@ -68,6 +69,7 @@ MODULES = (
     loading,
     media,
     notified,
+    own_pauses,
     packaged,
     pauses,
     picker,

@@ -54,9 +54,11 @@ test("a session that is gone is identified anew after a while", () => {
   machine.receive(hello, 1000);
   expect(machine.receive({ op: 9, d: false }, 1000)).toEqual([]);
   const at = machine.wakeAt() as number;
-  expect(at).toBeGreaterThanOrEqual(1300);
-  expect(at).toBeLessThanOrEqual(2500);
+  expect(at).toBeGreaterThan(1000);
+  expect(at).toBeLessThanOrEqual(1400);
   expect(machine.tick(at)).toEqual([{ do: "send", op: 2, d: { token: "t" } }]);
+  machine.receive({ op: 9, d: false }, 2000);
+  expect(machine.wakeAt()).toBeGreaterThanOrEqual(2300);
 });
 
 test("after 4009 it does not resume, after 4004 it does nothing more", () => {

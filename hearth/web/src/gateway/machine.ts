@@ -23,8 +23,10 @@ export interface Payload {
 
 const OP = { DISPATCH: 0, HEARTBEAT: 1, IDENTIFY: 2, RESUME: 6, RECONNECT: 7, INVALID: 9, HELLO: 10, ACK: 11 };
 const LONGEST_WAIT_MS = 15_000;
-/** Longest pause before a new IDENTIFY. After a crash, all clients return within this time. */
+/** Longest pause before IDENTIFY is repeated. */
 const REFUSED_MS = 1_500;
+/** Longest pause before a lost session is replaced. After a crash, all clients return within this time. */
+const LOST_MS = 400;
 const HELLO_MS = 15_000;
 /** Close codes after which another attempt would fail too. */
 const FINAL = new Map([
@@ -83,7 +85,7 @@ export class Machine {
       case OP.RECONNECT:
         return this.giveUp(now);
       case OP.INVALID:
-        this.identifyAt = this.urgent && this.session && d !== true ? now : now + REFUSED_MS * (0.2 + 0.8 * this.random());
+        this.identifyAt = this.urgent && this.session && d !== true ? now : now + (this.session ? LOST_MS : REFUSED_MS) * (0.2 + 0.8 * this.random());
         if (d !== true) this.forget();
         return [];
       case OP.DISPATCH:
