@@ -81,7 +81,7 @@ class Server(Struct, frozen=True, kw_only=True):
 
     workers: Workers = 1
     """The number of processes that serve clients on the same port. "auto" means one for each
-    processor core."""
+    processor core. With two or more, one further process makes all changes."""
 
 
 class Http(Struct, frozen=True, kw_only=True):
