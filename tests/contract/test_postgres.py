@@ -239,3 +239,15 @@ def test_only_the_first_connection_tries_a_failed_host() -> None:
         silent.setblocking(False)
         with pytest.raises(BlockingIOError):
             silent.accept()
+
+
+def test_a_failed_probe_does_not_lead_back_to_a_former_primary(pair: tuple[Server, Server]) -> None:
+    former, promoted = pair
+    promoted.promote()
+    with closing(Relay(promoted.port)) as relay:
+        address = former.added_to(promoted.url().replace(str(promoted.port), str(relay.port)))
+        with closing(postgres_line.connect(postgres_line.parsed(address, "test"))) as wire:
+            assert wire.info.port == relay.port
+            relay.refuse()
+            wire.execute("SELECT pg_sleep(%s)", (postgres_line.QUIET_S + postgres_line.PROBE_S,))
+            assert not wire.is_replaced()

@@ -95,18 +95,31 @@ A silent host before it would cost each new connection `CONNECT_S`, and a new ow
 _REPLACED = "another host accepts writes now"
 
 
+Server = tuple[str, str]
+"""The timeline of a server, which each promotion raises, and the time of its start."""
+
+_SERVER = """
+SELECT CASE WHEN pg_is_in_recovery() THEN ''
+    ELSE left(pg_walfile_name(pg_current_wal_lsn()), 8) END,
+    extract(epoch FROM pg_postmaster_start_time())::text
+"""
+
+
 class Probes:
     """Finds out which servers of a list of hosts accept writes. All connections share the result.
 
     The kernel of a server that hangs still acknowledges packets, so TCP notices nothing. A server
-    is known by the time of its start, because several hosts can lead to the same server.
+    is known by the time of its start, because several hosts can lead to the same server. A former
+    primary that wakes up accepts writes too, but its timeline is older.
     """
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
         self._began_at = -inf
-        self._result: tuple[float, frozenset[object]] = -inf, frozenset()
+        self._result: tuple[float, frozenset[Server]] = -inf, frozenset()
         """When the last finished probe began, and the servers that accepted writes."""
+        self.timeline = ""
+        """The newest timeline that this process has used."""
 
     def start(self, parameters: dict[str, Any]) -> None:
         """Probe all hosts in the background, unless a probe has just begun."""
@@ -117,13 +130,14 @@ class Probes:
             self._began_at = now
         _in_background(self._probe, parameters, now)
 
-    def is_replaced(self, server: object, since: float) -> bool:
-        """Return whether a probe after `since` found that only other servers accept writes."""
+    def is_replaced(self, server: Server, since: float) -> bool:
+        """Return whether a probe after `since` missed this server, and found a promoted one."""
         began_at, writing = self._result
-        return began_at > since and bool(writing) and server not in writing
+        is_missing = began_at > since and server not in writing
+        return is_missing and any(timeline > server[0] for timeline, _ in writing)
 
     def _probe(self, parameters: dict[str, Any], began_at: float) -> None:
-        answers: dict[Host, object] = {}
+        answers: dict[Host, Server] = {}
         own: dict[str, Any] = {
             "connect_timeout": PROBE_S,
             "target_session_attrs": "read-write",
@@ -137,9 +151,10 @@ class Probes:
 
         for thread in [_in_background(ask, *each) for each in _hosts_of(parameters)]:
             thread.join(max(0.0, began_at + PROBE_S - time.monotonic()))
-        writing, listed = answers.copy(), _listed(parameters)
+        writing = {host: its for host, its in answers.copy().items() if its[0] >= self.timeline}
+        listed = _listed(parameters)
         if writing and _primaries.get(listed) not in writing:
-            _primaries[listed] = next(iter(writing))
+            _primaries[listed] = max(writing, key=writing.__getitem__)
         self._result = began_at, frozenset(writing.values())
 
 
@@ -163,14 +178,15 @@ class Wire(psycopg.Connection[Any]):
         """Probe the hosts of `parameters` from now on, whenever this server is silent."""
         self._parameters, self._since = parameters, time.monotonic()
         self._server = self.started(CONNECT_S)
-        self._probes = _probes.setdefault(_listed(parameters), Probes())
+        probes = self._probes = _probes.setdefault(_listed(parameters), Probes())
+        probes.timeline = max(probes.timeline, self._server[0])
 
-    def started(self, limit_s: float) -> object:
-        """Return the time at which the server started, which tells it apart from others."""
+    def started(self, limit_s: float) -> Server:
+        """Return what tells the server apart from others."""
         usual_s, self.limit_s = self.limit_s, limit_s
-        row = self.execute("SELECT extract(epoch FROM pg_postmaster_start_time())::text").fetchone()
+        ((timeline, started),) = self.execute(_SERVER).fetchall()
         self.limit_s = usual_s
-        return row
+        return timeline, started
 
     def is_replaced(self) -> bool:
         """Return whether another server accepts writes, and the server of this wire does not."""
