@@ -6,6 +6,7 @@ import logging
 import os
 import socket
 import stat
+import sys
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 from ssl import SSLContext
@@ -222,7 +223,10 @@ class Listener:
         """Accept connections from now on."""
         if self.certificate is None:
             make = self._loop.create_unix_server if self._is_unix else self._loop.create_server
-            self._server = await make(self._http.accept, sock=self._socket, backlog=BACKLOG)
+            more: dict[str, Any] = {"sock": self._socket, "backlog": BACKLOG}
+            if self._is_unix and sys.version_info >= (3, 13):
+                more["cleanup_socket"] = False  # Other processes may still use the file.
+            self._server = await make(self._http.accept, **more)
             return
         # The limit per address includes handshakes, so connections are accepted here.
         self._socket.setblocking(False)

@@ -111,6 +111,7 @@ async def _connect(config: Config, worker: Worker, waits: Callable[[str], None])
         calls=calls,
         helps=worker.place == worker.size and "jobs" in cluster.roles,
         crew=worker.size,
+        place=worker.place,
     )
     guide = Guide(data / GUIDE_SOCKET, name, Key(cluster.key))
     line = NodeLine(data / OWNER_SOCKET, me, guide, MemoryBus(), tasks)

@@ -192,9 +192,12 @@ async def serve(
         certificate = certificate_of(config, world.tasks)
         # An owner leaves clients to the other workers. Before they start, it shows the setup page,
         # and answers the authority that tests the server for its first certificate.
-        is_first = worker is None or setup is not None
+        is_alone = worker is None or setup is not None
         is_tested = worker is not None and not worker.others and bool(config.tls.names)
-        listeners = await listen(config, http, certificate, worker, opens=is_first or is_tested)
+        listeners = await listen(config, http, certificate, worker, opens=is_alone)
+        for listener in listeners if is_tested and not is_alone else ():
+            if listener.certificate is not None:
+                await listener.open()
         world.settings.origin = config.http.public_url or (member or listeners[0]).url
         https = Https(config, rest, http, member and member.tls)
         stack.push_async_callback(https.close)
@@ -226,7 +229,7 @@ async def serve(
             for listener in listeners:
                 listener.close()
             listeners, rest.leaving = [], True
-            gateway.send_away()
+            gateway.turn_all_away()
             worker.close_sockets()
             worker.up()
         logger.info(

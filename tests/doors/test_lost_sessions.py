@@ -26,7 +26,9 @@ async def group(
 async def take_over(group: Followers, crew: int, *workers: Follower) -> None:
     """Begin a new owner, which only the first of the workers has found."""
     for each in workers:
-        each.line.me = replace(each.line.me, crew=crew)
+        each.line.me = replace(
+            each.line.me, crew=crew, place=each.line.me.place or each.line.me.number
+        )
         await each.cut()
     await group.next_owner()
     await workers[0].mend()
@@ -48,6 +50,16 @@ async def test_a_search_ends_when_the_last_worker_has_come(group: Followers) -> 
     await late.mend()
     found, lost = await asyncio.wait_for(asyncio.gather(*searches), WAIT_S)
     assert (bool(found), lost) == (True, b"")
+
+
+async def test_a_worker_and_its_successor_count_once(group: Followers) -> None:
+    old, new = await group.follower(1), await group.follower(2)
+    new.line.me = replace(new.line.me, place=1)
+    await take_over(group, 2, old, new)
+    await new.mend()
+    search = asyncio.create_task(old.line.find("0" * 32))
+    assert await waits(search, old)
+    search.cancel()
 
 
 @pytest.mark.parametrize("reason", ["another node works", "an earlier version"])

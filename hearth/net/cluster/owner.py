@@ -70,6 +70,8 @@ class Joining(Struct, frozen=True):
     """The homes of which the worker has copies. Earlier versions do not tell."""
     crew: int = 0
     """The number of workers on its node. Earlier versions do not tell."""
+    place: int = 0
+    """Its place among them. A worker and its successor have the same one."""
 
 
 class Welcome(Struct):
@@ -250,8 +252,10 @@ class ClusterOwner(Owner):
 
     def _have_arrived(self) -> bool:
         """Return whether all workers have found this owner, except those of failed nodes."""
-        here = Counter(each.address for each in self.workers.values())
-        complete = {w.address for w in self.workers.values() if 0 < w.crew <= here[w.address]}
+        # A worker that has just started has no sessions, and its predecessor may still come.
+        workers = [each for each in self.workers.values() if each.position is not None]
+        here = Counter(address for address, _ in {(w.address, w.place) for w in workers})
+        complete = {w.address for w in workers if 0 < w.crew <= here[w.address]}
         return complete >= {self._address, *self._unharmed()}
 
     async def _search(self, session_id: str, asking: Wire | None) -> bytes:

@@ -79,6 +79,8 @@ class Gateway:
         self.bot_entered: Callable[[Session], None] = lambda session: None
         """Called with each new session of a bot."""
         self.closing = False
+        self.admits = True
+        """Whether clients may connect here. Sessions can wait in an owner that admits none."""
         self.has_voice = True
         """Whether the server has a voice gateway."""
         self.fetch: Callable[[str, bytes], Awaitable[None]] | None = None
@@ -201,6 +203,11 @@ class Gateway:
         for connection in list(self.connections):
             connection.send_away()
 
+    def turn_all_away(self) -> None:
+        """Ask every client to connect again, also those that come later."""
+        self.admits = False
+        self.send_away()
+
     async def close(self) -> None:
         """Ask every client to reconnect, and close all connections. Sessions can be resumed."""
         self.closing = True
@@ -252,7 +259,7 @@ class Connection(Framed):
             self.close(conversation.INVALID_VERSION)
         elif query.get("encoding", "json") != "json":
             self.close(conversation.DECODE_ERROR)
-        elif gateway.closing:
+        elif gateway.closing or not gateway.admits:
             self.send_away()
 
     # The transport's side

@@ -3,6 +3,7 @@
 Libraries log in again by themselves, but they do not join their voice channels again.
 """
 
+import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 
@@ -11,6 +12,7 @@ from hearth.core.errors import Refused
 from hearth.core.models.voice import VoiceState
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.visibility import Views
+from hearth.core.voice_nodes import ADOPT_S
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.session import Session
 from hearth.world.gate import call
@@ -24,10 +26,14 @@ class LostCalls:
         self._gateway, self._world, self._find = gateway, gateway.world, find
         self._sought: dict[str, dict[int, Session]] = {}
         """For each session that may be lost: the homes of its calls, each with its successor."""
+        self._new: set[Session] = set()
+        """Sessions that have just begun. An older one belongs to a second copy of its bot."""
         gateway.bot_entered = self._enter
         gateway.world.receivers.append(self._receive)
 
     def _enter(self, session: Session) -> None:
+        self._new.add(session)
+        asyncio.get_running_loop().call_later(ADOPT_S, self._new.discard, session)
         for home in map(self._world.homes.get, session.guilds):
             state = home and home.snapshot and home.snapshot.voice_states.get(session.user_id)
             if state:
@@ -35,10 +41,10 @@ class LostCalls:
 
     def _receive(self, home: Home | None, before: Views | None, commit: Commit) -> None:
         """Look at changed voice states too: a new owner can learn of a call after the log-in."""
-        for noun in () if commit.is_presence else commit.save:
+        for noun in commit.save if self._new and not commit.is_presence else ():
             if isinstance(noun, VoiceState):
                 for session in self._gateway.hub.of_user.get(noun.user_id, ()):
-                    if not session.wants_all and session.cohort(noun.home_id) is not None:
+                    if session in self._new and session.cohort(noun.home_id) is not None:
                         self._seek(noun, session)
 
     def _seek(self, state: VoiceState, successor: Session) -> None:
