@@ -219,6 +219,10 @@ class Listener:
         """The host and port, or None for a Unix socket."""
         return None if self._is_unix else (self._name[0], self._name[1])
 
+    def queue(self) -> None:
+        """Let connections wait until this process or another one accepts them."""
+        self._socket.listen(BACKLOG)
+
     async def open(self) -> None:
         """Accept connections from now on."""
         if self.certificate is None:

@@ -469,13 +469,16 @@ async def listen(
     *,
     opens: bool = True,
 ) -> list[Listener]:
-    """Accept connections if `opens`, with TLS if there is a certificate."""
+    """Accept connections, with TLS if there is a certificate. Without `opens`, they only wait."""
     # The launcher of several workers keeps their sockets open, as systemd does.
     passed = inherited() if worker is None else worker.sockets
     opened = sockets(config.http.listen, passed) if worker is None else worker.sockets
     listeners = [Listener(http, sock, tls, ours=sock not in passed) for sock in opened]
-    for listener in listeners if opens else ():
-        await listener.open()
+    for listener in listeners:
+        if opens:
+            await listener.open()
+        else:
+            listener.queue()
     return listeners
 
 

@@ -91,7 +91,7 @@ async def test_counters_survive_a_takeover(tmp_path: Path, s3: S3Server, valkey:
 @pytest.mark.parametrize("server", ["2"], indirect=True)
 async def test_uploads_count_once_for_all_workers(den: Den, server: Server) -> None:
     assert (await send(den.ann, den.channel, bytes(600))).status == 200
-    while 0 in connections(server).values():
+    while sum(map(bool, connections(server).values())) < 2:
         den.clients.append(other := Client(server, den.ann.id, den.ann.token, name="ann"))
         assert (await send(other, den.channel, bytes(600))).status == 429
 

@@ -1323,7 +1323,7 @@ of the API.
 def server(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[Server]:
-    """Start a server. With two workers, half of the connections reach one that owns nothing.
+    """Start a server. With two workers, all connections reach one that owns nothing.
 
     In the cluster, all connections reach a node that cannot become the owner.
     """
