@@ -112,6 +112,7 @@ async def _connect(config: Config, worker: Worker, waits: Callable[[str], None])
         helps=worker.place == worker.size and "jobs" in cluster.roles,
         crew=worker.size,
         place=worker.place,
+        replaces=worker.replaces,
     )
     guide = Guide(data / GUIDE_SOCKET, name, Key(cluster.key))
     line = NodeLine(data / OWNER_SOCKET, me, guide, MemoryBus(), tasks)

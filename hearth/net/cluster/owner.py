@@ -72,6 +72,8 @@ class Joining(Struct, frozen=True):
     """The number of workers on its node. Earlier versions do not tell."""
     place: int = 0
     """Its place among them. A worker and its successor have the same one."""
+    replaces: bool = False
+    """Whether another worker had this place at its start."""
 
 
 class Welcome(Struct):
@@ -252,8 +254,8 @@ class ClusterOwner(Owner):
 
     def _have_arrived(self) -> bool:
         """Return whether all workers have found this owner, except those of failed nodes."""
-        # A worker that has just started has no sessions, and its predecessor may still come.
-        workers = [each for each in self.workers.values() if each.position is not None]
+        # A successor that has just started has no sessions, and its predecessor may still come.
+        workers = [w for w in self.workers.values() if w.position is not None or not w.replaces]
         here = Counter(address for address, _ in {(w.address, w.place) for w in workers})
         complete = {w.address for w in workers if 0 < w.crew <= here[w.address]}
         return complete >= {self._address, *self._unharmed()}
