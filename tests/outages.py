@@ -179,7 +179,8 @@ class Crowd:
                     await stack.enter_async_context(calling(*at, person, kind=Returning))
                 )
                 await until(lambda: callers[-1].bot.state)
-            await hear(callers, *(hosts if is_owner else [without.host]))
+            # After the last failure, the room can still be about to leave the new owner.
+            await hear(callers, *({*hosts} - {without.host} if is_owner else [without.host]))
             for each in callers:
                 each.gap_s, each.returns = 0.0, 0
             yield callers
