@@ -1,5 +1,6 @@
 """Files of the web client: one page for all views, compressed as the browser accepts."""
 
+import gzip
 from pathlib import Path
 
 import pytest
@@ -96,3 +97,13 @@ def test_a_missing_build_is_explained_on_the_page(tmp_path: Path) -> None:
     assert answer is not None
     assert b"make setup" in answer.body  # type: ignore[operator]
     assert static.answer("/assets/main-1a2b.js", {}) is None
+
+
+def test_a_client_without_gzip_gets_a_plain_asset(tmp_path: Path) -> None:
+    (tmp_path / "assets").mkdir()
+    (tmp_path / "index.html").touch()
+    (tmp_path / "assets/a.js").write_bytes(b"let a")
+    (tmp_path / "assets/a.js.gz").write_bytes(gzip.compress(b"let a"))
+    answer = Static(tmp_path).answer("/assets/a.js", {})
+    assert answer is not None
+    assert (answer.body, answer.headers.get("Content-Encoding")) == (b"let a", None)

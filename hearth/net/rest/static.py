@@ -129,6 +129,8 @@ class File:
         if name.startswith("/assets/"):
             # The names of these files contain a hash of their content.
             self.headers["Cache-Control"] = "public, max-age=31536000, immutable"
+            if "gzip" in self.forms:
+                del self.forms[""]  # This saves 2 MB, and every browser accepts gzip.
 
     def answer(self, headers: Mapping[str, str]) -> web.Response:
         """Return the smallest encoding that the client accepts, or 304 if the client has it."""
@@ -140,7 +142,8 @@ class File:
             if encoding in self.forms and encoding in taken:
                 coded = {**self.headers, "Content-Encoding": encoding}
                 return web.Response(body=self.forms[encoding], headers=coded)
-        return web.Response(body=self.forms[""], headers=self.headers)
+        plain = self.forms[""] if "" in self.forms else gzip.decompress(self.forms["gzip"])
+        return web.Response(body=plain, headers=self.headers)
 
 
 def _paths(dist: Path) -> dict[str, Path]:
