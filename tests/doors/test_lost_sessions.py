@@ -11,7 +11,7 @@ from hearth.core.cluster.nodes import Address
 from hearth.net.cluster import owner
 from tests.doors.followers import Follower, Followers, following
 from tests.doors.inside import BOB, Inside
-from tests.harness import WAIT_S
+from tests.harness import WAIT_S, until
 
 
 @pytest.fixture
@@ -71,3 +71,19 @@ async def test_a_search_waits_if_workers_may_be_missing(group: Followers, reason
     search = asyncio.create_task(worker.line.find("0" * 32))
     assert await waits(search, worker)
     search.cancel()
+
+
+async def test_a_search_waits_for_a_worker_that_has_just_lost_its_wire(
+    group: Followers, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(owner, "ARRIVE_S", 0.0)
+    asking, stalled = await group.follower(1), await group.follower(2)
+    await stalled.connect(BOB)
+    (kept,) = stalled.gateway.sessions
+    await stalled.cut()
+    await until(lambda: len(group.owner.workers) == 1)
+    monkeypatch.setattr(owner, "REJOIN_S", 2.0)
+    search = asyncio.create_task(asking.line.find(kept))
+    assert await waits(search, asking)
+    await stalled.mend()
+    assert await search

@@ -5,7 +5,9 @@ import logging
 import random
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable
+from math import inf
 from pathlib import Path
+from weakref import WeakKeyDictionary
 
 import msgspec
 from msgspec import Struct
@@ -127,6 +129,8 @@ class ClusterOwner(Owner):
         """The connected workers of all nodes."""
         self._digests: dict[Wire, int] = {}
         """The digest of the sessions that each worker has announced."""
+        self._gone_at = WeakKeyDictionary[Wire, float]()
+        """When each wire has ended, in monotonic seconds."""
         self._closed: set[str] = set()
         """Announced sessions whose connection has closed."""
         world.receivers.append(self._send_heads)
@@ -231,6 +235,7 @@ class ClusterOwner(Owner):
                 wire.say(Kind.HEADS, _encode(heads))
 
     def _gone(self, wire: Wire) -> None:
+        self._gone_at[wire] = self._world.clock.now()
         self.workers.pop(wire, None)
         self._digests.pop(wire, None)
         self._helpers.remove(wire)
@@ -240,16 +245,14 @@ class ClusterOwner(Owner):
     # Sessions
 
     async def _find(self, session_id: str, asking: Wire | None) -> bytes:
-        wait_s = self._began + ARRIVE_S - self._world.clock.now()
-        is_early = wait_s > 0 and not self._have_arrived()
-        place = self._sessions.get(session_id)
-        wire = place[1] if place is not None and place[1].is_open else None
+        now, place = self._world.clock.now, self._sessions.get(session_id)
+        is_early = now() < self._began + ARRIVE_S and not self._have_arrived()
         found = await self._search(session_id, asking)
-        has_left = wire is not None and not wire.is_open
-        if found or not (is_early or has_left):
+        rejoin_s = 0.0 if place is None else self._gone_at.get(place[1], -inf) + REJOIN_S - now()
+        if found or not (is_early or rejoin_s > 0):
             return found
-        await asyncio.sleep(REJOIN_S if has_left else 0.0)
-        await self._until(self._have_arrived, self._began + ARRIVE_S - self._world.clock.now())
+        await asyncio.sleep(max(0.0, rejoin_s))
+        await self._until(self._have_arrived, self._began + ARRIVE_S - now())
         return await self._search(session_id, asking)
 
     def _have_arrived(self) -> bool:
