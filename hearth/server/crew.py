@@ -173,6 +173,7 @@ class Crew:
 
         `ready` gets what the owner said, once all workers serve clients.
         """
+        logger.info("launcher pid=%d", os.getpid())
         gc.freeze()
         signal.pthread_sigmask(signal.SIG_BLOCK, _SIGNALS)
         old = dict(self._running)
@@ -243,6 +244,8 @@ class Crew:
             self._become(place, number, others, write, launcher)
         os.close(write)
         self._running[pid] = Running(place, number, time.monotonic())
+        if place == OWNER and not self._node:
+            logger.info("owner starts pid=%d", pid)
         said = _read(read, lambda: self._may_wait(place)).decode().splitlines()
         return said[:-1] if said and said[-1] == _UP else None
 
