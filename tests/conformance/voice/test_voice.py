@@ -224,4 +224,7 @@ async def test_bots_stay_in_their_call_after_a_new_log_in(workers: Room) -> None
     await asyncio.sleep(ABSENT_S + 1)
     await open_ways(room, node, bot, client, ear, "killed")
     assert len(room.voice_channel(bot).members) == 2
-    await client.disconnect()
+    # The recipe of docs/voice.md.
+    await asyncio.wait_for(client.disconnect(force=True), 1)
+    client = await room.voice_channel(bot).connect(timeout=CONNECT_S)
+    await open_ways(room, node, bot, client, Ear(client), "again")
