@@ -126,6 +126,8 @@ async def test_previews_and_cards(
 
     # The author, or a moderator, removes a preview.
     await page.goto(link)
+    # The picture must not be on its way when its preview is removed.
+    await expect(embed.get_by_role("img")).not_to_have_js_property("naturalWidth", 0)
     await embed.get_by_text("**Not** bold").click(button="right")
     await page.get_by_role("menuitem", name="Remove previews").click()
     await expect(embed).to_have_count(0)
