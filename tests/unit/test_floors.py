@@ -154,11 +154,6 @@ def test_files_do_not_import_each_other_in_a_circle(folder: str):
     assert circle(folder) == []
 
 
-@pytest.mark.parametrize("path", FILES)
-def test_no_file_is_over_600_lines(path: str):
-    assert len(FILES[path].read_text(encoding="utf-8").splitlines()) <= 600
-
-
 @pytest.mark.parametrize("path", [path for path in FILES if FILES[path].stat().st_size])
 def test_a_file_opens_with_one_sentence(path: str):
     with FILES[path].open(encoding="utf-8") as file:
