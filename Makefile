@@ -1,6 +1,6 @@
 # All tools live in .venv. The stamp files in it record what is installed.
 .DEFAULT_GOAL := help
-.PHONY: help setup setup-dev serve quick test format check bench tables docs dist wheel soak lock lock-debian
+.PHONY: help setup setup-dev serve quick test test-slow format check bench tables docs dist wheel soak lock lock-debian
 
 PYTHON ?=
 ARGS ?=
@@ -62,10 +62,14 @@ serve: $(RUN) $(WEB)
 # Three workers pay off for the whole run only: each of them takes four seconds to start.
 test: $(DEV) $(WEB)
 	@packaging/test-deps.sh
-	@$(BIN)/pytest -q $(if $(ARGS),$(ARGS),-n 3)
+	@$(BIN)/pytest -q -m "not slow" $(if $(ARGS),$(ARGS),-n 3)
+
+test-slow: $(DEV) $(WEB)
+	@HEARTH_SOAK=1 packaging/test-deps.sh
+	@$(BIN)/pytest -q -m slow $(or $(ARGS),-n 3)
 
 quick: $(DEV)
-	@$(BIN)/pytest -q $(or $(ARGS),tests/unit tests/actions --ignore=tests/unit/test_web.py)
+	@$(BIN)/pytest -q -m "not slow" $(or $(ARGS),tests/unit tests/actions --ignore=tests/unit/test_web.py)
 
 format: $(DEV)
 	@$(BIN)/ruff format $(ARGS)

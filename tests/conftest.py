@@ -92,8 +92,6 @@ def weed(tmp_path_factory: pytest.TempPathFactory) -> Iterator["Weed"]:
     """Start an S3 server that has CORS, for all tests of this process that need one."""
     from tests.weed import PROGRAM, Weed
 
-    if os.environ.get("HEARTH_SOAK") != "1":
-        pytest.skip("runs in make soak: SeaweedFS needs a quarter of a minute to start")
     if not PROGRAM.exists():
         pytest.skip("SeaweedFS is not installed: HEARTH_SOAK=1 packaging/test-deps.sh")
     running = Weed(tmp_path_factory.mktemp("weed"))
@@ -133,10 +131,14 @@ def pytest_collection_finish() -> None:
     gc.freeze()
 
 
+@pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Start with the longest files, and skip soak tests outside `make soak`."""
     place = {name: number for number, name in enumerate(LONGEST)}
     items.sort(key=lambda item: place.get(group(item.nodeid), len(place)))
+    for item in items:
+        if "weed" in getattr(item, "fixturenames", ()):
+            item.add_marker(pytest.mark.slow)
     if os.environ.get("HEARTH_SOAK") == "1":
         return
     for item in items:

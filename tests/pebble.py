@@ -20,7 +20,7 @@ from tests.harness import PAUSE_S, START_S, own_port
 
 CACHE = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache"))
 NEWER = CACHE / "hearth" / "pebble-2.10.3" / "pebble"
-"""A Pebble with profiles and renewal windows, which Debian's lacks. `make soak` builds it."""
+"""A Pebble with profiles and renewal windows, which Debian's lacks. `make test-slow` builds it."""
 
 DAY_S = 86_400
 

@@ -71,7 +71,7 @@ def texts() -> list[tuple[str, str]]:
 
 
 @pytest.mark.parametrize(
-    "place", ["memory", pytest.param("file", marks=pytest.mark.soak)], indirect=True
+    "place", ["memory", pytest.param("file", marks=pytest.mark.slow)], indirect=True
 )
 @pytest.mark.parametrize(("table", "column"), texts())
 async def test_check_reports_invalid_text(world: SqlDirectory, table: str, column: str) -> None:

@@ -65,7 +65,7 @@ async def test_bulks_and_small_changes_take_turns(index: FtsSearch, tmp_path: Pa
     assert await index.count() == len(several_frames)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGSTOP])
 async def test_the_server_writes_what_the_process_does_not(
     index: FtsSearch, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, number: int
@@ -126,7 +126,7 @@ async def test_a_pause_of_the_machine_does_not_end_the_process(
     assert (await found(index, "old"), writers(tmp_path)) == ([2, 1], [writer])
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_cancelled_bulk_is_not_taken_for_the_next(index: FtsSearch):
     await index.put(said("old", 1), [], Progress(1, True), bulk=True)
     await index.put([], [], Progress(1, True))

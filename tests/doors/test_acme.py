@@ -114,7 +114,7 @@ async def test_port_80_is_enough_and_sends_visitors_to_https(
                 assert reply.status == 404
 
 
-@pytest.mark.parametrize("workers", [2, pytest.param(1, marks=pytest.mark.soak)])
+@pytest.mark.parametrize("workers", [2, pytest.param(1, marks=pytest.mark.slow)])
 async def test_a_renewal_disturbs_no_visitor(tmp_path: Path, workers: int) -> None:
     with (
         pebbles.running(tmp_path / "pebble", valid_s=4) as pebble,
@@ -205,7 +205,7 @@ async def test_a_certificate_from_files_alerts_until_it_is_renewed(tmp_path: Pat
     assert server.stop() == 0
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_profiles_and_the_wish_for_an_early_renewal(tmp_path: Path) -> None:
     data, address = (
         tmp_path / "data",
@@ -226,7 +226,7 @@ async def test_profiles_and_the_wish_for_an_early_renewal(tmp_path: Path) -> Non
         assert "is a replacement of" in pebble.log.read_text()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_the_console_renews_before_the_time_but_not_twice(
     tmp_path: Path, pebble: Pebble
 ) -> None:
@@ -241,7 +241,7 @@ async def test_the_console_renews_before_the_time_but_not_twice(
         assert shown(server, pebble.trust()) == renewed
 
 
-@pytest.mark.parametrize("workers", ["1", pytest.param("2", marks=pytest.mark.soak)])
+@pytest.mark.parametrize("workers", ["1", pytest.param("2", marks=pytest.mark.slow)])
 async def test_the_own_authority_follows_more_names_at_once(tmp_path: Path, workers: str) -> None:
     env = {"HEARTH_TLS_NAMES": "127.0.0.1", "HEARTH_SERVER_WORKERS": workers}
     server = Server(tmp_path / "data", port=own_port(), **env).start()

@@ -135,7 +135,7 @@ async def test_a_move_survives_kills_in_both_directions(s3: S3Server, tmp_path: 
     await den.close()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_move_waits_for_a_bucket_and_can_be_taken_back(
     s3: S3Server, tmp_path: Path
 ) -> None:
@@ -194,7 +194,7 @@ async def test_no_backup_lacks_files_that_have_not_moved_yet(s3: S3Server, tmp_p
     await den.close()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_files_move_between_two_buckets(s3: S3Server, tmp_path: Path) -> None:
     den = Den(s3, tmp_path)
     first, second = den.place, s3.place()
@@ -216,7 +216,7 @@ def test_a_worker_tells_which_place_it_uses(tmp_path: Path) -> None:
     assert not is_used(server.data, "disk")
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_workers_move_there_and_back_without_a_stop(s3: S3Server, tmp_path: Path) -> None:
     den = Den(s3, tmp_path, workers=3)
     old, new = "disk", den.place.name
@@ -235,7 +235,7 @@ async def test_workers_move_there_and_back_without_a_stop(s3: S3Server, tmp_path
     await den.close()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_kills_at_random_moments_lose_no_file(s3: S3Server, tmp_path: Path) -> None:
     """Repeat a failure with HEARTH_SEED."""
     den, chance = Den(s3, tmp_path), random.Random(SEED)

@@ -283,7 +283,7 @@ def test_a_keyspace_that_cannot_be_used_stops_the_start(server: Server, tmp_path
     assert "metadata.db is empty or missing, but there are messages" in refusal(lost, own)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @pytest.mark.timeout(300)
 def test_a_wrong_password_stops_the_start(tmp_path: Path) -> None:
     cassandra.require_programs()

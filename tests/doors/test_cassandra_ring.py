@@ -17,7 +17,7 @@ from tests import cassandra
 from tests.coturn import free_port
 from tests.harness import Client, Server
 
-pytestmark = [pytest.mark.soak, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
 HOSTS = ["127.0.0.21", "127.0.0.22", "127.0.0.23"]
 LONGEST_PAUSE_S, FAILURE_S = 5.0, 25.0

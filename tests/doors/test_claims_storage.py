@@ -18,7 +18,7 @@ from tests.s3_server import S3Server
 
 __all__ = ["sides"]
 
-pytestmark = [pytest.mark.soak, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 
 class Garden:

@@ -17,7 +17,7 @@ from tests.harness import WAIT_S, own_port, until
 from tests.nodes import Node, cluster
 from tests.s3_server import S3Server
 
-pytestmark = pytest.mark.soak
+pytestmark = pytest.mark.slow
 
 
 @pytest.fixture

@@ -16,7 +16,7 @@ from tests.outages import kill, three_nodes, whole
 from tests.s3_server import S3Server
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @pytest.mark.timeout(300)
 async def test_a_backup_comes_back_in_empty_databases(tmp_path: Path, s3: S3Server) -> None:
     old, new, backup = tmp_path / "old", tmp_path / "new", tmp_path / "backup"

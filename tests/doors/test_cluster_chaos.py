@@ -132,7 +132,7 @@ async def test_a_call_leaves_a_node_that_is_killed(crowd: Crowd) -> None:
     await undisturbed(crowd.nodes, attempt)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @pytest.mark.parametrize("outage", ["cut", "kill"])
 async def test_the_other_nodes_go_on_without_the_owner(crowd: Crowd, outage: Outage) -> None:
     await run(crowd, Plan(outage, 0, 0, 0))

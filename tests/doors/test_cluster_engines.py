@@ -16,7 +16,7 @@ from tests.nodes import Node, cluster, linked, owner, put_apart
 from tests.outages import kill, whole
 from tests.s3_server import S3Server
 
-pytestmark = [pytest.mark.soak, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 OUTAGE_S = SILENT_S + AWAY_S + 3.0
 """Duration of an outage. An owner that was cut off alone would be replaced in this time."""

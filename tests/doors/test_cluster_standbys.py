@@ -11,7 +11,7 @@ from tests.outages import Crowd, three_nodes
 from tests.s3_server import S3Server
 from tests.standbys import PROMOTE_S, RESUME_S, Pairs, pairs
 
-pytestmark = [pytest.mark.soak, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 
 @pytest.fixture

@@ -92,7 +92,7 @@ async def in_call(nodes: list[Node], test: Callable[[Call], Awaitable[None]]) ->
     await undisturbed(nodes, attempt)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_browser_reaches_the_node_of_its_room_by_tcp(nodes: list[Node]) -> None:
     async def hears(call: Call) -> bool:
         async def reach(browser: TestPeer) -> None:
@@ -111,7 +111,7 @@ async def test_a_browser_reaches_the_node_of_its_room_by_tcp(nodes: list[Node]) 
     await in_call(nodes, lambda call: until_yes(lambda: hears(call)))
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_forwarded_sockets_need_a_valid_token(nodes: list[Node]) -> None:
     async def code(real: VoiceBot, op: int, **changed: Any) -> int | None:
         bot = VoiceBot(real.client, real.guild)
@@ -136,7 +136,7 @@ async def test_forwarded_sockets_need_a_valid_token(nodes: list[Node]) -> None:
     await in_call(nodes, test)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_the_region_of_a_channel_moves_its_room(nodes: list[Node]) -> None:
     async def test(call: Call) -> None:
         ann, guild = call.den.ann, f"/guilds/{call.den.guild}"
@@ -155,7 +155,7 @@ async def test_the_region_of_a_channel_moves_its_room(nodes: list[Node]) -> None
     await in_call(nodes, test)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_room_leaves_a_node_that_hangs_or_stops(nodes: list[Node]) -> None:
     async def test(call: Call) -> None:
         call.far.signal(signal.SIGSTOP)
@@ -170,7 +170,7 @@ async def test_a_room_leaves_a_node_that_hangs_or_stops(nodes: list[Node]) -> No
     await in_call(nodes, test)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_call_survives_the_owner_but_not_on_a_node_that_is_alone(nodes: list[Node]) -> None:
     async def test(call: Call) -> None:
         kill(call.owner)

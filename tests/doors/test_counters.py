@@ -62,7 +62,7 @@ async def test_counters_survive_a_crash(den: Den, server: Server, valkey: Valkey
     assert (await den.ann.post("/guilds", {"name": "Two"})).headers["X-RateLimit-Remaining"] == "8"
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_counters_survive_a_takeover(tmp_path: Path, s3: S3Server, valkey: Valkey) -> None:
     nodes = (await cluster(tmp_path, s3))[:3]
     try:

@@ -36,7 +36,7 @@ async def exported(owner: Client, server: Server, guild: int) -> bytes:
         return await got.read()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_community_moves_to_another_server(tmp_path: Path) -> None:
     old = Server(tmp_path / "old", HEARTH_SERVER_WORKERS="2").start()
     ann = old.person("ann", PASSWORD)
@@ -111,7 +111,7 @@ def passed_through(folder: Path, sources: list[Path], **storage: str) -> list[di
     return found
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @pytest.mark.timeout(600)
 def test_postgres_and_cassandra_convert_and_export_alike(tmp_path: Path) -> None:
     write_export(tmp_path / "export", 500, channels=2, people=5, file_every=100)

@@ -262,7 +262,7 @@ async def test_a_community_comes_over_through_a_revocation_and_follows(
     assert_clean(server, first_token, discord.token)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @pytest.mark.timeout(1800)
 async def test_100_000_messages_come_over_through_errors_and_a_kill(tmp_path: Path) -> None:
     it = sample(100_000, seed=2)
@@ -289,7 +289,7 @@ async def test_100_000_messages_come_over_through_errors_and_a_kill(tmp_path: Pa
         assert server.stop() == 0
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_another_hearth_is_a_source(tmp_path: Path) -> None:
     it = sample(80, seed=3)
     with stand_in_thread(it) as discord:

@@ -81,7 +81,7 @@ async def test_an_upload_goes_through_any_worker(tmp_path: Path) -> None:
         await asyncio.to_thread(server.stop)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_cluster_keeps_an_upload_on_its_owner(tmp_path: Path, s3: S3Server) -> None:
     data, nodes = packed(tmp_path / "export"), (await cluster(tmp_path, s3))[:3]
     try:

@@ -108,9 +108,9 @@ def storage(request: pytest.FixtureRequest) -> Iterator[dict[str, str]]:
     ("storage", "messages", "kills"),
     [
         ("local", 1_500, 1),
-        pytest.param("local", 12_000, 15, marks=pytest.mark.soak),
-        pytest.param("postgres", 5_000, 3, marks=pytest.mark.soak),
-        pytest.param("cassandra", 5_000, 3, marks=pytest.mark.soak),
+        pytest.param("local", 12_000, 15, marks=pytest.mark.slow),
+        pytest.param("postgres", 5_000, 3, marks=pytest.mark.slow),
+        pytest.param("cassandra", 5_000, 3, marks=pytest.mark.slow),
     ],
     indirect=["storage"],
 )
@@ -143,7 +143,7 @@ def test_a_killed_import_goes_on_by_itself(
     assert "Traceback" not in server.log.read_text()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("storage", ["local", "workers", "cassandra"], indirect=True)
 async def test_people_post_through_an_import_and_a_kill(
@@ -174,7 +174,7 @@ async def test_people_post_through_an_import_and_a_kill(
     assert "Traceback" not in server.log.read_text()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_bot_follows_until_the_finish_and_every_worker_shows_it(tmp_path: Path) -> None:
     async with stand_in(sample(messages=300)) as discord:
         server = Server(tmp_path / "data", HEARTH_SERVER_WORKERS="2", **discord.settings())
@@ -203,7 +203,7 @@ async def test_a_bot_follows_until_the_finish_and_every_worker_shows_it(tmp_path
     assert not any(each in log for each in (first_token, token, "Traceback"))
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @pytest.mark.timeout(600)
 async def test_the_next_owner_of_a_cluster_goes_on(tmp_path: Path, s3: S3Server) -> None:
     counts = write_export(tmp_path / "export", 8_000, channels=5, people=30, file_every=500)
@@ -235,7 +235,7 @@ async def test_the_next_owner_of_a_cluster_goes_on(tmp_path: Path, s3: S3Server)
                 node.kill()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_an_objection_takes_a_number_or_a_member_id_of_slack(server: Server) -> None:
     words = "admin", "--data", server.data, "author", "object", "--yes"
     for id in ("123", "U012AB3CD"):

@@ -253,7 +253,7 @@ async def hasty(tmp_path: Path) -> AsyncIterator[Den]:
     assert running.stop() == 0
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_refused_answer_is_not_logged_as_silence(hasty: Den) -> None:
     bot = hasty.bot()
     await bot.connect(intents=0)

@@ -200,7 +200,7 @@ async def test_inherited_sockets_can_be_combined_with_addresses(tmp_path: Path) 
     server.socket.close()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_session_resumes_on_an_inherited_socket(held: Held) -> None:
     ann = held.person("ann")
     await ann.connect()

@@ -161,7 +161,7 @@ async def test_damaged_settings_keep_no_server_from_starting(tmp_path: Path) -> 
         assert world.settings.name == "Club again"
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_the_checks_run_with_the_settings_of_the_console(server: Server) -> None:
     async with mailbox() as box:
         mail = {"server": "127.0.0.1", "port": box.port, "tls": "none", "sender": "h@example.org"}
@@ -178,7 +178,7 @@ async def test_the_checks_run_with_the_settings_of_the_console(server: Server) -
 
 @pytest.mark.parametrize(
     ("kind", "workers"),
-    [(Held, 1), *(pytest.param(Server, count, marks=pytest.mark.soak) for count in (2, 1))],
+    [(Held, 1), *(pytest.param(Server, count, marks=pytest.mark.slow) for count in (2, 1))],
     ids=["systemd", "workers", "alone"],
 )
 async def test_a_restart_applies_the_settings_that_wait(
@@ -205,7 +205,7 @@ async def test_a_restart_applies_the_settings_that_wait(
             server.socket.close()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_restored_server_knows_its_place_and_takes_it_over(tmp_path: Path) -> None:
     first, second = Server(tmp_path / "first").start(), Server(tmp_path / "second")
     first.person("ann")

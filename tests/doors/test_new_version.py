@@ -203,7 +203,7 @@ def test_a_program_that_somebody_has_exchanged_is_not_put_back(machine: Machine)
     assert "nothing to roll back" in refused(machine.run("rollback"))
 
 
-@pytest.mark.parametrize("stride", [5, pytest.param(1, marks=pytest.mark.soak)])
+@pytest.mark.parametrize("stride", [5, pytest.param(1, marks=pytest.mark.slow)])
 def test_a_killed_upgrade_leaves_one_whole_program(machine: Machine, stride: int) -> None:
     good(machine.run("admin", "user", "create", "ann", "--link"))
     file = machine.script(saying("9.0.0"))
@@ -220,7 +220,7 @@ def test_a_killed_upgrade_leaves_one_whole_program(machine: Machine, stride: int
 
 @pytest.mark.parametrize(
     ("kind", "workers"),
-    [(Held, 1), *(pytest.param(Server, count, marks=pytest.mark.soak) for count in (2, 1))],
+    [(Held, 1), *(pytest.param(Server, count, marks=pytest.mark.slow) for count in (2, 1))],
     ids=["systemd", "workers", "alone"],
 )
 async def test_a_running_server_goes_to_the_new_version_and_back(
@@ -249,7 +249,7 @@ async def test_a_running_server_goes_to_the_new_version_and_back(
     assert "bob" not in good(machine.run("admin", "user", "list"))
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_a_version_that_fails_in_its_migration_can_be_taken_back(machine: Machine) -> None:
     server = machine.serve(Server(machine.data))
     server.person("ann")
@@ -264,7 +264,7 @@ def test_a_version_that_fails_in_its_migration_can_be_taken_back(machine: Machin
     assert "ann" in good(machine.run("admin", "user", "list"))
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_server_continues_if_it_cannot_start_the_new_program(machine: Machine) -> None:
     server = machine.serve(Server(machine.data))
     machine.program.write_text("#!/bin/sh\necho 'No room.' >&2\nexit 1\n")
@@ -274,7 +274,7 @@ async def test_a_server_continues_if_it_cannot_start_the_new_program(machine: Ma
     assert server.operate("show_stats")["version"] == __version__
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_a_release_knows_the_key_that_signed_it(machine: Machine) -> None:
     code = earlier.next_version(machine.folder / "code", "1.0.0")
     (code / "hearth" / "release.pub").unlink(missing_ok=True)
@@ -346,7 +346,7 @@ async def test_doctor_looks_for_a_newer_version(
     assert (found.state, text in found.text, bool(found.todo)) == (state, True, state != "ok")
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @pytest.mark.parametrize("workers", [1, 2])
 async def test_the_console_installs_only_a_signed_release(machine: Machine, workers: int) -> None:
     file = machine.release("9.0.0", MIGRATION)

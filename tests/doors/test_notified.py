@@ -60,7 +60,7 @@ def push_process(server: Server) -> list[int]:
     ]
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_notifications_survive_the_end_of_their_process(tmp_path: Path) -> None:
     service, browser = PushService(), Browser()
     async with listening(service.app, 0) as service.url:

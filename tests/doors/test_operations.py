@@ -1317,7 +1317,7 @@ of the API.
 
 @pytest.fixture(
     scope="module",
-    params=[pytest.param(1, marks=pytest.mark.soak), 2, pytest.param(0, marks=pytest.mark.soak)],
+    params=[pytest.param(1, marks=pytest.mark.slow), 2, pytest.param(0, marks=pytest.mark.slow)],
     ids=["one worker", "two workers", "cluster"],
 )
 def server(

@@ -9,7 +9,7 @@ import pytest
 
 from tests.harness import Server, until_yes
 
-pytestmark = pytest.mark.soak
+pytestmark = pytest.mark.slow
 
 
 async def test_polls_and_copies_survive_a_kill(tmp_path: Path) -> None:

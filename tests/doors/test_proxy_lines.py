@@ -88,7 +88,7 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
     assert running.stop() == 0
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @pytest.mark.parametrize("recipe", [nginx, caddy, apache2, traefik])
 async def test_requests_and_the_gateway_pass(
     recipe: Recipe, server: Server, tmp_path: Path

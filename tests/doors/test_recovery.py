@@ -42,7 +42,7 @@ Start = Callable[..., Server]
 KINDS = pytest.mark.parametrize(
     ("kind", "workers"),
     [
-        pytest.param(*each, marks=() if each == (Server, 2) else pytest.mark.soak)
+        pytest.param(*each, marks=() if each == (Server, 2) else pytest.mark.slow)
         for each in ((Held, 2), (Server, 2), (Held, 1), (Server, 1))
     ],
     ids=["systemd-workers", "workers", "systemd", "alone"],
@@ -156,7 +156,7 @@ def test_a_cluster_is_refused(tmp_path: Path) -> None:
         way_back(config)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_data_on_a_storage_server_are_refused(
     start: Start, tmp_path: Path, s3: S3Server
 ) -> None:
@@ -199,7 +199,7 @@ def test_the_newer_log_wins_in_data_of_any_version(tmp_path: Path, is_early: boo
     assert not carry_log(at_rest(new), old)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_the_carried_log_names_a_missing_operator_only_by_id(tmp_path: Path) -> None:
     old, new = (tmp_path / name / "metadata.db" for name in "ab")
     good(hearth("admin", "--data", old.parent, "user", "create", "ann", "--link"))
@@ -215,7 +215,7 @@ def test_the_carried_log_names_a_missing_operator_only_by_id(tmp_path: Path) -> 
         assert summaries[7] == f"Read (by account {bob})"
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_the_stored_form_of_an_order_is_unchanged(tmp_path: Path) -> None:
     golden = earlier.ROOT / "tests/unit/golden/order-v1.json"
     entry = OperatorEntry(
@@ -288,7 +288,7 @@ async def test_a_backup_replaces_the_data_of_a_running_server(
     assert server.stop() == 0
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_server_without_a_place_restores_twice_from_a_copy_with_damage(
     start: Start, tmp_path: Path
 ) -> None:
@@ -319,7 +319,7 @@ async def test_a_server_without_a_place_restores_twice_from_a_copy_with_damage(
         assert files_in(copy) == archived
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_new_machine_restores_and_leaves_the_place_alone(
     start: Start, tmp_path: Path
 ) -> None:
@@ -363,7 +363,7 @@ async def test_a_new_machine_restores_and_leaves_the_place_alone(
     assert len(server.operate("show_server")["machine"]["backups"]["kept"]) == 2
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @pytest.mark.parametrize("workers", ["1", "2"])
 async def test_a_server_from_the_setup_page_restores_from_a_bucket(
     start: Start, tmp_path: Path, s3: S3Server, workers: str
@@ -401,7 +401,7 @@ carry_out(config)
 """
 
 
-@pytest.mark.parametrize("stride", [25, pytest.param(1, marks=pytest.mark.soak)])
+@pytest.mark.parametrize("stride", [25, pytest.param(1, marks=pytest.mark.slow)])
 def test_a_killed_swap_leaves_the_old_or_the_new_data(tmp_path: Path, stride: int) -> None:
     ready, data, kept = tmp_path / "ready", tmp_path / "data", "upgrades/replaced-then"
     lost = earlier.from_dump(tmp_path / "lost", earlier.SCHEMAS[-1])
@@ -434,7 +434,7 @@ def test_a_killed_swap_leaves_the_old_or_the_new_data(tmp_path: Path, stride: in
     assert (outcomes[0], outcomes[-1], sorted(outcomes)) == (False, True, outcomes)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @pytest.mark.parametrize(("workers", "migration"), [(1, MIGRATION), (2, MIGRATION), (1, "")])
 async def test_the_console_rolls_an_upgrade_back(
     tmp_path: Path, workers: int, migration: str
@@ -480,7 +480,7 @@ async def test_the_console_rolls_an_upgrade_back(
         assert server.stop() == 0
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @pytest.mark.parametrize("killed", ["before", "within", "after", "by hand"])
 async def test_a_start_completes_a_killed_rollback_of_the_console(
     tmp_path: Path, killed: str

@@ -24,7 +24,7 @@ from tests.sftp_server import SftpServer
 
 __all__ = ["start"]
 
-pytestmark = pytest.mark.soak
+pytestmark = pytest.mark.slow
 
 PASSWORD = "the password of the place"
 

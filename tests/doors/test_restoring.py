@@ -71,7 +71,7 @@ class Wreck:
         await self.bob.close()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_deleted_things_survive_a_crash_and_a_backup(tmp_path: Path) -> None:
     server = Server(tmp_path / "data").start()
     wreck = Wreck(server)
@@ -99,7 +99,7 @@ async def test_deleted_things_survive_a_crash_and_a_backup(tmp_path: Path) -> No
         server.stop()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_kill_during_a_deletion_or_restore_loses_nothing(tmp_path: Path) -> None:
     server = Server(tmp_path / "data").start()
     wreck = Wreck(server)
@@ -123,7 +123,7 @@ async def test_a_kill_during_a_deletion_or_restore_loses_nothing(tmp_path: Path)
         server.stop()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_deleted_things_move_to_cassandra(tmp_path: Path, sides: tuple[Path, Path]) -> None:
     server = Server(tmp_path / "data").start()
     wreck = Wreck(server)
@@ -143,7 +143,7 @@ async def test_deleted_things_move_to_cassandra(tmp_path: Path, sides: tuple[Pat
         server.stop()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_another_node_learns_of_a_restored_channel(tmp_path: Path, s3: S3Server) -> None:
     with three_nodes(tmp_path, s3) as nodes:
         wreck = Wreck(nodes[0])

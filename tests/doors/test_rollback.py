@@ -90,7 +90,7 @@ def names(data: Path) -> set[str]:
 @pytest.mark.parametrize(
     "schema",
     [
-        pytest.param(each, marks=pytest.mark.soak if i % 12 else ())
+        pytest.param(each, marks=pytest.mark.slow if i % 12 else ())
         for i, each in enumerate(SCHEMAS)
     ],
 )
@@ -201,7 +201,7 @@ def test_the_snapshot_is_a_backup(data: Path, tmp_path: Path) -> None:
     assert content(tmp_path / "other") == old
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @pytest.mark.timeout(0)
 @pytest.mark.parametrize("commit", ["6742cc8", "df2394a5", "253a4e2e", "4c0c57c5", "a6ec461c"])
 async def test_the_earlier_program_opens_the_data_again(tmp_path: Path, commit: str) -> None:
@@ -304,7 +304,7 @@ def test_kills_at_some_steps_lose_nothing(data: Path) -> None:
     assert trip.interrupted
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @pytest.mark.timeout(0)
 def test_kills_at_every_step_lose_nothing(data: Path) -> None:
     trip = Trip(data)

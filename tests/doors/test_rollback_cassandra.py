@@ -22,7 +22,7 @@ from tests.harness import Server, until_yes
 from tests.nodes import Node, cluster, insist, linked, owner
 from tests.s3_server import S3Server
 
-pytestmark = [pytest.mark.soak, pytest.mark.timeout(1800)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(1800)]
 
 MAP_BYTES = 1 << 30
 NEXT = "CREATE TABLE next_things (id ID PRIMARY KEY) STRICT;\n"

@@ -189,7 +189,7 @@ async def test_a_start_without_the_place_raises_an_alert_until_it_is_cleared(hom
     assert home.alerts() == {}
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_the_command_that_a_restore_prints_takes_the_place_over(home: Home) -> None:
     file = home.root / "my settings.toml"
     key = home.env["HEARTH_BACKUPS_PUBLIC_KEYS"]
@@ -258,7 +258,7 @@ async def test_a_backup_that_hangs_ends_with_its_server(home: Home) -> None:
     assert not (server.data / "backups" / "work").exists()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(2))
 async def test_kills_at_any_moment_leave_whole_backups(home: Home, seed: int) -> None:
     chance = random.Random(seed)
@@ -284,7 +284,7 @@ async def test_kills_at_any_moment_leave_whole_backups(home: Home, seed: int) ->
     assert len(list(home.place.glob("files/*/*"))) == 81
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_small_disk_for_backups_is_not_filled(home: Home) -> None:
     home.place.mkdir()
     mount = 'mount -t tmpfs -o size=1m tmpfs "$0" && exec "$@"'
@@ -308,7 +308,7 @@ async def test_a_small_disk_for_backups_is_not_filled(home: Home) -> None:
     await send(home.ann, home.channel, None)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_postgres_and_several_workers(home: Home) -> None:
     database = postgres.server().create()
     await home.begin(HEARTH_STORAGE_METADATA=database, HEARTH_SERVER_WORKERS="2")
@@ -317,7 +317,7 @@ async def test_postgres_and_several_workers(home: Home) -> None:
     assert home.server.stop() == 0
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_only_the_owner_of_a_cluster_makes_backups(home: Home, s3: S3Server) -> None:
     nodes = (await cluster(home.root, s3))[:3]
     home.servers += nodes

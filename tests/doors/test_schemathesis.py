@@ -61,9 +61,9 @@ TWINS = {
     "update_webhook_message",
     "update_original_webhook_message",
 }
-"""Operations that run in `make soak` only. Their forms take long, and others share most of them."""
+"""Operations that run in `make test-slow` only. Their forms take long, and others share most of them."""
 
-SLOW = (pytest.mark.soak, pytest.mark.timeout(600))
+SLOW = (pytest.mark.slow, pytest.mark.timeout(600))
 
 MOST_URL = 16 << 10
 """The HTTP parser refuses longer request lines."""
@@ -150,8 +150,8 @@ def test_every_operation_is_called(field: Field) -> None:
     assert field.operations.keys() == {*NAMES}
 
 
-def waits_for_soak(name: str) -> bool:
-    """Return whether only `make soak` calls an operation.
+def is_slow(name: str) -> bool:
+    """Return whether only `make test-slow` calls an operation.
 
     Generating a body takes long, so other runs call a fixed quarter of the operations with one.
     """
@@ -160,7 +160,7 @@ def waits_for_soak(name: str) -> bool:
 
 @pytest.mark.parametrize(
     "name",
-    [pytest.param(name, marks=SLOW) if waits_for_soak(name) else name for name in NAMES],
+    [pytest.param(name, marks=SLOW) if is_slow(name) else name for name in NAMES],
 )
 def test_an_operation_answers_as_described(field: Field, name: str) -> None:
     ids, tokens = field.standing if OPERATIONS[name].method == "GET" else field.fresh()

@@ -86,7 +86,7 @@ def nodes(tmp_path: Path, s3: S3Server) -> Iterator[tuple[Provider, list[Node]]]
             yield club, made
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_each_step_can_reach_another_node(nodes: tuple[Provider, list[Node]]) -> None:
     club, (one, two, three) = nodes
     back = await visit(one, club, "/auth/sso/start")

@@ -34,7 +34,7 @@ async def prove(page: Page) -> None:
     await page.keyboard.press("Enter")
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_person_sets_up_a_bot(browser: Browser, server: Server) -> None:
     ann = await Reader.open(browser, server, "ann")
     page, inspector = ann.page, Inspector()

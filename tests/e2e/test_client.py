@@ -105,7 +105,7 @@ async def test_no_message_is_lost_if_the_server_crashes(server: Server, browser:
     assert ann.faults == bob.faults == late.faults == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_sessions_resume_after_a_normal_restart(server: Server, browser: Browser) -> None:
     """Sessions resume after a restart, with the missed messages and none of them twice."""
     ann, bob = await _both(browser, server)

@@ -20,7 +20,7 @@ from tests.proxies import Proxy, Recipe, haproxy, nginx
 from tests.s3_server import S3Server
 
 pytestmark = [
-    pytest.mark.soak,
+    pytest.mark.slow,
     pytest.mark.timeout(400),
     pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
 ]

@@ -13,7 +13,7 @@ from tests.outages import three_nodes
 from tests.s3_server import S3Server
 
 pytestmark = [
-    pytest.mark.soak,
+    pytest.mark.slow,
     pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
 ]
 

@@ -137,7 +137,7 @@ async def test_uploads_wait_with_their_message(
     await expect(described).to_be_visible()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_typed_and_pasted_text_is_sent_unchanged(
     server: Server, browser: Browser, clients: Clients
 ) -> None:

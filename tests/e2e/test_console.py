@@ -130,8 +130,8 @@ async def enter(browser: Browser, server: Server, width: int, scheme: str) -> tu
     ("width", "scheme"),
     [
         (390, "light"),
-        pytest.param(1024, "light", marks=pytest.mark.soak),
-        pytest.param(1440, "dark", marks=pytest.mark.soak),
+        pytest.param(1024, "light", marks=pytest.mark.slow),
+        pytest.param(1440, "dark", marks=pytest.mark.slow),
     ],
 )
 async def test_every_page_opens_by_keyboard_without_a_violation(
@@ -143,7 +143,7 @@ async def test_every_page_opens_by_keyboard_without_a_violation(
     assert tour.faults + ann.faults == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @pytest.mark.parametrize(("width", "scheme"), [(390, "dark"), (1440, "light")])
 async def test_an_operator_manages_people_and_communities(
     browser: Browser, server: Server, clients: Callable[[str], Client], width: int, scheme: str
@@ -246,7 +246,7 @@ async def test_an_operator_manages_people_and_communities(
     assert tour.faults + [each for each in ann.faults if "status of 40" not in each] == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @pytest.mark.parametrize(("width", "scheme"), [(390, "dark"), (1024, "light")])
 async def test_operator_links_obstacles_bots_and_private_messages(
     browser: Browser, server: Server, clients: Callable[[str], Client], width: int, scheme: str
@@ -304,7 +304,7 @@ async def test_operator_links_obstacles_bots_and_private_messages(
     assert tour.faults + [each for each in ann.faults if "status of 40" not in each] == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_long_lists_appeals_and_a_second_factor(
     browser: Browser, server: Server, clients: Callable[[str], Client]
 ) -> None:
@@ -354,7 +354,7 @@ async def test_long_lists_appeals_and_a_second_factor(
     assert tour.faults == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_forms_say_what_a_choice_means(
     browser: Browser, server: Server, clients: Callable[[str], Client]
 ) -> None:

@@ -21,7 +21,7 @@ from tests.harness import Client, Server, until
 
 pytestmark = [
     pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
-    pytest.mark.soak,
+    pytest.mark.slow,
 ]
 
 MOST_STOPS = 300

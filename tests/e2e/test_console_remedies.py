@@ -19,7 +19,7 @@ from tests.provider import provider
 pytestmark = [
     pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
     pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup"),
-    pytest.mark.soak,
+    pytest.mark.slow,
 ]
 
 

@@ -20,7 +20,7 @@ from tests.harness import Server
 pytestmark = [
     pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
     pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup"),
-    pytest.mark.soak,
+    pytest.mark.slow,
 ]
 
 

@@ -72,7 +72,7 @@ def give_history(server: Server) -> None:
                 sql.execute("REPLACE INTO figures VALUES (?,?,?,?,?,?,?,?,?,?,?)", row)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_an_owner_sets_up_backups_and_restarts(
     server: Server, browser: Browser, tmp_path: Path
 ) -> None:

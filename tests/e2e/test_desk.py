@@ -99,7 +99,7 @@ async def test_a_moderator_finds_people_and_checks_permissions(
     assert reader.faults == inspector.faults == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_each_change_of_permissions_has_a_dry_run(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
@@ -152,7 +152,7 @@ async def test_each_change_of_permissions_has_a_dry_run(
     assert reader.faults == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_actions_of_the_desk_can_be_undone(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:

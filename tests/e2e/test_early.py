@@ -59,7 +59,7 @@ async def test_changes_during_the_load_are_shown(
     assert reader.faults == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_changes_before_the_connection_are_shown(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:

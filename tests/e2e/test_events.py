@@ -76,7 +76,7 @@ async def test_a_series_is_planned_attended_and_started(
     assert [each for each in ann.faults if "status of 400" not in each] == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_community_is_listed_copied_and_shown_elsewhere(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:

@@ -158,7 +158,7 @@ async def seen(look: Callable[[], Awaitable[dict[str, int]]], width: range) -> N
         raise AssertionError(f"{last} is not {width}, after {decoded} frames") from None
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_people_in_firefox_and_chromium_hear_and_see_each_other(
     server: Server, browser: Browser, firefox: Firefox
 ) -> None:
@@ -322,7 +322,7 @@ async def test_lost_video_packets_are_sent_again(firefox: Firefox, blank: str) -
     await tab.close()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_direct_call_works_between_firefox_and_chromium(
     server: Server, browser: Browser, firefox: Firefox, clients: Callable[[str], Client]
 ) -> None:

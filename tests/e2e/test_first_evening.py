@@ -16,7 +16,7 @@ pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHR
 SHARING = "navigator.share = async (data) => { window.shared = data.url }"
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_starter_set_becomes_a_community_with_a_checklist(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
@@ -111,7 +111,7 @@ async def test_the_invite_and_the_welcome_channel_show_what_holds(
     assert ann.faults == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_the_last_operator_learns_why_the_account_stays(
     server: Server, browser: Browser
 ) -> None:

@@ -188,7 +188,7 @@ async def test_stickers_are_created_sent_and_deleted(
     assert [fault for fault in other.faults if "404" not in fault] == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_the_audit_log_bans_and_invites_can_be_searched(
     server: Server, browser: Browser, clients: Clients
 ) -> None:

@@ -66,7 +66,7 @@ async def _second_factor(ann: Client, password: str) -> str:
     return answer.body["backup_codes"][0]["code"]
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_forgotten_password_is_reset_by_mail(
     server: Server, browser: Browser, box: Mailbox, clients: Callable[[str], Client]
 ) -> None:

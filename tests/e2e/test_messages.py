@@ -251,7 +251,7 @@ async def test_saving_an_edit_does_not_move_the_focus(
     assert ann.faults == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_pickers_open_beside_their_button(
     server: Server, browser: Browser, clients: Clients
 ) -> None:

@@ -102,7 +102,7 @@ JOINED = """async () => {
 }"""
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_one_of_two_windows_notifies(server: Server, browser: Browser) -> None:
     """Check that messages of a channel share one notification, which reading closes."""
     ann = await _open(server, browser)
@@ -137,7 +137,7 @@ async def test_one_of_two_windows_notifies(server: Server, browser: Browser) -> 
     assert ann.faults == bob.faults == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_many_channels_share_a_notification(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
@@ -164,7 +164,7 @@ async def test_many_channels_share_a_notification(
     assert ann.faults == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_messages_read_elsewhere_do_not_count(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
@@ -229,7 +229,7 @@ async def test_a_person_chooses_what_notifies(server: Server, browser: Browser) 
     assert ann.faults == other.faults == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_muted_channel_is_silent_for_an_hour(server: Server, browser: Browser) -> None:
     ann = await _open(server, browser)
     await ann.page.clock.install()

@@ -39,7 +39,7 @@ async def _status(page: Page, path: str) -> int:
     return answer.status
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_the_client_opens_without_a_server(server: Server, browser: Browser) -> None:
     """Pages of the client come from the worker, and all others from the server alone."""
     reader = await _open(browser, server, "ann")
@@ -146,7 +146,7 @@ GONE = """async () => {
 """Wait until the browser has deleted the kept pictures."""
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_pictures_are_shown_without_a_server(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
@@ -211,7 +211,7 @@ FILES = """async (names) => {
 """Wait until the browser keeps exactly these files."""
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_the_oldest_file_leaves_the_browser_if_there_is_no_more_room(
     server: Server, browser: Browser
 ) -> None:
@@ -253,7 +253,7 @@ async def test_an_answer_ends_the_pause_between_two_attempts_to_connect(
     await reader.reads(["back again"])
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_one_notice_at_a_time_says_that_messages_are_missing(
     server: Server, browser: Browser
 ) -> None:
@@ -276,7 +276,7 @@ async def test_one_notice_at_a_time_says_that_messages_are_missing(
     await reader.reads(["one"])
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_people_learn_what_they_lost_while_away(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
@@ -304,7 +304,7 @@ async def test_people_learn_what_they_lost_while_away(
     assert reader.faults == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_texts_leave_a_browser_whose_session_somebody_ended(
     server: Server, browser: Browser, clients: Clients
 ) -> None:

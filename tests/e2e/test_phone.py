@@ -70,7 +70,7 @@ async def _say(page: Page, text: str) -> None:
 
 
 @pytest.mark.whole_browser
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_hints_come_once(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
@@ -132,7 +132,7 @@ async def test_the_browser_installs_the_app(server: Server, browser: Browser) ->
     assert ann.faults == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_other_apps_share_with_a_channel(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:

@@ -153,7 +153,7 @@ async def play_a_sound(ann: Speaker, eye: Inspector) -> None:
     await eye.look(page, "soundboard")
 
 
-@pytest.mark.parametrize("kind", [Glance, pytest.param(Inspector, marks=pytest.mark.soak)])
+@pytest.mark.parametrize("kind", [Glance, pytest.param(Inspector, marks=pytest.mark.slow)])
 async def test_polls_copies_and_sounds(
     server: Server, browser: Browser, clients: Callable[[str], Client], kind: type[Inspector]
 ) -> None:

@@ -18,7 +18,7 @@ SHOWN = """async () => {
 }"""
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_firefox_shows_a_notification_of_a_closed_tab(tmp_path: Path) -> None:
     service = PushService()
     async with listening(service.app, 0) as service.url:

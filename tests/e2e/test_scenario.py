@@ -69,7 +69,7 @@ async def _moderate(page: Page, name: str, deed: str, reason: str) -> None:
     await expect(_profile_of(page, name)).to_have_count(0)
 
 
-@pytest.mark.parametrize("width", [pytest.param(1440, marks=pytest.mark.soak), 390])
+@pytest.mark.parametrize("width", [pytest.param(1440, marks=pytest.mark.slow), 390])
 async def test_a_new_server_becomes_a_community_with_a_bot(
     server: Server, browser: Browser, clients: Callable[[str], Client], bots: Bots, width: int
 ) -> None:

@@ -126,7 +126,7 @@ class Visit:
 @pytest_asyncio.fixture(
     scope="module",
     loop_scope="session",
-    params=["wide", pytest.param("narrow", marks=pytest.mark.soak)],
+    params=["wide", pytest.param("narrow", marks=pytest.mark.slow)],
 )
 async def visit(
     request: pytest.FixtureRequest,
@@ -169,7 +169,7 @@ async def visit(
     assert "Traceback" not in log, log
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_screens_without_an_account_are_accessible(visit: Visit) -> None:
     """Check the forms to log in and to create accounts, and the voice check."""
     page, eye = visit.stranger, visit.eye
@@ -264,7 +264,7 @@ async def test_dialogs_of_a_community_are_accessible(visit: Visit) -> None:
     visit.agree()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_conversations_and_own_settings_are_accessible(visit: Visit) -> None:
     """Check friends, a group, the list of keys, and the settings of the account."""
     page, eye = await visit.open("/channels/@me"), visit.eye
@@ -313,7 +313,7 @@ async def test_settings_of_a_community_are_accessible(visit: Visit) -> None:
     visit.agree()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_stickers_are_accessible(visit: Visit) -> None:
     """Check stickers in the settings, in the picker and in a message."""
     page, eye = visit.ann.page, visit.eye
@@ -445,7 +445,7 @@ async def _settings(visit: Visit, path: str) -> None:
     await visit.eye.look(page, path)
 
 
-@pytest.mark.parametrize("size", ["wide", pytest.param("middle", marks=pytest.mark.soak), "narrow"])
+@pytest.mark.parametrize("size", ["wide", pytest.param("middle", marks=pytest.mark.slow), "narrow"])
 async def test_every_layout_shows_all_panes(server: Server, browser: Browser, size: str) -> None:
     """Panes are on screen, or open with a button and close with Escape."""
     width, scheme = WIDTHS[size]

@@ -102,7 +102,7 @@ async def test_messages_are_found_by_keyboard(
     assert reader.faults == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_search_typed_while_the_panel_loads(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
@@ -128,7 +128,7 @@ async def test_a_search_typed_while_the_panel_loads(
     await expect(panel.get_by_role("status")).to_have_text(f"{MANY + 1} messages")
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_each_search_filter_works(server: Server, browser: Browser, clients: Clients) -> None:
     """At a width of 390 pixels, the results cover the messages."""
     ann, bob, guild, general, ids = await _talk(clients)
@@ -173,7 +173,7 @@ async def test_each_search_filter_works(server: Server, browser: Browser, client
     assert reader.faults == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_search_waits_for_the_index(
     server: Server, browser: Browser, clients: Clients
 ) -> None:

@@ -31,7 +31,7 @@ def started(server: NewServer) -> Iterator[NewServer]:
     assert "Traceback" not in server.log.read_text()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_two_people_talk_at_a_domain(browser: Browser, tmp_path: Path) -> None:
     with (
         pebbles.running(tmp_path / "pebble") as pebble,
@@ -66,7 +66,7 @@ async def test_a_taken_port_leads_to_the_lines_for_a_proxy(
         await expect(page.locator("pre")).to_contain_text(f"reverse_proxy 127.0.0.1:{server.port}")
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_devices_at_home_learn_to_trust_the_server(browser: Browser, tmp_path: Path) -> None:
     with started(NewServer(tmp_path / "data", host="127.0.0.2")) as server:
         page = (await visit(browser, server.link)).page

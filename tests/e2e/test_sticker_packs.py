@@ -10,7 +10,7 @@ from tests.e2e.people import Reader
 from tests.harness import Client, Server
 from tests.pictures import still
 
-pytestmark = pytest.mark.soak
+pytestmark = pytest.mark.slow
 
 
 async def test_a_sticker_of_a_pack_is_sent(

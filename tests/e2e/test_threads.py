@@ -154,7 +154,7 @@ async def test_threads_and_a_forum_are_used(
     await walk(server, browser, clients, pass_by)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup")
 async def test_the_screens_are_accessible_at_each_width(
     server: Server, browser: Browser, clients: Callable[[str], Client]
@@ -171,7 +171,7 @@ async def test_the_screens_are_accessible_at_each_width(
     assert inspector.faults == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_links_search_and_inbox_lead_into_archived_threads_on_a_phone(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
@@ -232,7 +232,7 @@ async def test_links_search_and_inbox_lead_into_archived_threads_on_a_phone(
     assert bob.faults == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_media_channel_can_hide_downloads(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:

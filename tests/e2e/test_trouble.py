@@ -18,7 +18,7 @@ async def _lose(route: Route) -> None:
     await route.abort()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_one_failed_request_costs_one_part_of_the_page(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
@@ -105,7 +105,7 @@ async def test_nothing_typed_or_chosen_is_lost(
     assert ann.faults == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_an_old_failure_is_no_news(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:

@@ -74,8 +74,8 @@ IS_BACK = (
 """Whether the first message is at its former place."""
 
 
-@pytest.mark.parametrize("workers", ["allow", pytest.param("block", marks=pytest.mark.soak)])
-@pytest.mark.soak
+@pytest.mark.parametrize("workers", ["allow", pytest.param("block", marks=pytest.mark.slow)])
+@pytest.mark.slow
 async def test_an_update_keeps_everything_typed(
     server: Server, browser: Browser, clients: Callable[[str], Client], tmp_path: Path, workers: str
 ) -> None:

@@ -263,7 +263,7 @@ async def test_two_people_talk_and_a_moderator_mutes_and_moves_them(
     assert ann.faults == bob.faults == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_people_without_a_microphone_can_listen(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:
@@ -277,7 +277,7 @@ async def test_people_without_a_microphone_can_listen(
     assert ann.faults == bob.faults == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_push_to_talk_and_volume_per_person(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:
@@ -314,7 +314,7 @@ async def test_push_to_talk_and_volume_per_person(
     assert ann.faults == bob.faults == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_camera_is_sent_only_to_viewers(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:
@@ -348,9 +348,9 @@ async def test_a_camera_is_sent_only_to_viewers(
 
 @pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup")
 @pytest.mark.parametrize(
-    ("width", "scheme"), [(1440, "light"), pytest.param(390, "dark", marks=pytest.mark.soak)]
+    ("width", "scheme"), [(1440, "light"), pytest.param(390, "dark", marks=pytest.mark.slow)]
 )
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_shared_screen_is_sent_only_to_people_who_watch(
     server: Server, browser: Browser, rooms: tuple[str, str], width: int, scheme: str
 ) -> None:
@@ -416,7 +416,7 @@ async def test_a_shared_screen_is_sent_only_to_people_who_watch(
 
 
 @pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup")
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_listeners_ask_to_speak_on_a_stage(
     server: Server, browser: Browser, clients: Callable[[str], Client], rooms: tuple[str, str]
 ) -> None:
@@ -472,7 +472,7 @@ async def test_listeners_ask_to_speak_on_a_stage(
 
 
 @pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup")
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_voice_message_is_recorded_and_played(server: Server, browser: Browser) -> None:
     """The sender can listen to the recording before sending it."""
     ann = await Speaker.come(
@@ -511,7 +511,7 @@ async def test_a_voice_message_is_recorded_and_played(server: Server, browser: B
     assert ann.faults == bob.faults == eye.faults == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_voice_reconnects_after_disconnects_and_restarts(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:
@@ -580,7 +580,7 @@ async def test_voice_reconnects_after_disconnects_and_restarts(
     assert ann.faults == bob.faults == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_calls_continue_after_a_crash_of_the_voice_process(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:

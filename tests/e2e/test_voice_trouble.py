@@ -87,7 +87,7 @@ async def level(person: Speaker, wanted: Callable[[float], bool]) -> float:
     return last
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_noise_suppression_keeps_the_voice(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:
@@ -144,7 +144,7 @@ REFUSES = """() => {
 
 
 @pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup")
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_an_unavailable_microphone_is_explained(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:
@@ -225,7 +225,7 @@ If all are blocked, long timeouts last a second.
 
 
 @pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup")
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_blocked_routes_are_avoided_or_explained(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:
@@ -278,7 +278,7 @@ VOLUME_IS_FIXED = """() => {
 """Simulates a device on which pages cannot set the volume, such as an iPhone."""
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_people_without_https_can_only_listen(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:
@@ -341,7 +341,7 @@ SIDES = """async () => {
 """Return whether there is sound only on the left channel."""
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_the_audio_of_a_shared_screen_is_stereo(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:

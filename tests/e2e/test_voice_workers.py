@@ -15,7 +15,7 @@ from tests.e2e.test_voice import Speaker
 from tests.harness import Client, Server
 
 pytestmark = [
-    pytest.mark.soak,
+    pytest.mark.slow,
     pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
 ]
 

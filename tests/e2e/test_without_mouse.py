@@ -26,7 +26,7 @@ from tests.e2e.test_touch import Finger
 from tests.harness import Client, Server
 
 pytestmark = [
-    pytest.mark.soak,
+    pytest.mark.slow,
     pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
 ]
 

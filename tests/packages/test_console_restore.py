@@ -15,7 +15,7 @@ from tests.packages.test_forms import executable
 from tests.sftp_server import SftpServer
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @pytest.mark.parametrize(("workers", "kind"), [("1", "folder"), ("2", "sftp")])
 async def test_the_executable_restores_and_starts_itself_anew(
     release: Release, place: Path, workers: str, kind: str

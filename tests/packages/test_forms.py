@@ -89,7 +89,7 @@ async def use(server: Rooted) -> None:
 
 
 @pytest.mark.parametrize(
-    "install", [executable, *(pytest.param(each, marks=pytest.mark.soak) for each in (deb, image))]
+    "install", [executable, *(pytest.param(each, marks=pytest.mark.slow) for each in (deb, image))]
 )
 async def test_a_package_works_in_an_empty_root(
     release: Release, tree: Path, place: Path, install: Callable[[Release, Root], Rooted]

@@ -11,7 +11,7 @@ from tests.packages.roots import NATIVE, PACKAGES, ROOT, Release, Root, Rooted, 
 from tests.packages.test_contents import LOAD_EVERYTHING
 from tests.packages.test_forms import FORMS, use
 
-pytestmark = pytest.mark.soak
+pytestmark = pytest.mark.slow
 ARCHITECTURES = ("amd64", "arm64")
 
 

@@ -64,7 +64,7 @@ async def test_ten_percent_loss_both_ways_is_hardly_visible(call: Call):
     assert watch.longest_gap(began) < 1.0
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @virtual
 async def test_five_percent_random_loss_keeps_the_video_quality(call: Call):
     """The same loss does not stop the quality from rising again when there is bandwidth."""
@@ -153,7 +153,7 @@ async def test_the_configured_bitrate_is_never_exceeded(call: Call):
         await call.until(lambda watch=watch: watch.layer == "f", 30)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @virtual
 async def test_a_hundred_participants_hear_the_loudest_and_see_chosen_cameras(call: Call):
     loop = asyncio.get_running_loop()

@@ -236,7 +236,7 @@ async def test_direct_messages_and_other_communities_stay_out(tmp_path: Path) ->
     assert (await read(tmp_path, 5)).survey.messages == {8: 1}
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_large_channel_needs_little_memory(tmp_path: Path) -> None:
     counts = write_export(tmp_path, 60_000, 1)
     tracemalloc.start()

@@ -77,7 +77,7 @@ def test_generated_data_can_be_opened(tmp_path: Path) -> None:
 
 
 @pytest.mark.usefixtures("perf")
-@pytest.mark.soak
+@pytest.mark.slow
 def test_load_test_data_can_extend_a_year_of_use(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -8,7 +8,7 @@ import pytest
 from tests.conformance.examples.conftest import Stage, installed
 from tests.conformance.examples.members import is_private, text
 
-pytestmark = pytest.mark.soak
+pytestmark = pytest.mark.slow
 
 
 def sample(stage: Stage, name: str, **more: str) -> None:

@@ -6,7 +6,7 @@ from tests import pictures
 from tests.conformance.examples.conftest import Program, Stage, installed
 from tests.conformance.examples.members import File, component, is_private, parts, text
 
-pytestmark = pytest.mark.soak
+pytestmark = pytest.mark.slow
 GALLERY = 12
 
 

@@ -9,7 +9,7 @@ from tests import pictures
 from tests.conformance.examples.conftest import Program, Stage, installed
 from tests.conformance.examples.members import component, is_private, text
 
-pytestmark = pytest.mark.soak
+pytestmark = pytest.mark.slow
 EXAMPLES = "discordgo-0.29.0"
 
 

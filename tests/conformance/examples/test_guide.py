@@ -51,7 +51,7 @@ async def test_hikari(stage: Stage) -> None:
     await order(stage)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_hikari_by_http(stage: Stage) -> None:
     stage.python("hikari", BOTS / "with_hikari_by_http.py")
     endpoint = {"interactions_endpoint_url": stage.publish(8080)}
@@ -63,7 +63,7 @@ async def test_hikari_by_http(stage: Stage) -> None:
     await order(stage, gateway=False)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_pycord(stage: Stage) -> None:
     python = installed("py-cord-2.8.0") / "bin" / "python"
     stage.python("Pycord", BOTS / "with_pycord.py", python=python)

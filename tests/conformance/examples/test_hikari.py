@@ -11,7 +11,7 @@ from tests.conformance.examples.conftest import Stage, installed
 from tests.conformance.examples.members import is_private, text
 from tests.harness import PASSWORD
 
-pytestmark = pytest.mark.soak
+pytestmark = pytest.mark.slow
 EXAMPLES = "hikari-2.7.0"
 
 

@@ -5,7 +5,7 @@ import pytest
 from tests.conformance.examples.conftest import Program, Stage, installed
 from tests.conformance.examples.members import component, is_private, parts, text
 
-pytestmark = pytest.mark.soak
+pytestmark = pytest.mark.slow
 THUMBNAIL, FILE = 11, 13
 
 

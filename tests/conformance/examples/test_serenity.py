@@ -9,7 +9,7 @@ from tests.conformance.examples.conftest import Program, Stage, installed
 from tests.conformance.examples.members import PATIENCE_S, File, Json, is_private, text
 from tests.harness import until_yes
 
-pytestmark = pytest.mark.soak
+pytestmark = pytest.mark.slow
 EXAMPLES = "serenity-0.12.5"
 
 

@@ -18,7 +18,7 @@ from tests.proxies import Proxy, haproxy
 from tests.s3_server import S3Server
 
 pytestmark = [
-    pytest.mark.soak,
+    pytest.mark.slow,
     pytest.mark.skipif(not VOICE, reason="@discordjs/voice is not installed"),
 ]
 

@@ -11,7 +11,7 @@ from tests.conformance.examples.conftest import installed
 from tests.conformance.voice.conftest import Ear, Room
 from tests.conformance.voice.test_voice import CONNECT_S, until
 
-pytestmark = pytest.mark.soak
+pytestmark = pytest.mark.slow
 
 
 def frames_in(file: Path) -> list[bytes]:

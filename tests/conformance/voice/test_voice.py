@@ -191,7 +191,7 @@ async def workers(room: Room, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[
     await asyncio.to_thread(room.server.stop)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @pytest.mark.timeout(300)
 async def test_bots_go_on_after_a_crash_of_the_owner(workers: Room) -> None:
     bot, client, ear, node = await together(workers)
@@ -206,7 +206,7 @@ def _worker_of(room: Room, socket: aiohttp.ClientWebSocketResponse) -> int:
     return max(held, key=held.__getitem__)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @pytest.mark.timeout(300)
 async def test_bots_stay_in_their_call_after_a_new_log_in(workers: Room) -> None:
     """All workers crash but one. discord.py gives a call up whose voice socket ends too."""
