@@ -61,7 +61,7 @@ TWINS = {
     "update_webhook_message",
     "update_original_webhook_message",
 }
-"""Operations that run in `make test-slow` only. Their forms take long, and others share most of them."""
+"""Operations of the slow tier. Their forms take long, and others share most of them."""
 
 SLOW = (pytest.mark.slow, pytest.mark.timeout(600))
 
