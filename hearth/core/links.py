@@ -5,6 +5,7 @@ Links in code and in <angle brackets> get none. The web client finds links by th
 """
 
 import re
+from collections.abc import Iterator
 from unicodedata import category
 
 MOST_LINKS = 5
@@ -30,6 +31,8 @@ _TOKEN = re.compile(
     re.VERBOSE | re.DOTALL | re.IGNORECASE,
 )
 
+_BARE = re.compile(rf"https?://[^{_ENDS}>]+")
+
 _STOPS = ".,:;!?\"'"
 """Punctuation that ends the sentence around a link, like all punctuation of other scripts."""
 
@@ -46,6 +49,14 @@ def links_of(content: str) -> list[str]:
         elif token["bare"]:
             found[_trimmed(token["bare"], content[: token.start()])] = None
     return [url for url in found if url.partition("://")[2]][:MOST_LINKS]
+
+
+def bare_links(text: str) -> Iterator[tuple[int, int]]:
+    """Yield the start and the end of each URL in a text without markup."""
+    for found in _BARE.finditer(text):
+        url = _trimmed(found[0][:2000], "")
+        if url.partition("://")[2]:
+            yield found.start(), found.start() + len(url)
 
 
 def _trimmed(url: str, before: str) -> str:

@@ -30,12 +30,12 @@ async def read(folder: Path, host: SlackFiles | None = None) -> Read:
 async def test_markup_becomes_markdown(tmp_path: Path) -> None:
     bob, general = timeless_id("UBOB"), created_id("CGENERAL", START_S)
     texts = {
-        "*bold* _slant_ ~gone~ 2*3*4": "**bold** _slant_ ~~gone~~ 2*3*4",
+        "*bold* _slant_ ~gone~ 2*3*4": "**bold** _slant_ ~~gone~~ 2\\*3\\*4",
         "*hi <@UBOB>* in <#CGENERAL|old> <!here>": f"**hi <@{bob}>** in <#{general}> @here",
         "<@UNONE> <#CNONE|gone> <!subteam^S1|@team>": "@unknown #gone @team",
         "<https://example.org/?a=1&amp;b__c>": "https://example.org/?a=1&b__c",
         "<https://example.org|a page>": "[a page](<https://example.org>)",
-        "<mailto:a@example.org|mail> `<http://a.example|a.example>`": "mail `a.example`",
+        "<tel:123|call> `<http://a.example|a.example>`": "call `a.example`",
         "&gt;quoted\n1 &lt; 2 &amp;amp; &lt;@12345&gt;": "> quoted\n1 < 2 &amp; <\u200b@12345>",
         "```sh *x* :tada:\n&lt;b&gt;```": "```\nsh *x* :tada:\n<b>\n```",
         ":tada::+1::skin-tone-3: :flag-de: :rocket: :own: 10:100:5": "🎉👍🏼 🇩🇪 🚀 :own: 10:100:5",
@@ -176,7 +176,7 @@ async def test_an_app_keeps_its_rich_text_beside_other_blocks(tmp_path: Path) ->
         for n, (text, part) in enumerate(parts.items())
     ]
     found = await read(write_export(tmp_path, {DAY: messages}))
-    assert found.texts("general") == ["### Report\nall is well", "Report • all is well"]
+    assert found.texts("general") == ["### Report\nall is well", "### Report\n- all is well"]
 
 
 async def test_a_link_to_an_external_file_has_no_token(tmp_path: Path) -> None:

@@ -39,14 +39,15 @@ def github(event: str, body: dict[str, Any]) -> Embed | None:
     ("sent", "shown"),
     [
         ("*bold* _italic_ ~gone~", "**bold** _italic_ ~~gone~~"),
-        ("2*3*4 and **bold**", "2*3*4 and **bold**"),
+        ("2*3*4 and **bold**", r"2\*3\*4 and **bold**"),
+        (f"# Up\n- [a_]({URL}) ||b|| <t:1:R>",) * 2,
         ("`*code*` ```a &lt; *b*```", "`*code*` ```a < *b*```"),
         (f"<{URL}&amp;z=2>", f"{URL}&z=2"),
         (f"*<{URL}|[1] more>*", f"**[\\[1\\] more](<{URL}>)**"),
         ("https://a.example/~a~/*b*", "https://a.example/~a~/*b*"),
-        ("<javascript:alert(1)|here> <mailto:a@b.example|Ann>", "here Ann"),
+        ("<javascript:alert(1)|here> <mailto:a@b.example|Ann>", "here [Ann](<mailto:a@b.example>)"),
         ("<@U01|ann> <#C01|kiln> <@1001> &lt;@1001&gt;", "@ann #kiln <@1001> <\u200b@1001>"),
-        ("<!date^1700000000^{date}|then> &amp;lt;", "<t:1700000000:f> &lt;"),
+        ("<!date^1700000000^{date}|then> &amp;lt;", "<t:1700000000:D> &lt;"),
     ],
 )
 def test_slacks_markup_becomes_markdown(sent: str, shown: str) -> None:
@@ -95,7 +96,7 @@ def test_blocks_replace_the_text() -> None:
         {"type": "context", "elements": [plain("x"), {"type": "image"}, plain("y")]},
     ]
     assert slack(text="unused", blocks=blocks)["content"].splitlines() == [
-        "### Build", "**Done**", "a", "b", f"[Open](<{URL}>)", f"See {URL}", "-# x · y",
+        "### Build", r"\*Done\*", "a", "b", f"[Open](<{URL}>)", f"See {URL}", "-# x · y",
     ]  # fmt: skip
 
 

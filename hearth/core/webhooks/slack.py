@@ -9,17 +9,23 @@ from collections.abc import Iterator, Sequence
 from msgspec import Struct
 
 from hearth.core import display_names
+from hearth.core.markdown_writer import link
 from hearth.core.models.embeds import Embed, EmbedAuthor, EmbedField, EmbedFooter, EmbedMedia
 from hearth.core.models.messages import AllowedMentions
 from hearth.core.models.webhooks import NAME_LENGTH, WebhookExecute
 from hearth.core.webhooks.fitting import MAX_FIELDS, address, cut, fitted
+from hearth.core.webhooks.slack_text import (
+    MAX_READ,
+    SlackConverter,
+    SlackElement,
+    SlackPart,
+    SlackText,
+    plain_text,
+)
 from hearth.core.wire import timestamp
 
 MAX_CONTENT = 2000
 """Maximum characters of a message."""
-
-MAX_READ = 8000
-"""Maximum characters that are converted of one text. No message shows as many."""
 
 MAX_BLOCKS = 50
 """Maximum blocks that are read of a list, as on Slack."""
@@ -28,27 +34,6 @@ COLORS = {"good": 0x2EB67D, "warning": 0xECB22E, "danger": 0xE01E5A}
 
 _BLANK = "\u200b"
 """Stands for the name or the value of a field that has only the other."""
-
-
-class SlackText(Struct, kw_only=True):
-    """A text of a block."""
-
-    type: str | None = None
-    text: str | None = None
-
-
-class SlackElement(Struct, kw_only=True):
-    """A part of a block: a text, a picture, a link or a button, or a run of rich text."""
-
-    type: str | None = None
-    text: str | SlackText | None = None
-    url: str | None = None
-
-
-class SlackPart(SlackElement, kw_only=True):
-    """An element that can hold others, as a paragraph of rich text does."""
-
-    elements: list[SlackElement] | None = None
 
 
 class SlackBlock(Struct, kw_only=True):
@@ -165,68 +150,12 @@ def _time(seconds: float | str | None) -> str | None:
     return timestamp(whole * 1000) if 0 < whole < 1 << 35 else None
 
 
-# Slack's markup
-
-_ANGLED = re.compile(r"<([^<>|\s]{1,2048})(?:\|([^<>]{0,500}))?>")
-_CODE = re.compile(r"(```.+?```|`[^`\n]+`)", re.DOTALL)
-_MARKED = re.compile(
-    rf"{_ANGLED.pattern}|https?://\S+"
-    r"|(?<![\w*~])(?P<mark>[*~])(?![\s*~])(?P<inner>[^*~\n]{1,500})(?<!\s)(?P=mark)(?![\w*~])"
-)
-_EVERYBODY = {"!channel": "@everyone", "!everyone": "@everyone", "!here": "@here"}
-
-
-def unescaped(text: str) -> str:
-    """Return a text without Slack's three entities. An escaped mention mentions nobody."""
-    text = text.replace("&lt;@", f"<{_BLANK}@")
-    return text.replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&")
-
-
-def plain_text(text: str) -> str:
-    """Return a text for a place without links."""
-    return unescaped(_ANGLED.sub(lambda found: found[2] or found[1], text))
-
-
 def _plain(text: str | None) -> str:
     return plain_text((text or "")[:MAX_READ])
 
 
-class SlackReader:
-    """Turns Slack's markup into Markdown, and notes whether it asks for everybody."""
-
-    def __init__(self) -> None:
-        self.everyone = False
-        self._left = 10 * MAX_READ
-        """Characters that are still converted of this request."""
-
-    def markdown(self, text: str | None) -> str:
-        """Return a text in Markdown. Code stays as it is."""
-        text = (text or "")[: min(MAX_READ, self._left)]
-        self._left -= len(text)
-        parts = _CODE.split(text)
-        parts[::2] = [self.marked(part) for part in parts[::2]]
-        return unescaped("".join(parts)).strip()
-
-    def marked(self, text: str) -> str:
-        """Return a text without code in Markdown. Its entities stay."""
-        return _MARKED.sub(self._converted, text)
-
-    def _converted(self, found: re.Match[str]) -> str:
-        if mark := found["mark"]:
-            return f"{mark * 2}{_MARKED.sub(self._converted, found['inner'])}{mark * 2}"
-        target, label = found[1], found[2]
-        if target is None:
-            return found[0]
-        if target in _EVERYBODY:
-            self.everyone = True
-            return _EVERYBODY[target]
-        if date := re.match(r"!date\^([0-9]{1,11})\^", target):
-            return f"<t:{date[1]}:f>"
-        if address(target):
-            return _link(label, target)
-        if label and target[0] in "@#":
-            return target[0] + label.removeprefix(target[0])
-        return label or found[0]
+class SlackReader(SlackConverter):
+    """Converts the blocks of one message to Markdown."""
 
     def blocks(self, blocks: Sequence[SlackBlock] | None) -> str:
         """Return the texts and links of blocks, each block on a line of its own."""
@@ -238,33 +167,23 @@ class SlackReader:
         yield f"### {text}" if block.type == "header" and text else text
         yield from (self._text(each) for each in (block.fields or [])[:MAX_BLOCKS])
         if block.type == "rich_text":
-            for part in elements:
-                yield "".join(_rich(each) for each in (part.elements or [])[:MAX_BLOCKS])
+            yield self.rich_text(block.elements or ())
         elif line := " · ".join(filter(None, map(self._element, elements))):
             yield f"-# {line}" if block.type == "context" else line
         if block.accessory is not None:
             yield self._element(block.accessory)
         if block.image_url and address(block.image_url):
-            yield _link(block.alt_text, block.image_url)
+            yield link(block.alt_text, block.image_url)
 
     def _element(self, element: SlackElement) -> str:
         """Return a text, or a button that is a link. Nothing would answer other buttons."""
         if element.url and address(element.url):
-            return _link(self._text(element.text), element.url)
-        return self.markdown(element.text) if isinstance(element.text, str) else ""
+            label = element.text.text if isinstance(element.text, SlackText) else element.text
+            return link(self.plain(label), element.url)
+        text = element.text
+        return self._text(SlackText(type=element.type, text=text)) if isinstance(text, str) else ""
 
     def _text(self, text: str | SlackText | None) -> str:
-        return self.markdown(text.text if isinstance(text, SlackText) else text)
-
-
-def _rich(element: SlackElement) -> str:
-    text = element.text if isinstance(element.text, str) else ""
-    return _link(text, element.url) if element.url and address(element.url) else text
-
-
-def _link(label: str | None, url: str) -> str:
-    """Return a link in Markdown. One with a label gets no preview."""
-    if not label or label == url:
-        return url
-    label = re.sub(r"[\[\]]", r"\\\g<0>", " ".join(label.split()))
-    return f"[{label}](<{url.replace('(', '%28').replace(')', '%29')}>)"
+        if not isinstance(text, SlackText):
+            return self.markdown(text)
+        return self.literal(text.text) if text.type == "plain_text" else self.markdown(text.text)

@@ -209,8 +209,8 @@ class History:
         thread.thread_metadata = ForeignThreadState(archive_timestamp=at)
 
     def _title(self, message: Message) -> str:
-        title = self._workspace.markup().title((message.text or "")[:1000])
-        return cut(title.replace("*", "").replace("`", ""), _NAME_CHARS) or "Thread"
+        title = self._workspace.markup().plain((message.text or "")[:1000])
+        return cut(title, _NAME_CHARS) or "Thread"
 
 
 def _left_out(message: Message) -> str:

@@ -1,79 +1,54 @@
-"""Turns the markup of Slack's messages into Markdown, with mentions by their new IDs."""
+"""Resolves the mentions in a workspace's messages while their texts become Markdown."""
 
 import re
 from collections.abc import Callable, Mapping
 
 from hearth.core.imports.foreign import ForeignUser
-from hearth.core.webhooks.slack import SlackReader, plain_text, unescaped
+from hearth.core.markdown_writer import Span
+from hearth.core.webhooks.slack import SlackReader
+from hearth.core.webhooks.slack_text import unescaped
 from hearth.store.imports.slack.emoji import emoji_named
 
-_NAME = r":[\w+'-]{1,80}(?:::skin-tone-[2-6](?:-[2-6])?)?:"
-_SIGN = re.compile(r"[<&:*~`\\|_#\]]")
-_CODE = re.compile(r"```(.+?)```|(`[^`\n]+`)", re.DOTALL)
-_LITERAL = re.compile(
-    r"<[^<>]{1,2600}>|https?://\S+"
-    rf"|(?<![0-9])(?P<emoji>{_NAME})"
-    r"|^(?P<quote>&gt;(?:&gt;&gt;)?)(?! |&gt;)"
-    r"|(?P<plain>\\|\|\||__+|^#{1,3}(?= )|^-#(?= )|\](?=\())",
-    re.MULTILINE,
-)
-"""Addresses, which stay; emoji; quotes; and signs that mean nothing on Slack, but do here."""
-
-_MENTION = re.compile(r"<([@#])([A-Z0-9]{2,30})(?:\|([^<>]{0,500}))?>")
+_LABELED = re.compile(r"<(?:[@#]|!subteam\^)([A-Z0-9]{2,30})\|([^<>]{1,500})>")
 
 
 class Markup(SlackReader):
     """Converts the texts of one message, and collects the people that they mention."""
 
+    keeps_markdown = False
+    max_text = 100_000
+    """Slack allows 40,000 characters, to which entities and links add."""
+
     def __init__(
-        self, people: Callable[[str], ForeignUser | None], channel_ids: Mapping[str, int]
+        self, people: Callable[[str], ForeignUser | None], channels: Mapping[str, tuple[int, str]]
     ) -> None:
         super().__init__()
-        self._people, self._channel_ids = people, channel_ids
+        self._people, self._channels = people, channels
+        self._labels: dict[str, str] = {}
+        self._names: dict[str, str] = {}
         self.mentions: dict[int, ForeignUser] = {}
 
-    def markdown(self, text: str | None) -> str:
-        """Return a text in Markdown. Code keeps its content."""
-        if not (text and _SIGN.search(text)):
-            return (text or "").strip()
-        parts = _CODE.split(text)
-        for at in range(0, len(parts), 3):
-            parts[at] = unescaped(self.marked(_LITERAL.sub(_literal, parts[at])))
-        for at in range(1, len(parts), 3):
-            block, span = parts[at : at + 2]
-            # Here, a word right behind the backticks would name the language.
-            lines = block and plain_text(block).strip("\n")
-            parts[at : at + 2] = plain_text(span) if span else f"```\n{lines}\n```", ""
-        return "".join(parts).strip()
+    def learn_labels(self, text: str) -> None:
+        """Note the names that mrkdwn gives to IDs. Rich text has only the IDs."""
+        self._labels |= {id: unescaped(label) for id, label in _LABELED.findall(text)}
 
-    def _converted(self, found: re.Match[str]) -> str:
-        mention = _MENTION.fullmatch(found[0])
-        if mention is None:
-            return super()._converted(found)
-        sign, name, label = mention.groups()
-        if sign == "#" and name in self._channel_ids:
-            return f"<#{self._channel_ids[name]}>"
-        if sign == "@" and (user := self._people(name)):
+    def mention(self, sign: str, id: str, label: str | None) -> Span:
+        """Return a mention by the new ID, or a name if the export lacks its target."""
+        if sign == "#" and (channel := self._channels.get(id)):
+            tag, name = f"<#{channel[0]}>", channel[1]
+        elif sign == "@" and (user := self._people(id)):
             self.mentions[user.id] = user
-            return f"<@{user.id}>"
-        return sign + (label or "unknown").removeprefix(sign)
+            tag, name = f"<@{user.id}>", user.global_name or user.username
+        else:
+            unknown = "group" if sign == "^" else "unknown"
+            return super().mention(sign, id, label or self._labels.get(id, unknown))
+        self._names[tag] = sign + name
+        return Span(tag, "raw")
 
-    def title(self, text: str | None) -> str:
-        """Return a text as one line without links and mentions, such as for a name or topic."""
-        text = _LITERAL.sub(
-            lambda found: _literal(found) if found["emoji"] else found[0], text or ""
-        )
-        return " ".join(plain_text(_MENTION.sub(self._named, text)).split())
+    def emoji(self, name: str) -> str | None:
+        """Return a standard emoji. The export lacks the workspace's own."""
+        return emoji_named(name)
 
-    def _named(self, mention: re.Match[str]) -> str:
-        sign, name, label = mention.groups()
-        user = self._people(name) if sign == "@" else None
-        return sign + ((user.global_name or user.username) if user else label or "unknown")
-
-
-def _literal(found: re.Match[str]) -> str:
-    if found["emoji"]:
-        return emoji_named(found["emoji"][1:-1]) or found[0]
-    if found["quote"]:
-        return f"{found[0]} "
-    return "".join(f"\\{each}" for each in found[0]) if found["plain"] else found[0]
+    def words_of(self, span: Span) -> str:
+        """Return the name of a mention, or the text of any other span."""
+        return self._names.get(span.text) or super().words_of(span)

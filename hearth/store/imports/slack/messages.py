@@ -31,9 +31,6 @@ _SAVED = re.compile(r"(?:^|/)(?:__uploads/(F[A-Z0-9]+)/|attachments/(F[A-Z0-9]+)
 _TOKEN = re.compile(rb"(?<=[?&;])t(?:oken)?=xox[a-z]-[\w-]+")
 """The export's token in the address of a file. It opens the files of private channels too."""
 
-_MOST_TEXT_CHARS = 100_000
-"""Maximum characters of a text that are converted. Slack allows 40,000."""
-
 T = TypeVar("T")
 
 
@@ -93,15 +90,12 @@ class Messages:
 
     def _text(self, said: Message, markup: Markup) -> str:
         text = (said.comment and said.comment.comment) or said.text or ""
-        blocks = _listed(said.blocks, SlackBlock) if said.bot_id else []
-        rich = [each.type == "rich_text" for each in blocks]
-        # The text of an app's message only stands in for its blocks. But blocks of rich text lose
-        # their lists and mentions here, so the text counts if it says more.
-        shown = "" if all(rich) else markup.blocks(blocks)
-        if shown and (not any(rich) or len(shown) >= len(text)):
-            return shown
-        text = markup.markdown(text[:_MOST_TEXT_CHARS])
-        return f"_{text}_" if text and said.subtype == "me_message" else text
+        if said.subtype == "me_message":
+            return markup.markdown("\n".join(f"_{line}_" for line in text.splitlines() if line))
+        # Slack shows the blocks. The text only stands in for them, with ambiguous marks.
+        markup.learn_labels(text)
+        shown = markup.blocks(_listed(said.blocks, SlackBlock))
+        return shown if shown and not markup.skipped else markup.markdown(text) or shown
 
     def _add_file(
         self, message: ForeignMessage, file: File, conversation: Conversation, tally: Tally

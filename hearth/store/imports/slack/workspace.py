@@ -62,7 +62,8 @@ class Workspace:
         self.people: dict[str, ForeignUser] = {}
         self.members: list[ForeignMember] = []
         self.conversations: list[Conversation] = []
-        self.channel_ids: dict[str, int] = {}
+        self.channels: dict[str, tuple[int, str]] = {}
+        """The new ID and the name of each channel, by its ID on Slack."""
         self._teams: Counter[str] = Counter()
         self._own_team: str | None = None
 
@@ -79,8 +80,9 @@ class Workspace:
                 for each in page:
                     if each.is_im or each.is_mpim or (each.name or "").startswith("mpdm-"):
                         direct.append(each)
-                    elif each.id not in self.channel_ids:
-                        id = self.channel_ids[each.id] = created_id(each.id, each.created)
+                    elif each.id not in self.channels:
+                        id = created_id(each.id, each.created)
+                        self.channels[each.id] = id, each.name or each.id
                         hidden = private or bool(each.is_private)
                         self.conversations.append(Conversation(id, each, hidden))
                 yield
@@ -98,7 +100,7 @@ class Workspace:
 
     def markup(self) -> Markup:
         """Return a converter for the texts of one message."""
-        return Markup(self.people.get, self.channel_ids)
+        return Markup(self.people.get, self.channels)
 
     def guild(self) -> ForeignGuild:
         """Return the workspace as a community. Archived channels are in a category of their own."""
@@ -182,7 +184,7 @@ class Workspace:
         if conversation.private:
             ids = dict.fromkeys(self.person(name).id for name in told.members or ())
             overwrites += [ForeignOverwrite(id=id, type=_MEMBER, allow=view) for id in ids]
-        texts = (self.markup().title(each.value) for each in (told.topic, told.purpose) if each)
+        texts = (self.markup().plain(each.value) for each in (told.topic, told.purpose) if each)
         return ForeignChannel(
             id=conversation.id,
             type=_TEXT,

@@ -1,0 +1,20 @@
+"""Slack's texts become the Markdown whose reading `web/src/core/slack.test.ts` checks."""
+
+import json
+from pathlib import Path
+from typing import Any
+
+import msgspec
+import pytest
+
+from hearth.core.webhooks.slack_text import SlackPart
+from hearth.store.imports.slack.markup import Markup
+
+VECTORS = Path(__file__).parents[2] / "hearth/web/tests/vectors/slack.json"
+
+
+@pytest.mark.parametrize("vector", json.loads(VECTORS.read_bytes()))
+def test_a_text_reads_as_on_slack(vector: dict[str, Any]) -> None:
+    markup, text = Markup({}.get, {}), msgspec.convert(vector["slack"], str | list[SlackPart])
+    converted = markup.markdown(text) if isinstance(text, str) else markup.rich_text(text)
+    assert converted == vector["markdown"]
