@@ -12,7 +12,7 @@ from hearth.core.models.members import Member
 from hearth.core.models.threads import Thread
 from hearth.core.permissions import P, has_message_access, resolve
 
-_NO_TIMEOUT_MS = 1 << 63
+NO_TIMEOUT_MS = 1 << 63
 """A time at which every timeout is over. A timeout hides nothing."""
 
 _PRIVATE = int(ChannelType.PRIVATE_THREAD)
@@ -23,13 +23,13 @@ def may_read(snapshot: Snapshot, user_id: int, channel_id: int) -> bool:
     member, channel = snapshot.members.get(user_id), snapshot.channel(channel_id)
     if member is None or channel is None:
         return False
-    bits = resolve(snapshot, member, channel, _NO_TIMEOUT_MS)
+    bits = resolve(snapshot, member, channel, NO_TIMEOUT_MS)
     return has_message_access(snapshot, member, channel, bits)
 
 
 def sees(snapshot: Snapshot, member: Member, channel: Channel) -> bool:
     """Return whether a member sees a channel or thread."""
-    return bool(resolve(snapshot, member, channel, _NO_TIMEOUT_MS) & P.VIEW_CHANNEL)
+    return bool(resolve(snapshot, member, channel, NO_TIMEOUT_MS) & P.VIEW_CHANNEL)
 
 
 def moderates(snapshot: Snapshot, member: Member, parent: Channel | None) -> bool:
@@ -38,17 +38,10 @@ def moderates(snapshot: Snapshot, member: Member, parent: Channel | None) -> boo
     Only administrators see what is left of the private threads of a deleted channel (None).
     """
     if parent is None:
-        return bool(resolve(snapshot, member, None, _NO_TIMEOUT_MS) & P.ADMINISTRATOR)
+        return bool(resolve(snapshot, member, None, NO_TIMEOUT_MS) & P.ADMINISTRATOR)
     # A thread without members is visible by MANAGE_THREADS alone.
     probe = Channel(id=0, guild_id=parent.guild_id, type=_PRIVATE, name="", parent_id=parent.id)
     return sees(snapshot, member, probe)
-
-
-def moderated_channels(snapshot: Snapshot, member: Member) -> list[int] | None:
-    """Return the channels whose private threads a member sees, or None for an administrator."""
-    if moderates(snapshot, member, None):
-        return None
-    return [each.id for each in snapshot.channels.values() if moderates(snapshot, member, each)]
 
 
 def visible_threads(snapshot: Snapshot, member: Member, threads: Iterable[Thread]) -> list[Thread]:

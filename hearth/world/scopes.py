@@ -6,6 +6,7 @@ from typing import ClassVar
 import msgspec
 
 from hearth.core.account_errors import MFA_NEEDED
+from hearth.core.audit_access import locate
 from hearth.core.automod.rules import Catch
 from hearth.core.commits import Noun
 from hearth.core.errors import (
@@ -30,7 +31,7 @@ from hearth.core.events.guilds import AuditLogEntryCreate
 from hearth.core.limits import Rate
 from hearth.core.models.attachments import Upload
 from hearth.core.models.audit import AuditAction, AuditEntry
-from hearth.core.models.channels import Channel, ChannelType
+from hearth.core.models.channels import Channel
 from hearth.core.models.guilds import Guild, Snapshot
 from hearth.core.models.members import Member
 from hearth.core.models.roles import Role
@@ -53,8 +54,8 @@ class Audit(msgspec.Struct, frozen=True, gc=False):
     target_id: int | None
     changes: Sequence[Change] = ()
     options: Mapping[str, str] | None = None
-    thread: Channel | None = None
-    """The thread that the entry is about, unless the snapshot has it as target or `channel_id`."""
+    channel: Channel | None = None
+    """The channel or thread that the entry is about, unless the snapshot tells."""
     id: int = 0
     """The ID of the entry and of its `ModeratorAction`, if the caller must know it beforehand."""
 
@@ -362,7 +363,7 @@ class InGuild(Scope):
 
     def _entry(self, audit: Audit) -> AuditEntry:
         changes = [change for change in audit.changes if change.moved]
-        return AuditEntry(
+        entry = AuditEntry(
             id=audit.id or self.world.make_id(),
             guild_id=self.guild.id,
             user_id=self.who.user_id or None,
@@ -373,14 +374,8 @@ class InGuild(Scope):
             else None,
             options=msgspec.json.encode(audit.options) if audit.options else None,
             reason=self.reason,
-            private_parent_id=self._private_parent_id(audit),
         )
-
-    def _private_parent_id(self, audit: Audit) -> int | None:
-        """Return the channel of the private thread that an audit entry is about, or None."""
-        named = (audit.options or {}).get("channel_id") or audit.target_id or 0
-        about = audit.thread or self.snapshot.channel(int(named))
-        return about.parent_id if about and about.type == ChannelType.PRIVATE_THREAD else None
+        return locate(self.snapshot, entry, audit.channel)
 
 
 class InChannel(InGuild):

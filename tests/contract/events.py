@@ -86,6 +86,7 @@ template = Template(
     created_at_ms=_MS,
     updated_at_ms=_MS + 1,
     usage_count=3,
+    channel_ids=(1, 2),
     content=TemplateGuild(
         name="Gärten",
         description=None,

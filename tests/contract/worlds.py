@@ -251,6 +251,8 @@ entry = AuditEntry(
     options=b'{"count":"1"}',
     reason="because",
     private_parent_id=CHANNEL,
+    channel_id=CHANNEL,
+    overwrites=(Overwrite(GUILD, 0, 0, 1024),),
 )
 operator_entry = AuditEntry(id=1011, guild_id=GUILD, user_id=None, action_type=20, target_id=None)
 dm = Channel(id=1008, guild_id=None, type=1, name="", pair=f"{ANN}-{BOB}", icon="i2")

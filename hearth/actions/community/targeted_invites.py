@@ -6,10 +6,12 @@ from hearth.actions.guilds.invite_targets import PART, read_targets
 from hearth.actions.guilds.invites import ByInvite
 from hearth.actions.guilds.roles import check_role_change
 from hearth.core.errors import (
+    MISSING_ACCESS,
     UNKNOWN_INVITE,
     UNKNOWN_INVITE_TARGETS,
     Refused,
     invalid_form,
+    lacking,
 )
 from hearth.core.limits import Rate
 from hearth.core.models.audit import AuditAction
@@ -74,9 +76,10 @@ async def update_invite_target_users(here: ByOwnInvite, code: str, body: Targets
     before = await here.world.directory.invite_targets(code)
     old, new = (each and [str(i) for i in each.user_ids] for each in (before, targets))
     shown = [Change("code", None, code), Change("target_user_ids", old, new)]
+    channel = here.snapshot.channels[invite.channel_id]
     await here.commit(
         beside=[replace(invite, targeted=True), targets],
-        audit=[Audit(AuditAction.INVITE_UPDATE, None, shown)],
+        audit=[Audit(AuditAction.INVITE_UPDATE, None, shown, channel=channel)],
     )
 
 
@@ -84,6 +87,8 @@ async def _invite(here: ByInvite, code: str) -> Invite:
     invite = await here.world.directory.invite(code)
     if invite is None or invite.lapsed(here.world.wall_ms()):
         raise Refused(UNKNOWN_INVITE)
+    if not here.sees_place(invite.channel_id):
+        raise lacking(P.VIEW_CHANNEL, MISSING_ACCESS)
     return invite
 
 

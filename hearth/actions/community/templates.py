@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from hearth.actions.guilds.guilds import create_my_guild
 from hearth.actions.messages.assets import PICTURE_BODY_BYTES
 from hearth.core.errors import HAS_TEMPLATE, UNKNOWN_GUILD_TEMPLATE, Refused
+from hearth.core.ids import created_ms
 from hearth.core.models.guilds import GuildObject
 from hearth.core.models.templates import (
     Template,
@@ -70,7 +71,10 @@ async def count_template_use(here: InGuild, code: str) -> None:
 async def list_guild_templates(here: InGuild) -> list[TemplateObject]:
     """Return the template of a guild, if it has one."""
     template = await here.world.directory.template_of(here.guild.id)
-    return [] if template is None else [await _managed(here, template)]
+    # The code opens the whole template to anybody, so leaving out channels would hide nothing.
+    if template is None or not all(map(here.sees_place, _described_channels(here, template))):
+        return []
+    return [await _managed(here, template)]
 
 
 @operation("POST", _OF_GUILD, needs=P.MANAGE_GUILD, commits=True)
@@ -89,6 +93,7 @@ async def create_guild_template(here: InGuild, body: TemplateCreate) -> Template
         created_at_ms=world.wall_ms(),
         updated_at_ms=world.wall_ms(),
         content=_content(here),
+        channel_ids=_visible_ids(here),
     )
     await world.write([template])
     return await _managed(here, template)
@@ -98,7 +103,12 @@ async def create_guild_template(here: InGuild, body: TemplateCreate) -> Template
 async def sync_guild_template(here: InGuild, code: str) -> TemplateObject:
     """Give a template the present roles, channels and settings of its guild."""
     template = await _own(here, code)
-    template = replace(template, content=_content(here), updated_at_ms=here.world.wall_ms())
+    template = replace(
+        template,
+        content=_content(here),
+        channel_ids=_visible_ids(here),
+        updated_at_ms=here.world.wall_ms(),
+    )
     await here.world.write([template])
     return await _managed(here, template)
 
@@ -134,6 +144,18 @@ async def _own(here: InGuild, code: str) -> Template:
     if template.guild_id != here.guild.id:
         raise Refused(UNKNOWN_GUILD_TEMPLATE)
     return template
+
+
+def _visible_ids(here: InGuild) -> tuple[int, ...]:
+    return tuple(filter(here.sees_place, here.snapshot.channels))
+
+
+def _described_channels(here: InGuild, template: Template) -> list[int]:
+    """Return the existing channels that a template describes, or may describe if it is old."""
+    channels = here.snapshot.channels
+    if template.channel_ids is None:
+        return [id for id in channels if created_ms(id) <= template.updated_at_ms]
+    return [id for id in template.channel_ids if id in channels]
 
 
 def _content(here: InGuild) -> TemplateGuild:

@@ -1,5 +1,6 @@
 """Reading of the audit log (Discord reference, "Audit log resource")."""
 
+from hearth.actions.guilds.audit_reader import readable_entries
 from hearth.core.events.threads import shown_thread
 from hearth.core.models.audit import (
     TARGETS_USER,
@@ -15,7 +16,7 @@ from hearth.core.models.users import user_object
 from hearth.core.models.webhooks import webhook_object
 from hearth.core.operations import operation
 from hearth.core.permissions import P
-from hearth.core.thread_access import moderated_channels, visible_threads
+from hearth.core.thread_access import visible_threads
 from hearth.world.scopes import InGuild
 
 _OF_THREADS = (AuditAction.THREAD_CREATE, AuditAction.THREAD_UPDATE)
@@ -25,16 +26,7 @@ _OF_THREADS = (AuditAction.THREAD_CREATE, AuditAction.THREAD_UPDATE)
 async def list_guild_audit_log_entries(here: InGuild, query: AuditLogQuery) -> AuditLogObject:
     """Return audit log entries with their users: newest first, or oldest first with `after`."""
     world = here.world
-    entries = await world.directory.audit_entries(
-        here.guild.id,
-        query.limit,
-        before=query.before,
-        after=query.after,
-        user_id=query.user_id,
-        action_type=query.action_type,
-        target_id=query.target_id,
-        moderated_ids=here.member and moderated_channels(here.snapshot, here.member),
-    )
+    entries = await readable_entries(here, query)
     named = {entry.user_id for entry in entries if entry.user_id is not None}
     named |= {
         entry.target_id
@@ -63,5 +55,7 @@ async def list_guild_audit_log_entries(here: InGuild, query: AuditLogQuery) -> A
         audit_log_entries=[audit_entry_object(entry) for entry in entries],
         auto_moderation_rules=tuple(rule_object(each) for each in rules),
         users=[user_object(user) for id in sorted(named) if (user := world.known_user(id))],
-        webhooks=tuple(webhook_object(each) for each in webhooks),
+        webhooks=tuple(
+            webhook_object(each) for each in webhooks if here.sees_place(each.channel_id)
+        ),
     )

@@ -427,7 +427,7 @@ def existence_audit(before: Channel | None, after: Channel | None) -> Audit:
     channel = before or after
     assert channel is not None
     action = AuditAction.CHANNEL_DELETE if before else AuditAction.CHANNEL_CREATE
-    return Audit(action, channel.id, _shown(before, after))
+    return Audit(action, channel.id, _shown(before, after), channel=channel)
 
 
 def update_audits(before: Channel, after: Channel) -> list[Audit]:

@@ -8,6 +8,7 @@ import msgspec
 from msgspec import Struct
 from msgspec.structs import replace
 
+from hearth.core.audit_access import locate
 from hearth.core.automod.rules import Catch
 from hearth.core.automod.spam import THRESHOLD, score
 from hearth.core.errors import UNAUTHORIZED, Refused
@@ -122,7 +123,7 @@ def _entry(
     change: Change | None = None,
 ) -> AuditEntry:
     """Return the audit entry of an action. As on Discord, the caught user is its actor too."""
-    return AuditEntry(
+    entry = AuditEntry(
         id=here.world.make_id(),
         guild_id=here.guild.id,
         user_id=user_id,
@@ -131,6 +132,7 @@ def _entry(
         changes=None if change is None else msgspec.json.encode([change.object()]),
         options=msgspec.json.encode(options),
     )
+    return locate(here.snapshot, entry)
 
 
 # Alerts

@@ -1,7 +1,6 @@
 """The panel for a person: their names, their invite, earlier actions, and notes of moderators."""
 
-import msgspec
-
+from hearth.actions.guilds.audit_reader import readable_entries
 from hearth.actions.moderation.desk import AsModerator, signals_in
 from hearth.actions.moderation.roster import last_active
 from hearth.core.errors import (
@@ -12,7 +11,7 @@ from hearth.core.errors import (
     Refused,
 )
 from hearth.core.limits import Rate
-from hearth.core.models.audit import AuditAction, AuditEntry, audit_entry_object
+from hearth.core.models.audit import AuditAction, AuditLogQuery, audit_entry_object
 from hearth.core.models.desk import (
     ArrivalObject,
     FormerNameObject,
@@ -28,7 +27,6 @@ from hearth.core.models.users import User, user_object
 from hearth.core.operations import operation
 from hearth.core.patch import Change
 from hearth.core.permissions import P
-from hearth.core.thread_access import may_read
 from hearth.core.wire import timestamp
 from hearth.world.scopes import Audit, InGuild
 from hearth.world.world import World
@@ -50,7 +48,8 @@ async def get_guild_person(here: AsModerator, user_id: int) -> PersonObject:
     notes = None
     if user_id != here.who.user_id:
         notes = await directory.moderator_notes(guild_id, user_id)
-    actions = await _actions(here, user_id) if here.may(P.VIEW_AUDIT_LOG) else None
+    history = AuditLogQuery(target_id=user_id, limit=MOST_ACTIONS)
+    actions = await readable_entries(here, history) if here.may(P.VIEW_AUDIT_LOG) else None
     banned = None
     if here.may(P.BAN_MEMBERS):
         banned = bool(await directory.bans_among(guild_id, [user_id]))
@@ -85,24 +84,6 @@ async def get_guild_person(here: AsModerator, user_id: int) -> PersonObject:
         actions=None if actions is None else [audit_entry_object(each) for each in actions],
         users=[user_object(one) for id in sorted(named) if (one := world.known_user(id))],
     )
-
-
-async def _actions(here: InGuild, user_id: int) -> list[AuditEntry]:
-    """Return the audit entries about a person, without those in channels hidden from the caller."""
-    world = here.world
-    entries = await world.directory.audit_entries(here.guild.id, MOST_ACTIONS, target_id=user_id)
-    if here.may(P.ADMINISTRATOR):
-        return entries
-    places = {each.id: _channel_of(each) for each in entries}
-    channel_ids = {each for each in places.values() if each is not None}
-    snapshot = await world.threads.including(here.snapshot, channel_ids)
-    seen = {each for each in channel_ids if may_read(snapshot, here.who.user_id, each)}
-    return [each for each in entries if places[each.id] is None or places[each.id] in seen]
-
-
-def _channel_of(entry: AuditEntry) -> int | None:
-    named = msgspec.json.decode(entry.options or b"{}").get("channel_id")
-    return int(named) if named else None
 
 
 @operation("POST", "/guilds/{guild_id}/people/{user_id}/notes", commits=True, status=201)

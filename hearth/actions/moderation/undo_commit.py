@@ -97,7 +97,7 @@ class UndoCommit(Struct):
                 kind = A.MEMBER_UPDATE if author else A.CHANNEL_UPDATE
                 changes = [Change("restored_messages", None, each.count)]
                 place = self.draft.channel(action.target_id or 0)
-                self.audit.append(Audit(kind, action.target_id, changes, thread=place))
+                self.audit.append(Audit(kind, action.target_id, changes, channel=place))
 
     async def run(self) -> None:
         """Commit all accepted steps."""

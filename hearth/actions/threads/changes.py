@@ -47,7 +47,7 @@ def thread_audit(before: Channel | None, after: Channel | None) -> Audit:
     if before is None or after is None:
         action = AuditAction.THREAD_DELETE if before else AuditAction.THREAD_CREATE
     tags = Change("applied_tags", _tag_ids(before), _tag_ids(after))
-    return Audit(action, thread.id, [*changes(before, after, AUDITED), tags], thread=thread)
+    return Audit(action, thread.id, [*changes(before, after, AUDITED), tags], channel=thread)
 
 
 def _tag_ids(post: Channel | None) -> list[str] | None:

@@ -11,6 +11,7 @@ from msgspec import Struct
 
 from hearth.core.models.attachments import Attachment, AttachmentObject
 from hearth.core.models.guilds import Snapshot
+from hearth.core.models.members import Member
 from hearth.core.models.users import User
 
 
@@ -132,6 +133,10 @@ class Event(Struct, gc=False):
     def shard_key(self) -> int:
         """The guild whose shard gets an event for one bot. 0 means the first shard."""
         return 0
+
+    def visible_to(self, snapshot: Snapshot, member: Member) -> bool:
+        """Return whether a member who has the permission `needs` may get this very event."""
+        return True
 
     def concerns(self, user_id: int) -> bool:
         """Return whether a bot may read the content without the intent."""

@@ -2,12 +2,13 @@
 
 from typing import Any, Literal
 
+from hearth.core.audit_access import channel_ids, deleted_channel, locate, may_read_entry
 from hearth.core.events.base import Context, Event, Intent, event, guild_id_of
 from hearth.core.models.audit import AuditEntry, audit_entry_object
 from hearth.core.models.bans import Ban
 from hearth.core.models.channels import Channel, channel_object
 from hearth.core.models.emojis import emoji_object
-from hearth.core.models.guilds import guild_object
+from hearth.core.models.guilds import Snapshot, guild_object
 from hearth.core.models.invites import HAS_TARGET_USERS, STREAM, Invite
 from hearth.core.models.members import Member, member_object
 from hearth.core.models.roles import Role, role_object
@@ -147,6 +148,14 @@ class AuditLogEntryCreate(Event):
     """The audit log has a new entry."""
 
     entry: AuditEntry
+
+    def visible_to(self, snapshot: Snapshot, member: Member) -> bool:
+        # During a rolling upgrade, entries arrive without their channel.
+        entry = locate(snapshot, self.entry) if self.entry.channel_id is None else self.entry
+        channels = (
+            snapshot.channels.get(id) or deleted_channel(entry) for id in channel_ids(entry)
+        )
+        return may_read_entry(snapshot, member, entry, channels)
 
     def data(self, at: Context) -> Any:
         return audit_entry_object(self.entry, in_event=True)

@@ -6,6 +6,7 @@ from typing import Annotated, Any
 from msgspec import UNSET, Meta, Raw, Struct, UnsetType
 
 from hearth.core.models.automod import RuleObject
+from hearth.core.models.channels import Overwrite
 from hearth.core.models.commands import CommandObject
 from hearth.core.models.event_objects import ScheduledEventObject
 from hearth.core.models.threads import ThreadObject
@@ -116,6 +117,10 @@ class AuditEntry(Struct, frozen=True, gc=False, kw_only=True):
     reason: str | None = None
     private_parent_id: int | None = None
     """The channel of a private thread that the entry is about. Only its moderators see it."""
+    channel_id: int | None = None
+    """The channel that a reader must see: for a thread, its parent. See `core/audit_access.py`."""
+    overwrites: tuple[Overwrite, ...] | None = None
+    """The last overwrites of the channel whose deletion this entry records."""
 
 
 class AuditEntryObject(Struct, gc=False, kw_only=True):

@@ -105,6 +105,8 @@ class Template(Struct, frozen=True, gc=False, kw_only=True):
     created_at_ms: int
     updated_at_ms: int
     content: TemplateGuild
+    channel_ids: tuple[int, ...] | None = None
+    """The channels that `content` describes. Earlier versions did not record them."""
     usage_count: int = 0
 
 

@@ -1,6 +1,6 @@
 """Reads of guilds and everything that belongs to them: a part of the `Directory` port."""
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from typing import Protocol
 
 from hearth.core.models.audit import AuditEntry
@@ -97,13 +97,13 @@ class Guilds(Protocol):
         user_id: int | None = None,
         action_type: int | None = None,
         target_id: int | None = None,
-        moderated_ids: Iterable[int] | None = None,
+        hidden_channel_ids: Collection[int] = (),
     ) -> list[AuditEntry]:
         """Return up to `limit` entries of a guild's audit log below `before`, the newest first.
 
         With `after` they are the oldest above it, the oldest first. `user_id`, `action_type` and
-        `target_id` select the entries of one actor, one action and one target. With
-        `moderated_ids`, entries about private threads count only in these channels.
+        `target_id` select the entries of one actor, one action and one target. Entries stored
+        with one of `hidden_channel_ids` are skipped.
         """
         ...
 

@@ -5,12 +5,10 @@ from collections.abc import Iterable, Mapping, Sequence
 import msgspec
 
 from hearth.core.events.base import CONTENT, EVERYTHING, Event
-from hearth.core.events.guilds import AuditLogEntryCreate
 from hearth.core.events.presence import TypingStart
 from hearth.core.events.social import FriendPresence
 from hearth.core.models.guilds import Snapshot
 from hearth.core.permissions import resolve
-from hearth.core.thread_access import moderates
 from hearth.net.gateway.arrivals import Arrivals
 from hearth.net.gateway.codec import Payload
 from hearth.net.gateway.cohorts import GuildSessions
@@ -152,7 +150,6 @@ class Audience:
         payload: Payload | None = None
         wall_ms = self._world.wall_ms()
         channel = None if event.to == "guild" else snapshot.channel(event.channel_id)
-        private = event.entry.private_parent_id if isinstance(event, AuditLogEntryCreate) else None
         for session in sessions:
             if not session.intents & event.intent and not (
                 event.own and session.user_id == event.user_id
@@ -164,7 +161,7 @@ class Audience:
                     continue
                 if not resolve(snapshot, member, channel, wall_ms) & event.needs:
                     continue
-                if private and not moderates(snapshot, member, snapshot.channels.get(private)):
+                if not event.visible_to(snapshot, member):
                     continue
             elif event.to_others and session.user_id == event.user_id and not session.wants_all:
                 continue

@@ -1,6 +1,6 @@
 """Audit log entries in SQL."""
 
-from collections.abc import Iterable
+from collections.abc import Collection
 
 from hearth.core.ids import MAX_ID
 from hearth.core.models.audit import AuditEntry
@@ -24,7 +24,7 @@ class AuditQueries(Queries):
         user_id: int | None = None,
         action_type: int | None = None,
         target_id: int | None = None,
-        moderated_ids: Iterable[int] | None = None,
+        hidden_channel_ids: Collection[int] = (),
     ) -> list[AuditEntry]:
         where = "WHERE guild_id = ? AND id < ? AND id > ?"
         parameters: list[Value] = [
@@ -41,9 +41,9 @@ class AuditQueries(Queries):
 
         def read(connection: Connection) -> list[AuditEntry]:
             condition, values = where, parameters
-            if moderated_ids is not None:
-                is_moderated, ids = connection.among("private_parent_id", moderated_ids)
-                condition += f" AND (private_parent_id IS NULL OR {is_moderated})"
+            if hidden_channel_ids:
+                is_hidden, ids = connection.among("channel_id", hidden_channel_ids)
+                condition += f" AND (channel_id IS NULL OR NOT ({is_hidden}))"
                 values = [*parameters, ids]
             rest = f"{condition} ORDER BY id {order} LIMIT ?"
             return AUDIT_LOG.many(connection, rest, [*values, limit])
