@@ -72,6 +72,7 @@ class VoiceBot:
     def __init__(self, client: Client, guild: int) -> None:
         self.client = client
         self.guild = guild
+        self.user_agent = "VoiceBot"
         self.http: aiohttp.ClientSession | None = None
         self.socket: aiohttp.ClientWebSocketResponse | None = None
         self.udp: asyncio.DatagramTransport | None = None
@@ -109,7 +110,7 @@ class VoiceBot:
     async def dial(self) -> Self:
         """Connect to the voice gateway."""
         if self.http is None:
-            self.http = aiohttp.ClientSession()
+            self.http = aiohttp.ClientSession(headers={"User-Agent": self.user_agent})
         scheme = self.client.server.scheme.replace("http", "ws")
         self.socket = await self.http.ws_connect(f"{scheme}://{self.server['endpoint']}/?v=8")
         assert (await self.next(8))["heartbeat_interval"] > 1000

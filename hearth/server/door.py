@@ -16,12 +16,13 @@ from hearth.edge.metrics import Metrics
 from hearth.edge.tasks import Tasks
 from hearth.net.gateway.connection import Gateway
 from hearth.net.rest.serve import Rest
+from hearth.net.voice.conversation import Caller
 from hearth.net.voice.handing_in import hand_in
 from hearth.net.workers.copies import Copies
 from hearth.net.workers.door import Line
 from hearth.net.workers.lost_calls import LostCalls
 from hearth.net.workers.moves import Moves
-from hearth.net.workers.relay import VOICE_SOCKET, Caller, OwnerRelay, head_of
+from hearth.net.workers.relay import VOICE_SOCKET, OwnerRelay, head_of
 from hearth.server.crew import Worker
 from hearth.server.files import open_copy
 from hearth.server.jobs import start_sweeps
@@ -143,10 +144,10 @@ def _follow(line: Line, world: World, gateway: Gateway, rest: Rest, config: Conf
     world.settings.origin, gateway.has_voice = told.origin, told.has_voice
 
     def relay(
-        transport: asyncio.Transport, ip: str, media_ip: str, left: Callable[[], None]
+        transport: asyncio.Transport, caller: Caller, left: Callable[[], None]
     ) -> asyncio.Protocol:
         path = config.server.data / VOICE_SOCKET
-        return OwnerRelay(transport, path, head_of(Caller(ip, media_ip)), left)
+        return OwnerRelay(transport, path, head_of(caller), left)
 
     if config.cluster.address is None:  # In a cluster, rooms are not in the owner.
         rest.voice = relay if told.has_voice else None

@@ -17,12 +17,12 @@ from hearth.core.events.voice import REGION
 from hearth.core.voice_nodes import BEAT_S, VoiceNode
 from hearth.net.cluster.line import NodeLine
 from hearth.net.voice.connection import VoiceConnection
-from hearth.net.voice.conversation import GOING_AWAY
+from hearth.net.voice.conversation import GOING_AWAY, Caller
 from hearth.net.voice.door import VoiceDoor
 from hearth.net.voice.forwarding import Forwarding
 from hearth.net.voice.handing_in import hand_in
 from hearth.net.voice.heartbeat import Heartbeat
-from hearth.net.workers.relay import VOICE_SERVICE, VOICE_SOCKET, Caller, accept_relayed
+from hearth.net.workers.relay import VOICE_SERVICE, VOICE_SOCKET, accept_relayed
 from hearth.server.door import Door
 from hearth.server.jobs import every
 from hearth.server.media_streams import MEDIA_SOCKET, accept_streams
@@ -81,7 +81,7 @@ class NodeVoice:
 
     async def _open(self, rooms: VoiceDoor, media_ip: str) -> None:
         def accept(transport: asyncio.Transport, caller: Caller) -> asyncio.Protocol:
-            return VoiceConnection(rooms, transport, ip=caller.ip, media_ip=media_ip)
+            return VoiceConnection(rooms, transport, Caller(caller.ip, media_ip, caller.user_agent))
 
         data, me = self._config.server.data, self._line.me
         await self._lock()

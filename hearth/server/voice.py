@@ -15,6 +15,7 @@ from hearth.net.gateway.connection import Gateway
 from hearth.net.rest.serve import Rest
 from hearth.net.rest.sockets import HttpServer
 from hearth.net.voice.connection import VoiceConnection
+from hearth.net.voice.conversation import Caller
 from hearth.net.voice.door import VoiceDoor
 from hearth.net.voice.placing import Placing
 from hearth.net.voice.turn import GUEST, TRY_S, Turn, stun_of
@@ -48,9 +49,9 @@ def open_voice(
         return None
 
     def connect(
-        transport: asyncio.Transport, ip: str, media_ip: str, left: Callable[[], None]
+        transport: asyncio.Transport, caller: Caller, left: Callable[[], None]
     ) -> VoiceConnection:
-        return VoiceConnection(voice, transport, ip=ip, media_ip=media_ip, left=left)
+        return VoiceConnection(voice, transport, caller, left)
 
     rest.voice = connect
     rest.same_address = config.voice.same_address

@@ -145,7 +145,8 @@ def assign_video(
     for slot in slots:
         track = slot.track
         if isinstance(track, VideoTrack):
-            rank = chosen[track.ssrc]
+            # A viewer that cannot receive yet would miss the keyframe.
+            rank = chosen[track.ssrc] if slot.viewer.ready else -1
             track.show(slot, track.layers[ranks[track.ssrc][rank]] if rank >= 0 else None, now)
 
 

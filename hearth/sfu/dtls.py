@@ -10,6 +10,8 @@ DATAGRAM = 1200
 """Maximum bytes of a handshake datagram."""
 
 HANDSHAKE_S = 10.0
+"""Timeout from the first datagram. Signaling and ICE can take seconds before that."""
+
 _RECORD_HEADER = 13
 _EXPORTER = b"EXTRACTOR-dtls_srtp"
 
@@ -25,12 +27,12 @@ class Keys(NamedTuple):
 class Dtls:
     """One handshake. `keys` is set when it succeeds, and `failed` says why it did not."""
 
-    def __init__(self, identity: Identity, fingerprints: list[tuple[str, str]], now: float) -> None:
+    def __init__(self, identity: Identity, fingerprints: list[tuple[str, str]]) -> None:
         self._fingerprints = fingerprints
         self._connection = SSL.Connection(identity.context, None)
         self._connection.set_accept_state()
         self._connection.set_ciphertext_mtu(DATAGRAM)
-        self._began = now
+        self._began: float | None = None
         self._wake: float | None = None
         self.keys: Keys | None = None
         self.failed = ""
@@ -41,13 +43,15 @@ class Dtls:
         """Handle a datagram of the browser, and return the answers."""
         if self.failed or self.ended:
             return []
+        if self._began is None:
+            self._began = now
         self._connection.bio_write(data)
         return self._advance(now)
 
     def timer(self, now: float) -> list[bytes]:
         """Return what must be sent again. Call it every few tens of milliseconds until `keys` is
         set."""
-        if self.keys is not None or self.failed:
+        if self.keys is not None or self.failed or self._began is None:
             return []
         if now - self._began > HANDSHAKE_S:
             self.failed = "handshake took too long"

@@ -30,9 +30,11 @@ class Numbers:
 
     The numbers continue if the publisher starts again from others. Timestamps follow the clock of
     the room, so that a slot can change from one stream to another without a jump.
+    After a pause, a packet that is more than `max_misorder` numbers behind is a new start.
     """
 
-    def __init__(self, clock: int) -> None:
+    def __init__(self, clock: int, max_misorder: int = 100) -> None:
+        self._max_misorder = max_misorder
         self._clock = clock
         self._source: int | None = None
         self._sequence_shift = 0
@@ -57,6 +59,11 @@ class Numbers:
             if abs(apart) > _MAX_DRIFT_S * self._clock:
                 self._timestamp_shift = (self._timestamp_shift + apart) % TIMESTAMPS
                 mapped = (mapped + apart) % TIMESTAMPS
+            if self.last is not None:
+                behind = (self.last - sequence - self._sequence_shift) % SEQUENCES
+                if self._max_misorder < behind <= SEQUENCES // 2:
+                    # The numbers of a muted publisher have wrapped, or a bot has reset them.
+                    self._sequence_shift = (self.last + 1 - sequence) % SEQUENCES
         self._at = now
         number = (sequence + self._sequence_shift) % SEQUENCES
         if self.last is None or (number - self.last) % SEQUENCES < SEQUENCES // 2:

@@ -9,6 +9,7 @@ from typing import Protocol
 from hearth.core.ports.voice import MICROPHONE, PRIORITY, Kind, May, MediaListener, Stream
 from hearth.sfu.assign import assign_audio, assign_video, demands, published
 from hearth.sfu.bwe import Bandwidth
+from hearth.sfu.routing import RoutingInput
 from hearth.sfu.slot import Slot
 from hearth.sfu.speakers import Voice, loudest
 from hearth.sfu.track import AudioTrack, BotTransport
@@ -78,15 +79,11 @@ class Room:
         self._settling: asyncio.Handle | None = None
         self._looked_at = 0.0
 
-    def refresh(self) -> None:
-        """Let each track choose its receivers again: somebody's rights or address changed."""
+    def changed(self) -> None:
+        """Invalidate all receiver lists now, and assign slots again soon."""
         for peer in self.peers:
             for track in peer.tracks():
                 track.changed = True
-
-    def changed(self) -> None:
-        """Assign slots again soon: the peers, their tracks or their rights changed."""
-        self.refresh()
         self.settle_soon()
 
     def settle_soon(self) -> None:
@@ -167,13 +164,16 @@ class Room:
 class Peer:
     """One connection of one user to one room: a browser by WebRTC, or a bot by Discord's UDP."""
 
+    may = RoutingInput[May]()
+    bot = RoutingInput[BotTransport | None]()
+
     def __init__(self, sfu: Server, room: Room, user_id: int, may: May, ssrc: int) -> None:
         self.sfu = sfu
         self.room = room
         self._user_id = user_id
         self._ssrc = ssrc
         self.may = may
-        self.bot: BotTransport | None = None
+        self.bot = None
         self.webrtc: WebRtc | None = None
         self.microphone = AudioTrack(self, ssrc, "")
         self.voice = Voice()
@@ -241,6 +241,9 @@ class Peer:
         """Change its rights, from the next packet on."""
         self.may = may
         self.microphone.silence()
+
+    def reroute(self) -> None:
+        """See `Routed`."""
         self.room.changed()
 
     def heard(

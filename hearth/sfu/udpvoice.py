@@ -58,8 +58,7 @@ class Bot:
                     self.peer.user_id,
                 )
             return
-        if self._address is not None and self._address != address:
-            self._udp.bots.pop(self._address, None)
+        self._release_address()
         self._address = address
         # Set it here, not earlier: a peer that never asks for its address is a browser.
         self.peer.bot = self
@@ -155,9 +154,12 @@ class Bot:
 
     def close(self) -> None:
         """Release the address."""
+        self._release_address()
+        self._cipher = self._address = None
+
+    def _release_address(self) -> None:
         if self._address is not None and self._udp.bots.get(self._address) == self.receive:
             del self._udp.bots[self._address]
-        self._cipher = self._address = None
 
     def _lose(self, why: str) -> None:
         if not self._lost:

@@ -109,7 +109,7 @@ class Layer:
         self.codec = ""
         self.reception: Reception | None = None
         """How its packets arrive; None while its source is unknown."""
-        self.numbers = Numbers(VIDEO_HZ)
+        self.numbers = Numbers(VIDEO_HZ, RING)
         self.ring: list[Kept | None] = [None] * RING
         self.packets = 0
         self.octets = 0
@@ -317,6 +317,21 @@ class Layer:
                 rate = (self.octets - octets) * 8 / (now - at)
                 self.bitrate = rate if not self.bitrate else (self.bitrate + rate) / 2
             self._counted = (self.octets, now)
+            self._advance_marks()
+
+    def _advance_marks(self) -> None:
+        """Keep remembered sequence numbers recent. After half a wrap they would look new."""
+        if self.numbers.last is None:
+            return
+        horizon = (self.numbers.last - SEQUENCES // 4) % SEQUENCES
+        if newer(horizon, self._newest_start):
+            self._newest_start = horizon
+        if newer(horizon, self.keyframe):
+            self.keyframe = horizon
+        for slot in self.live:
+            first = (horizon + slot.shift.sequence) % SEQUENCES
+            if newer(first, slot.pieces[-1].first):
+                slot.pieces = [Piece(first, self, slot.shift)]
 
     def running(self, now: float) -> bool:
         """Return whether its packets arrive."""

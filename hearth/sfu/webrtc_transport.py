@@ -16,6 +16,7 @@ from hearth.sfu.dtls import Dtls
 from hearth.sfu.forward import BATCHES, Destination, FanTarget, seal
 from hearth.sfu.icelite import Agent
 from hearth.sfu.room import Peer
+from hearth.sfu.routing import RoutingInput
 from hearth.sfu.slot import Slot
 from hearth.sfu.sources import Source, TokenBucket, bind
 from hearth.sfu.track import OPUS_HZ, VIDEO_HZ, AudioTrack
@@ -41,6 +42,9 @@ SOURCES = 32
 UNBOUND = 4
 """Maximum SSRCs besides those that belong to no section of its offer."""
 
+UNBOUND_S = 0.5
+"""How long such an SSRC counts. Late packets of an ended stream must not block the next stream."""
+
 REPORTERS = 16
 """Maximum SSRCs that sign its reports, besides those that it sends media with."""
 
@@ -60,15 +64,19 @@ would get worse for everyone."""
 class WebRtcTransport:
     """The WebRTC connection of one peer. `failed` says why it can never work."""
 
+    tx = RoutingInput[Srtp | None]()
+    address = RoutingInput[Address | None]()
+    paused = RoutingInput[bool]()
+
     def __init__(self, server: WebRtcServer, peer: Peer) -> None:
         self.server = server
         self.peer = peer
         self.sender = server.sender
         self.failed = ""
         self.rx: Srtp | None = None
-        self.tx: Srtp | None = None
+        self.tx = None
         self.destination = Destination()
-        self.address: Address | None = None
+        self.address = None
         self.paused = False
         """Whether sending is paused because nothing arrived for a while."""
         self.sections: dict[str, sdp.Section] = {}
@@ -77,7 +85,8 @@ class WebRtcTransport:
         self.slots: dict[str, Slot] = {}
         self.tracks: dict[str, AudioTrack | VideoTrack] = {}
         self.sources: dict[int, Source] = {}
-        self.unbound: dict[int, None] = {}
+        self.unbound: dict[int, float] = {}
+        """SSRC that belongs to no section → when its packet arrived."""
         self.reporters: dict[int, None] = {}
         self.arrivals = Arrivals()
         self.limit = TokenBucket(PACKETS, OCTETS)
@@ -106,15 +115,17 @@ class WebRtcTransport:
             raise ValueError("The certificate changed; begin a new connection.")
         server = self.server
         if self._agent is None or self._agent.remote != offer.ufrag:
-            if self._before is not None:
-                server.ice.remove(self._before)
-            # Packets use the old agent until the new one is proven.
-            self._before = self._agent
+            # Packets use the last proven agent until the new one is proven.
+            obsolete = self._agent
+            if self._before is None or (self._agent is not None and self._agent.proven):
+                obsolete, self._before = self._before, self._agent
+            if obsolete is not None:
+                server.ice.remove(obsolete)
             self._agent = server.ice.agent(self, offer.ufrag)
         if self._dtls is None:
             identity = server.identity()
             self._fingerprint = identity.fingerprint
-            self._dtls = Dtls(identity, offer.fingerprints, server.now())
+            self._dtls = Dtls(identity, offer.fingerprints)
         self._offer = offer
         self._version += 1
         self._apply(offer)
@@ -134,11 +145,7 @@ class WebRtcTransport:
     def _apply(self, offer: sdp.Offer) -> None:
         """Make the tracks and slots that the offer describes."""
         self.sections = {section.mid: section for section in offer.sections if section.usable}
-        for ssrc in self.unbound:
-            # The new offer may have a section for it.
-            if self.rx is not None:
-                self.rx.forget(ssrc)
-        self.unbound.clear()
+        self._release_unbound(self.server.now())  # The new offer may have sections for them.
         self.extension_ids = {}
         for section in self.sections.values():
             for uri, id in section.extensions.items():
@@ -200,6 +207,10 @@ class WebRtcTransport:
 
     # Sending
 
+    def reroute(self) -> None:
+        """See `Routed`."""
+        self.peer.reroute()
+
     @property
     def ready(self) -> bool:
         """Whether packets can be sent to the browser now."""
@@ -247,14 +258,10 @@ class WebRtcTransport:
         if self._before is not None and agent.nominated:
             self.server.ice.remove(self._before)
             self._before = None
-        moved = agent.address != self.address
         self.address = agent.address
         if self.address is not None and not is_stream(self.address):
             self.destination.set(self.address)
-        if moved or self.paused:
-            # The fans that exist may lack this browser, or reach it by another way.
-            self.paused = False
-            self.peer.room.refresh()
+        self.paused = bool(self.failed)
 
     def receive_handshake(self, data: bytes, address: Address, now: float) -> None:
         """Handle a DTLS datagram."""
@@ -272,7 +279,6 @@ class WebRtcTransport:
             self.rx = Srtp(dtls.keys.profile, dtls.keys.receive, inbound=True)
             self.tx = Srtp(dtls.keys.profile, dtls.keys.send, inbound=False)
             self._media_at = now
-            self.peer.room.refresh()
 
     def receive_media(self, data: memoryview, now: float) -> None:
         """Decrypt and forward the SRTP or SRTCP datagram in the inbox."""
@@ -309,7 +315,7 @@ class WebRtcTransport:
         if source is None:
             source = self._bind(data, packet)
             if source is None:
-                self.unbound[ssrc] = None
+                self.unbound[ssrc] = now
                 return
         if source.limit.allows(packet.end - packet.start, now):
             self._forward(source, data, packet, now)
@@ -357,6 +363,12 @@ class WebRtcTransport:
         return ssrc not in self.unbound and (
             len(self.sources) < SOURCES and len(self.unbound) < UNBOUND
         )
+
+    def _release_unbound(self, until: float) -> None:
+        for ssrc in [ssrc for ssrc, arrived in self.unbound.items() if arrived <= until]:
+            del self.unbound[ssrc]
+            if self.rx is not None:
+                self.rx.forget(ssrc)
 
     def _bind(self, data: memoryview, packet: rtp.Packet) -> Source | None:
         """Return the source for a new SSRC, or None if it belongs to no section."""
@@ -426,14 +438,14 @@ class WebRtcTransport:
         if silent > LOST_S:
             self._fail("silent")
             return
-        if silent > SILENT_S and not self.paused:
+        if silent > SILENT_S:
             self.paused = True
-            self.peer.room.refresh()
         if not self.ready:
             return
         for ssrc, source in self.sources.items():
             if source.asks and (gone := source.reception.wanted(now)):
                 self.send_rtcp(rtcp.nack(self.peer.ssrc, ssrc, gone))
+        self._release_unbound(now - UNBOUND_S)
         self._pad(now)
         if now - self._feedback_at >= FEEDBACK_S:
             self._feedback_at = now
@@ -480,7 +492,6 @@ class WebRtcTransport:
     def _fail(self, why: str) -> None:
         self.failed = why
         self.paused = True
-        self.peer.room.refresh()
         self.peer.sfu.listener.lost(self.peer, why)
 
     def close(self) -> None:

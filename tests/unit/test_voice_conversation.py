@@ -54,7 +54,7 @@ def test_a_connection_starts_with_identify_or_resume() -> None:
     wish = say(Conversation(0.0), 0, {**IDENTITY, "max_dave_protocol_version": 1})
     assert (wish.server_id, wish.user_id, wish.session_id, wish.token) == (1, 2, "s", "t")
     gone = say(Conversation(0.0), 7, {"server_id": "1", "session_id": "s", "token": "t"})
-    assert gone == Resume(1, "s", "t", -1)
+    assert gone == Resume(1, "s", "t", None)
 
 
 @pytest.mark.parametrize("op", [1, 5, 12, 15, 100])

@@ -47,6 +47,7 @@ from hearth.net.rest.replies import Answer, headers_of, limit_lines, refusal
 from hearth.net.rest.sockets import Counts
 from hearth.net.rest.static import DIST, SHARE, Static
 from hearth.net.rest.trust import Trust
+from hearth.net.voice.conversation import Caller as VoiceCaller
 from hearth.world.gate import call
 from hearth.world.world import World
 
@@ -80,11 +81,10 @@ BODY_LIMIT_BYTES = 1024 * 1024
 CROWDED_S = 5.0
 """Time to wait for an address with too many gateway connections."""
 
-Voice = Callable[[asyncio.Transport, str, str, Callable[[], None]], asyncio.Protocol]
+Voice = Callable[[asyncio.Transport, VoiceCaller, Callable[[], None]], asyncio.Protocol]
 """Returns the protocol of a connection to the voice gateway.
 
-It gets the transport, the client's address ("" if unknown), the address that the client should send
-media to, and a function to call when the connection ends.
+It gets the transport, the client, and a function to call when the connection ends.
 """
 
 ROLES = ("gateway", "rest", "voice", "jobs")
@@ -386,10 +386,12 @@ class Rest:
             raise rate_limited(CROWDED_S)
         ip = plain(address) if self.same_address else ""
         media_ip = self.voice_ip or self._reached(request)
+        agent = request.headers.get("User-Agent", "").encode("ascii", "ignore").decode()
+        caller = VoiceCaller(ip, media_ip, agent)
 
         def connect(transport: asyncio.Transport) -> asyncio.Protocol:
             key = self._counts.enter(address) or ""
-            return make(transport, ip, media_ip, partial(self._counts.leave, key))
+            return make(transport, caller, partial(self._counts.leave, key))
 
         return take_over(request, connect)
 

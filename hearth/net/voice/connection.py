@@ -14,6 +14,7 @@ from hearth.net.voice.conversation import (
     RESUMED,
     SESSION_DESCRIPTION,
     Beat,
+    Caller,
     Close,
     Identify,
     Output,
@@ -34,26 +35,21 @@ logger = logging.getLogger(__name__)
 _encode = msgspec.json.Encoder().encode
 
 Work = Identify | Resume | SelectProtocol
+Update = Speaking | Video | Wants | Word
 
 
 class VoiceConnection(VoiceSocket):
-    """One client's socket after the WebSocket upgrade.
-
-    `ip` is its address, or empty if unknown. `media_ip` is the address that it should send media
-    to.
-    """
+    """One client's socket after the WebSocket upgrade."""
 
     def __init__(
         self,
         door: VoiceDoor,
         transport: asyncio.Transport,
-        *,
-        ip: str,
-        media_ip: str,
+        caller: Caller,
         left: Callable[[], None] = lambda: None,
     ) -> None:
         self.door = door
-        self.ip, self.media_ip = ip, media_ip
+        self.caller = caller
         self.left = left
         self.seat: Seat | None = None
         door.lines.add(self)
@@ -110,9 +106,15 @@ class VoiceConnection(VoiceSocket):
             self.acknowledge(output)
         elif isinstance(output, Close):
             self.close(output.code)
-        elif isinstance(output, Work):
+        elif isinstance(output, Work) or self._todo is not None:
+            # A slow link delivers messages in bursts. None may overtake the handshake.
             self.do(output, self.door.world.tasks)
-        elif seat is None:
+        else:
+            self._update(output)
+
+    def _update(self, output: Update) -> None:
+        seat = self.seat
+        if seat is None:
             self.close(conversation.NOT_AUTHENTICATED)
         elif isinstance(output, Speaking):
             self.door.speak(seat, int(output.speaking))
@@ -121,19 +123,22 @@ class VoiceConnection(VoiceSocket):
         elif isinstance(output, Word):
             self.door.direct.say(seat, output)
         else:
-            assert isinstance(output, Wants)
             seat.peer.want(output.others, output.wanted, output.pixels)
 
     # Messages that take time
 
-    async def obey(self, wish: Work) -> None:
-        """Handle a client's request to identify, resume or select a protocol."""
+    async def obey(self, wish: Work | Update) -> None:
+        """Handle a step of the handshake, or a message that has waited for one."""
+        if self._dismissed:
+            return
         if isinstance(wish, Identify):
             await self._identify(wish)
         elif isinstance(wish, Resume):
             self._resume(wish)
-        else:
+        elif isinstance(wish, SelectProtocol):
             await self._select(wish)
+        else:
+            self._update(wish)
 
     async def _identify(self, wish: Identify) -> None:
         seat = await self.door.enter(wish)
@@ -146,7 +151,7 @@ class VoiceConnection(VoiceSocket):
         media = self.door.media
         assert media is not None
         try:
-            await media.expect(seat.peer, self.ip)
+            await media.expect(seat.peer, self.caller.ip)
         except ValueError:
             self.close(conversation.SESSION_INVALID)
         if self.seat is not seat:
@@ -160,7 +165,7 @@ class VoiceConnection(VoiceSocket):
                 _encode(
                     {
                         "ssrc": seat.peer.ssrc,
-                        "ip": self.media_ip,
+                        "ip": self.caller.media_ip,
                         "port": seat.peer.port,
                         "modes": MODES,
                         # discordgo reads the interval here, not in HELLO.
@@ -179,13 +184,16 @@ class VoiceConnection(VoiceSocket):
             old, seat.line = seat.line, None
             old.close(conversation.SESSION_INVALID)
         self.seat, seat.line = seat, self
+        seat.user_agent = self.caller.user_agent
 
     def _resume(self, wish: Resume) -> None:
+        if self.transport.is_closing():
+            return  # A closed socket would hold the seat forever.
         seat = self.door.resume(wish)
         if seat is None:
             self.close(conversation.SESSION_INVALID)
             return
-        missed = seat.sent.after(wish.seq_ack) or []
+        missed = seat.missed(wish.seq_ack) or []
         self._occupy(seat)
         for each in missed:
             self.write(each)
@@ -201,7 +209,7 @@ class VoiceConnection(VoiceSocket):
             except ValueError:
                 self.close(conversation.UNKNOWN_MODE)
                 return
-            if self.seat is not seat:
+            if self.door.seats.get(seat.session_id) is not seat:
                 return
             d = {
                 "mode": wish.data.mode,
@@ -211,7 +219,8 @@ class VoiceConnection(VoiceSocket):
                 "media_session_id": seat.session_id,
                 "dave_protocol_version": 0,
             }
-            self.say(SESSION_DESCRIPTION, _encode(d))
+            # Bots ask only once, so a resume must replay the key. Browsers repeat their offer.
+            seat.say(SESSION_DESCRIPTION, d)
             self.door.introduce(seat)
         elif wish.protocol == "webrtc" and (offer := wish.data or wish.sdp):
             await self._answer(seat, str(offer), wish)

@@ -58,6 +58,16 @@ REASONS = {
 }
 
 
+class Caller(Struct, array_like=True):
+    """A client of the voice gateway, as its upgrade request shows it. Nodes pass it on."""
+
+    ip: str
+    """Its address, or empty if unknown."""
+    media_ip: str
+    """The address that it should send media to."""
+    user_agent: str = ""
+
+
 class Identify(Struct, frozen=True):
     """Opcode 0: join a room with the token from VOICE_SERVER_UPDATE."""
 
@@ -77,7 +87,8 @@ class Resume(Struct, frozen=True):
     server_id: Snowflake
     session_id: str
     token: str
-    seq_ack: int = -1
+    seq_ack: int | None = None
+    """Clients before version 8 do not send it."""
 
 
 class UdpChoice(Struct, frozen=True):

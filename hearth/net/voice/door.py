@@ -176,7 +176,7 @@ class VoiceDoor:
             return None
         # The client must allow a direct connection again.
         self.direct.allow(seat, on=False)
-        return seat if seat.sent.after(wish.seq_ack) is not None else None
+        return seat if seat.missed(wish.seq_ack) is not None else None
 
     def hang_up(self, seat: Seat) -> None:
         """End a seat whose client closed its connection. It cannot be resumed."""
@@ -385,6 +385,7 @@ class VoiceDoor:
         """Note that a seat has lost its socket. The client may resume."""
         if seat.line is line:
             seat.line = None
+            seat.detached_seq = seat.sent.last
             seat.since = self.world.clock.now()
             self.direct.allow(seat, on=False)
 

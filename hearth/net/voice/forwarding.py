@@ -15,9 +15,9 @@ from hearth.core.voice_nodes import FIRST_S, VoiceNode
 from hearth.net.gateway.frames import CLOSE, TEXT, Message, close_frame, frame_bytes, frame_header
 from hearth.net.voice import conversation
 from hearth.net.voice.asking import ask
-from hearth.net.voice.conversation import Beat, Close, Identify, Resume
+from hearth.net.voice.conversation import Beat, Caller, Close, Identify, Resume
 from hearth.net.voice.sockets import STALLED_BYTES, VoiceSocket
-from hearth.net.workers.relay import Caller, head_of
+from hearth.net.workers.relay import head_of
 from hearth.world.home import Home
 from hearth.world.world import World
 
@@ -43,10 +43,10 @@ class Forwarding:
         world.receivers.append(self._receive)
 
     def connect(
-        self, transport: asyncio.Transport, ip: str, media_ip: str, left: Callable[[], None]
+        self, transport: asyncio.Transport, caller: Caller, left: Callable[[], None]
     ) -> asyncio.Protocol:
         """Return the protocol of a new socket."""
-        return Forwarded(self, transport, Caller(ip, media_ip), left)
+        return Forwarded(self, transport, caller, left)
 
     def _receive(self, home: Home | None, before: Views | None, commit: Commit) -> None:
         for noun in commit.save if self.of_session else ():

@@ -58,6 +58,10 @@ class RoomEvents:
     def left(self, seat: Seat) -> None:
         """Tell the others that somebody left."""
         for other in self._seats.others(seat):
+            if "pycord" in other.user_agent.lower():
+                # Pycord 2.8 stops reading its socket at opcode 13, unless that user's SSRC is 0.
+                # Other libraries would keep the false SSRC in their tables.
+                other.say(SPEAKING, {**_speaking(seat), "ssrc": 0, "speaking": 0})
             other.say(CLIENT_DISCONNECT, {"user_id": str(seat.user_id)})
             if other.screen and any(user_id == other.user_id for user_id, _ in seat.slots.values()):
                 other.watchers_changed = True

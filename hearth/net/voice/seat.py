@@ -89,6 +89,9 @@ class Seat:
         self.line: Line | None = None
         self.since = now
         """When the socket was lost."""
+        self.detached_seq = 0
+        """The number of the last message before that."""
+        self.user_agent = ""
         self.active_at = now
         """When the user last spoke."""
         self.browser = False
@@ -108,6 +111,12 @@ class Seat:
         self.may = May(False, False, False, False)
         self.vad = True
         """Whether the user may use voice activity instead of push-to-talk."""
+
+    def missed(self, seq_ack: int | None) -> list[bytes] | None:
+        """Return the messages to replay on a resume, or None if some are no longer kept."""
+        if seq_ack is None:
+            seq_ack = self.detached_seq if self.line is None else self.sent.last
+        return self.sent.after(seq_ack)
 
     def say(self, op: int, d: Any) -> None:
         """Send a message that the client gets even if its socket is lost."""

@@ -26,9 +26,10 @@ from hearth.core.ports.message_log import Entry, MessageLog
 from hearth.edge.metrics import merged
 from hearth.net.gateway.connection import ABSENT_S, Gateway
 from hearth.net.rest.serve import Voice
+from hearth.net.voice.conversation import Caller
 from hearth.net.workers.moves import Moves, Turn, count, joined
 from hearth.net.workers.reads import answer_read
-from hearth.net.workers.relay import Caller, accept_relayed, listen, remove
+from hearth.net.workers.relay import accept_relayed, listen, remove
 from hearth.net.workers.wire import Failed, Gone, Kind, Wire
 from hearth.world import link
 from hearth.world.bus import MemoryBus
@@ -238,7 +239,7 @@ class Owner:
         """Accept connections to the voice gateway that other workers relay."""
 
         def accept(transport: asyncio.Transport, caller: Caller) -> asyncio.Protocol:
-            return make(transport, caller.ip, caller.media_ip, lambda: None)
+            return make(transport, caller, lambda: None)
 
         self._relayed = await accept_relayed(path, accept)
         self._voice = path

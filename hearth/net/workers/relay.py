@@ -12,10 +12,9 @@ from pathlib import Path
 from typing import cast
 
 import msgspec
-from msgspec import Struct
 
 from hearth.net.gateway.frames import CLOSE, close_frame, frame_bytes
-from hearth.net.voice.conversation import DISCONNECTED, REASONS
+from hearth.net.voice.conversation import DISCONNECTED, REASONS, Caller
 
 LENGTH_BYTES = 4
 HIGH_WATER_BYTES = 1 << 20
@@ -26,13 +25,6 @@ VOICE_SOCKET = "voice.sock"
 
 VOICE_SERVICE = "voice"
 """Name of the service by which other nodes reach that socket."""
-
-
-class Caller(Struct, array_like=True):
-    """A client of the voice gateway: its address, and the address that it should send media to."""
-
-    ip: str
-    media_ip: str
 
 
 def head_of(caller: Caller) -> bytes:

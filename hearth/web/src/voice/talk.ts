@@ -90,6 +90,8 @@ export class Talk {
   private held: { sound: boolean; streams: number[] } = { sound: false, streams: [] };
   private lowering: ReturnType<typeof setTimeout> | undefined;
   private readonly shows: Shows;
+  private ssrc = 0;
+  private answered = false;
   private restarts = 0;
   private routed = false;
   /** Whether media is connected now. */
@@ -310,21 +312,32 @@ export class Talk {
     });
   }
 
+  /** Tell the server what this browser sends and wants. A resume repeats it, because the old socket may have lost it. */
+  private announce(): void {
+    if (this.machine.state !== "ready") return;
+    const shown = this.peer?.shown() ?? [];
+    if (shown.length) this.driver.run(this.machine.show(shown));
+    // Without this, the server drops the audio of people who must use push-to-talk.
+    this.driver.run(this.machine.speak(this.ssrc));
+    this.want(this.pixels);
+  }
+
   private obtain(output: Exclude<Output, Wire>): void {
     switch (output.do) {
       case "state":
         if (output.state === "ready") this.peer?.again();
+        if (this.answered) this.announce();
         return this.allow();
       case "ready":
+        this.ssrc = output.ready.ssrc;
         if (this.gateway && output.ready.experiments?.includes("cluster")) this.watch(this.gateway);
         return this.begin(output.ready.ice_servers ?? []);
       case "answer":
         void this.peer?.answer(output.sdp).then(
           () => {
             if (!this.flows) this.awaitRoute();
-            const shown = this.peer?.shown() ?? [];
-            if (shown.length && this.machine.state === "ready") this.driver.run(this.machine.show(shown));
-            this.want(this.pixels);
+            this.answered = true;
+            this.announce();
           },
           () => this.fail({ ...text.failure.answer, again: true }),
         );
