@@ -27,6 +27,8 @@ class SftpServer:
         """The password that the user may give in place of the key."""
         self.cut_after_bytes = 1 << 60
         """Bytes from a client after which its connection breaks."""
+        self.cuts: list[int] = []
+        """The same for each of the next connections only."""
         self.file_blocks = "unlimited"
         """Size at which a file cannot grow, in blocks of 512 bytes."""
         self._host_key = asyncssh.generate_private_key("ssh-ed25519")
@@ -104,7 +106,7 @@ class SftpServer:
                     channel.write(piece)
 
         answering = asyncio.create_task(answer())
-        left = self.cut_after_bytes
+        left = self.cuts.pop(0) if self.cuts else self.cut_after_bytes
         while piece := await received.get():
             if (left := left - len(piece)) < 0:
                 channel.get_connection().abort()

@@ -94,6 +94,7 @@ def show_restored(operator: Operator, config: Config, done: "Restored", *more: s
         f"{target} contains {some(counts.messages, 'message')}, {some(counts.users, 'user')}"
         f" and {some(counts.blobs - len(done.left_out), 'file')}.",
         *(f"File {each} is damaged or missing in the backup." for each in done.left_out),
+        *(f"File {each} was lost before the backup was made." for each in done.lost),
         *_about_files(config, done.bucket),
         *(f"Message {each} is damaged in the backup." for each in done.damaged_messages),
     ]
@@ -130,12 +131,15 @@ def _about_files(config: Config, bucket: str) -> list[str]:
 
 @contextmanager
 def emptied(data: Path) -> Generator[None]:
-    """Lock an empty data directory. If the block fails, leave it as it was before."""
+    """Lock an empty data directory. If the block fails, leave only what a repeat can reuse."""
+    from hearth.store.whole import ORDER, RESTORING
+
     was = data.exists()
     locked = (data / "lock").exists()
     descriptor = lock(data)
     try:
-        if any(path.name != "lock" for path in data.iterdir()):
+        names = {path.name for path in data.iterdir()} - {"lock", "lost+found", RESTORING}
+        if names or (data / RESTORING / ORDER).exists():
             if not locked:
                 (data / "lock").unlink()
             raise click.ClickException(
@@ -144,7 +148,9 @@ def emptied(data: Path) -> Generator[None]:
         try:
             yield
         except BaseException:
-            if not was:
+            if (data / RESTORING).exists():
+                click.echo("The fetched files are kept. Repeat the command to continue.", err=True)
+            elif not was:
                 shutil.rmtree(data)
             elif not locked:
                 (data / "lock").unlink()

@@ -147,7 +147,7 @@ def test(
             trial = await try_restore(vault, chosen, folder, config.storage, keys, lambda _: keys)
             return chosen, trial
 
-        chosen, trial = with_vault(config, Path(work), tried)
+        chosen, trial = with_vault(config, Path(work), tried, retry=True)
     value = {"name": chosen, "counts": msgspec.to_builtins(trial.counts), "faults": trial.faults}
     if trial.faults or trial.counts is None:
         operator.show(value, *trial.faults)
@@ -200,41 +200,48 @@ def _restore(
     from hearth.store.copying import Copier
     from hearth.store.free_space import disk_full, free_bytes
     from hearth.store.restore import Restored, settle, staged
-    from hearth.store.vault.fetching import fetch_files, fetch_stores
+    from hearth.store.vault.failures import is_interruption
+    from hearth.store.vault.fetching import fetch_files, fetch_stores, fetched_bytes
 
     storage = config.storage
-    with staged(config.server.data) as stage:
+    with staged(config.server.data, is_interruption) as stage:
         copier = Copier(stage, reserve_bytes=storage.reserve_bytes)
 
         async def fetch(vault: "Vault") -> tuple[str, Manifest, list[str]]:
             chosen = await _choose(vault, name, keys)
             manifest = await fetch_stores(vault, chosen, stage, keys, copier)
-            if free_bytes(stage) < (needed := manifest.counts.blob_bytes + storage.reserve_bytes):
+            needed = manifest.counts.blob_bytes - fetched_bytes(stage) + storage.reserve_bytes
+            if free_bytes(stage) < needed:
                 raise disk_full(stage.parent, needed)
             _, damaged = await fetch_files(
                 vault, stage, manifest, lambda _: keys, copier, keep=True
             )
             return chosen, manifest, damaged
 
-        chosen, manifest, damaged = with_vault(config, stage, fetch)
+        chosen, manifest, damaged = with_vault(config, stage, fetch, retry=True)
         if damaged and not without_damaged:
             raise click.ClickException(
                 f"{chosen} has {some(len(damaged), 'damaged or missing file')}, such as"
                 f" {damaged[0]}. --without-damaged leaves such files out."
             )
         settle(stage, manifest, storage.metadata, storage.messages, storage.map_size_bytes)
-    return chosen, Restored(manifest.counts, damaged, manifest.damaged_messages)
+    return chosen, Restored(manifest.counts, damaged, manifest.damaged_messages, lost=manifest.lost)
 
 
-def with_vault(config: Config, work: Path, use: "Callable[[Vault], Awaitable[T]]") -> T:
+def with_vault(
+    config: Config, work: Path, use: "Callable[[Vault], Awaitable[T]]", *, retry: bool = False
+) -> T:
     """Return the result of `use` for the backups of the settings. Raises one of `FAILURES`."""
     import asyncio
     import logging
 
     from hearth.server.backup_places import open_vault
+    from hearth.store.retrying import Retrier
+
+    retrier = Retrier(lambda text: click.echo(text, err=True), enabled=retry)
 
     async def opened() -> T:
-        async with open_vault(config.backups, work) as vault:
+        async with open_vault(config.backups, work, retrier=retrier) as vault:
             return await use(vault)
 
     logging.disable()  # The errors themselves tell the reason of a failure.

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from hearth.commands.backups import with_vault
 from hearth.commands.checkup import Finding
+from hearth.commands.checkup_files import keeps_versions
 from hearth.commands.checkup_server import NoAnswer, consult
 from hearth.commands.operator import some
 from hearth.config import Config
@@ -16,6 +17,8 @@ from hearth.core.backup_records import Record
 from hearth.server.backup_places import same_disk
 from hearth.store.vault.age import require_public_keys
 from hearth.store.vault.failures import FAILURES, trouble_of
+from hearth.store.vault.places import BucketPlace
+from hearth.store.vault.vault import Contents, Vault
 
 DAY_S = 86_400
 
@@ -38,11 +41,13 @@ def check_backups(config: Config) -> list[Finding]:
     try:
         require_public_keys(settings.public_keys)
         with tempfile.TemporaryDirectory(prefix="hearth-backups-") as work:
-            contents = with_vault(config, Path(work), lambda vault: vault.contents())
+            contents, versioned = with_vault(config, Path(work), _inspect)
     except FAILURES as error:
         trouble = trouble_of(error)
         return [Finding(_SUBJECT, "trouble", trouble.text, trouble.remedy)]
     found = judge(settings, contents.records, time.time())
+    if versioned:
+        found.append(keeps_versions(_SUBJECT, settings.place))
     if faults := contents.faults():
         todo = "Check the disk there. To give up a backup, delete its file backups/NAME.json."
         found.append(Finding(_SUBJECT, "trouble", " ".join(faults), todo))
@@ -51,6 +56,12 @@ def check_backups(config: Config) -> list[Finding]:
         todo = "Name another disk, a bucket or an SFTP server in place in section [backups]."
         found.append(Finding(_SUBJECT, "warning", text, todo))
     return found
+
+
+async def _inspect(vault: Vault) -> tuple[Contents, bool]:
+    """Return the backups of a place, and whether it keeps old versions of objects."""
+    contents = await vault.contents()
+    return contents, isinstance(vault.place, BucketPlace) and vault.place.bucket.versioned
 
 
 def _place_in_use(config: Config) -> str | None:

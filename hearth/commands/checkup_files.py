@@ -78,24 +78,33 @@ async def _try(place: Place, config: Config) -> list[Finding]:
         await bucket.delete(key)
 
     found: list[Finding] = []
+    bucket = Bucket(place)
     for step in (
         _Step("write", "write objects", "s3:PutObject", write),
         _Step("list", "list objects", "s3:ListBucket", show),
         _Step("read", "read objects", "s3:GetObject", read),
         _Step("delete", "delete objects", "s3:DeleteObject", delete),
     ):
-        bucket = Bucket(place)  # A new one, because a failure would delay the next step.
         try:
             await step.work(bucket)
         except (StorageAway, FileNotFoundError) as error:
             found.append(_trouble(place, bucket, step, error))
-            if bucket.fault is None or bucket.fault.code != "AccessDenied":
+            if bucket.fault is None or bucket.fault.cause != "denied":
                 return found
         else:
             found.append(Finding(step.subject, "ok", f"{place.name} lets Hearth {step.verb}."))
+    if bucket.versioned:
+        found.append(keeps_versions("versions", place.name))
     if written_at:
         found.append(_clock(place, began, written_at))
     return [*found, *await _owner(place, config)]
+
+
+def keeps_versions(subject: str, name: str) -> Finding:
+    """Return the warning about a bucket with versioning."""
+    text = f"{name} keeps old versions, so deleted objects stay there and are billed."
+    todo = "Make sure that a lifecycle rule of the bucket expires noncurrent versions."
+    return Finding(subject, "warning", text, todo)
 
 
 def _trouble(place: Place, bucket: Bucket, step: _Step, error: Exception) -> Finding:
@@ -103,8 +112,9 @@ def _trouble(place: Place, bucket: Bucket, step: _Step, error: Exception) -> Fin
     if fault is None:
         text = f"{place.name} could not {step.verb}: {error}"
         return Finding(step.subject, "trouble", text, "Check the settings of the S3 server.")
-    if fault.code == "AccessDenied":
+    if fault.cause == "denied":
         text = f"{place.endpoint} does not let the key {place.key_id} {step.verb}."
+        text += f" It says: {fault.reason}."
         todo = f"Allow {step.right} for this bucket, or change s3_key_id in section [storage]."
         return Finding(step.subject, "trouble", text, todo)
     return Finding(step.subject, "trouble", fault.text, fault.todo)

@@ -232,7 +232,8 @@ class Steps:
 
     async def _claim_bucket(self) -> None:
         """Become the owner of the new bucket. Raises `Unusable` if another server is it."""
-        from hearth.store.bucket import Bucket, explain
+        from hearth.store.bucket import Bucket
+        from hearth.store.bucket_errors import explain
         from hearth.store.file_place import (
             MARK,
             Owned,

@@ -7,6 +7,7 @@ from pathlib import Path
 from hearth.config.backups import Backups
 from hearth.store.bucket import Bucket
 from hearth.store.bucket import Place as BucketAddress
+from hearth.store.retrying import Retrier
 from hearth.store.vault.failures import VaultFailed
 from hearth.store.vault.places import BucketPlace, FolderPlace
 from hearth.store.vault.vault import Vault
@@ -14,22 +15,22 @@ from hearth.store.vault.vault import Vault
 
 @asynccontextmanager
 async def open_vault(
-    settings: Backups, work: Path, reserve_bytes: int = 0
+    settings: Backups, work: Path, reserve_bytes: int = 0, retrier: Retrier | None = None
 ) -> AsyncGenerator[Vault]:
     """Return the backups during the block. Objects pass through the folder `work`.
 
     A folder on the disk of `work` leaves `reserve_bytes` free. Raises `Unusable`.
     """
-    place = settings.place
+    place, retrier = settings.place, retrier or Retrier()
     assert place is not None
     if place.startswith("sftp://"):
         from hearth.store.vault.sftp import Login, connected
 
         login = Login.at(place, settings.sftp_key, settings.sftp_password, settings.sftp_host_keys)
-        async with connected(login) as sftp:
+        async with connected(login, retrier) as sftp:
             yield Vault(sftp, work)
     elif place.startswith("s3://"):
-        yield Vault(BucketPlace(Bucket(_address(settings, place))), work)
+        yield Vault(BucketPlace(Bucket(_address(settings, place)), retrier), work)
     else:
         folder = Path(place)
         yield Vault(FolderPlace(folder, reserve_bytes if same_disk(folder, work) else 0), work)

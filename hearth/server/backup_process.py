@@ -28,6 +28,7 @@ from hearth.server.files import place_of
 from hearth.store.bucket import Bucket
 from hearth.store.copying import Copier, folders, part_of
 from hearth.store.restore import read_manifest
+from hearth.store.retrying import Retrier
 from hearth.store.vault import age
 from hearth.store.vault.failures import FAILURES, VaultFailed, trouble_of
 from hearth.store.vault.places import BucketPlace
@@ -84,7 +85,9 @@ class _Run:
     async def run(self, snapshot: Callable[[], None]) -> None:
         order, vault, report = self._order, self._vault, self._report
         await vault.claim(self._keys.server, order.marks, used=order.used, take=order.take_over)
-        await vault.sweep_backups()
+        # A place that refuses deletions still gets its backup. The last step reports the refusal.
+        with suppress(VaultFailed):
+            await vault.sweep_backups()
         contents = await vault.contents()
         report.kept = older = contents.records
         newest_at = older[-1].made_at.timestamp() if older else 0
@@ -93,7 +96,8 @@ class _Run:
         await asyncio.to_thread(snapshot)
         sender = self._sender()
         if expired(older, self._keep):  # After a change of the settings, this frees a full place.
-            await self._thin(spare=sender.wanted())
+            with suppress(VaultFailed):
+                await self._thin(spare=sender.wanted())
         number = number_of(contents.names[-1]) + 1 if contents.names else 1
         # The key of a test exists only in this process. Afterwards, the server opens no archive.
         test_key = age.new_private_key() if order.test or self._is_test_due(older) else None
@@ -122,7 +126,7 @@ class _Run:
         folder, storage = self._work / SNAPSHOT, self._order.storage
         manifest, bucket = read_manifest(folder), None
         if manifest.bucket:
-            bucket = BucketPlace(Bucket(place_of(storage, manifest.bucket)), "storage")
+            bucket = BucketPlace(Bucket(place_of(storage, manifest.bucket)), Retrier(), "storage")
         copier = Copier(self._work, reserve_bytes=storage.reserve_bytes)
         return Sender(self._vault, folder, manifest, self._keys, copier, bucket)
 

@@ -44,7 +44,7 @@ STATE, WORK = "backups/state.json", "backups/work"
 SNAPSHOT = "snapshot"
 """The plain backup in `WORK`, and the line by which the process asks for it."""
 
-ALERTS = BACKUP, TEST, PLACE = "backup", "backup-test", "backup-place"
+ALERTS = BACKUP, TEST, PLACE, GAP = "backup", "backup-test", "backup-place", "backup-gap"
 
 OFF = "backup-off"
 """The alert of a server that has lost its place, most often by a start without its settings."""
@@ -384,6 +384,11 @@ class Schedule:
             return
         if made is not None:
             steps.append((PLACE, report.place_trouble, ""))
+            gap = Trouble(
+                f"Files or messages that are damaged or missing on the server: {made.damaged}.",
+                "`hearth admin check` names them. Restore them, or delete their messages.",
+            )
+            steps.append((GAP, gap if made.damaged else None, "The newest backup is incomplete. "))
             if made.tested_at is not None or report.test_trouble is not None:
                 steps.append((TEST, report.test_trouble, ""))
         for key, trouble, opening in steps:

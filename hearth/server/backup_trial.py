@@ -32,6 +32,8 @@ class Trial(Struct):
     faults: list[str] = []
     damaged_files: list[str] = []
     damaged_messages: int = 0
+    lost_files: int = 0
+    """Files that the server had lost before it made the backup."""
 
 
 async def try_restore(
@@ -58,7 +60,7 @@ async def try_restore(
     own = Storage(map_size_bytes=storage.map_size_bytes, reserve_bytes=storage.reserve_bytes)
     try:
         manifest = await fetch_stores(vault, name, scratch, keys, copier)
-        trial.counts = manifest.counts
+        trial.counts, trial.lost_files = manifest.counts, len(manifest.lost)
         sound, damaged = await fetch_files(vault, scratch, manifest, file_keys, copier, keep=keep)
         trial.damaged_files = damaged
         trial.faults += [f"File {each} is damaged or missing at the place." for each in damaged]

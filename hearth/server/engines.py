@@ -9,7 +9,8 @@ from hearth.core.ports.failures import StorageAway, Unreachable, Unusable
 from hearth.server.files import START_S, place_of
 from hearth.server.shelf import check_shelf
 from hearth.store.addresses import Addresses
-from hearth.store.bucket import Bucket, explain
+from hearth.store.bucket import Bucket
+from hearth.store.bucket_errors import explain
 from hearth.store.file_place import MARK, known_place
 from hearth.store.identity import Identity
 from hearth.store.message_place import require_driver
@@ -72,7 +73,7 @@ async def _check_bucket(config: Config, identity: Identity | None) -> None:
     except (StorageAway, TimeoutError) as error:
         fault = bucket.fault or explain(bucket.place, error)
         text = f"{fault.text} {fault.todo}"
-        raise (Unusable(text) if fault.code else Unreachable(text, "s3_endpoint")) from error
+        raise (Unusable(text) if fault.stops_start else Unreachable(text, "s3_endpoint")) from error
     if identity is not None and known is None and mark is None:
         where = bucket.place.endpoint
         raise Unusable(f"The files of the cluster are not on {where}. Set s3_endpoint {_SAME}")

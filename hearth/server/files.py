@@ -49,10 +49,14 @@ class Files(Struct, frozen=True):
         return None if isinstance(self.here, DiskBlobs) else self.here.bucket
 
     def connect(self, world: "World", storage: Storage) -> None:
-        """Give a world what only a bucket has: its data exports, and its signed addresses."""
+        """Give a world what only a bucket has: data exports, alerts and signed addresses."""
         here, blobs, former = self.here, self.blobs, self.former
         if not isinstance(here, DiskBlobs):
+            from hearth.server.service_alerts import reporter
+
             world.exports = here.exports(world.settings.key)
+            for access, health in here.bucket.health.items():
+                health.connect(reporter(world, f"bucket-{access}"))
         # After a move, messages can still name uploads that are in the former bucket.
         buckets = [each for each in (here, former) if not isinstance(each, DiskBlobs | None)]
         if not buckets:
@@ -227,7 +231,8 @@ async def _open_bucket(
     moving: bool,
 ) -> "S3Blobs":
     from hearth.store.blobs_s3 import S3Blobs
-    from hearth.store.bucket import Bucket, explain
+    from hearth.store.bucket import Bucket
+    from hearth.store.bucket_errors import explain
     from hearth.store.file_place import FOLDER, keep_place, known_place, owner_of, owns
 
     data, storage = config.server.data, config.storage
@@ -245,7 +250,7 @@ async def _open_bucket(
     except (StorageAway, TimeoutError) as error:
         fault = bucket.fault or explain(bucket.place, error)
         # A server that used the bucket before starts without it: messages need no files.
-        if is_new or fault.code:
+        if is_new or fault.stops_start:
             raise Unusable(f"{fault.text} {fault.todo}") from error
         addresses.require_same(Unreachable(f"{fault.text} {fault.todo}", "s3_endpoint"))
         logger.warning("files cannot be opened until the bucket answers place=%s", storage.files)

@@ -52,6 +52,9 @@ from hearth.world.world import World
 WORK = "restore.work"
 """Folder of the data directory for downloads and tests. Each step and each start deletes it."""
 
+PARTIAL = "restore.files"
+"""Folder of the data directory with the files of an interrupted fetch, for the next one."""
+
 FETCHED = "fetched"
 """Folder in `WORK` with a restored backup. It becomes the stage once it is verified."""
 
@@ -218,6 +221,7 @@ class Recovery:
             back = await asyncio.to_thread(_returning_from_stage, self._data)
             prepared.returning, prepared.authors_return = len(back.accounts), back.authors
             self._prepared, self._staying = prepared, wish.staying
+        if asked.step == "prepare" and self._expiry is None:
             self._expiry = self._world.tasks.start(self._expire(), name="restore-expiry")
         return answer.findings
 
@@ -249,6 +253,7 @@ class Recovery:
             self._expiry.cancel()
         self._prepared = self._expiry = None
         await asyncio.to_thread(replacing.drop, self._data)
+        await asyncio.to_thread(shutil.rmtree, self._data / PARTIAL, ignore_errors=True)
 
     async def _restore(self, asked: RecoveryAsked, entry: OperatorEntry) -> None:
         data, config, ready = self._data, self._live.config, self._prepared

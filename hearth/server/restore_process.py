@@ -12,6 +12,7 @@ import secrets
 import signal
 import sys
 from functools import partial
+from pathlib import Path
 
 import msgspec
 
@@ -19,7 +20,7 @@ from hearth.config.adjustable import PLACE
 from hearth.core.backup_records import Record
 from hearth.core.models.accounts import ACTIVE
 from hearth.core.models.maintenance import Finding, Prepared, StoredSettings
-from hearth.core.ports.backups import KEY
+from hearth.core.ports.backups import BLOBS, KEY
 from hearth.core.ports.failures import StorageFull
 from hearth.core.seal import NONCE_BYTES
 from hearth.core.sealed_settings import sealed, values_in
@@ -27,11 +28,13 @@ from hearth.edge.parent import end_with
 from hearth.server.backup_places import open_vault
 from hearth.server.backup_process import FAULTS, NICENESS
 from hearth.server.backup_trial import try_restore
-from hearth.server.recovery import FETCHED, Answer, Wish, trouble
+from hearth.server.recovery import FETCHED, PARTIAL, Answer, Wish, trouble
 from hearth.store.copying import folders
 from hearth.store.free_space import disk_full, free_bytes
+from hearth.store.retrying import Retrier
 from hearth.store.vault import age
 from hearth.store.vault.failures import FAILURES, VaultFailed, trouble_of
+from hearth.store.vault.fetching import fetched_bytes
 from hearth.store.vault.vault import Vault
 from hearth.world.world import World
 
@@ -42,7 +45,8 @@ async def answer(wish: Wish) -> Answer:
     """Do the step of a wish."""
     try:
         folders(wish.work)
-        async with open_vault(wish.settings, wish.work) as vault:
+        retrier = Retrier(enabled=wish.step != "find")
+        async with open_vault(wish.settings, wish.work, retrier=retrier) as vault:
             records = (await vault.contents()).records
             if not records:
                 text = f"There are no backups in {vault.place.name}."
@@ -74,11 +78,20 @@ async def _fetch(wish: Wish, vault: Vault, record: Record) -> Answer:
     keep, operators = wish.step == "prepare", list[str]()
     # The archive is on the disk twice for a moment. Its unpacked size is checked on the way.
     room = 2 * record.archive.size + keep * record.file_bytes + wish.storage.reserve_bytes
+    room -= keep * fetched_bytes(wish.data / PARTIAL)
     if free_bytes(wish.data) < room:
         raise disk_full(wish.data, room)
     folder = wish.work / FETCHED
     adapt = partial(_adapt, wish, fitting, operators) if keep else None
-    trial = await try_restore(vault, record.name, folder, wish.storage, keys, lambda _: keys, adapt)
+    if keep:
+        _move_files(wish.data / PARTIAL, folder)
+    try:
+        trial = await try_restore(
+            vault, record.name, folder, wish.storage, keys, lambda _: keys, adapt
+        )
+    except VaultFailed:
+        _move_files(folder, wish.data / PARTIAL)
+        raise
     # Lost files and messages do not prevent a restore. The operator hears of them first.
     accepted = trial.damaged_messages + keep * len(trial.damaged_files)
     if trial.counts is None or len(trial.faults) > accepted:
@@ -106,12 +119,19 @@ async def _fetch(wish: Wish, vault: Vault, record: Record) -> Answer:
         made_at=record.made_at,
         counts=counts,
         operators=operators,
-        damaged_files=len(trial.damaged_files),
+        damaged_files=len(trial.damaged_files) + trial.lost_files,
         damaged_messages=trial.damaged_messages,
         new_place=bool(wish.place),
         other_server=(folder / KEY).read_bytes() != (wish.data / KEY).read_bytes(),
     )
     return Answer(prepared=prepared)
+
+
+def _move_files(source: Path, target: Path) -> None:
+    """Move the fetched files of a restore to another folder, if there are any."""
+    if (source / BLOBS).exists():
+        folders(target)
+        (source / BLOBS).rename(target / BLOBS)
 
 
 async def _adapt(wish: Wish, public_keys: list[str], operators: list[str], world: World) -> None:

@@ -160,7 +160,7 @@ class BucketFiles:
     def __init__(self, bucket: "Bucket", look: Callable[[], None]) -> None:
         from hearth.store.bucket import Listing
 
-        self._listing = Listing(bucket)
+        self._listing = Listing(bucket, look)
         self._look = look
         self.count = self.size = 0
         self.lost: list[str] = []

@@ -15,8 +15,9 @@ from pathlib import Path
 
 from hearth.core.ports.blobs import PIECE_BYTES, Blob, NoBlob
 from hearth.core.ports.failures import StorageAway
+from hearth.core.retry import Failure
 from hearth.store.blobs_disk import AT_ONCE, DiskBlobs
-from hearth.store.bucket import REASON, Bucket, Item, Listing, key_of, name_of
+from hearth.store.bucket import REASON, Bucket, BucketError, Item, Listing, key_of, name_of
 from hearth.store.comparing import FOLDERS, Comparison
 from hearth.store.exports_s3 import BucketExports
 
@@ -90,16 +91,14 @@ class S3Blobs:
     ) -> Blob:
         if under is not None:
             raise ValueError("A cache belongs on the disk.")
-        self.bucket.require()
+        self.bucket.require("write")
         blob = await self._recent.put(chunks, most)
         hash = blob.hash
         known = hash in self._sizes
         try:
             await self._hold(hash)
             # Sent again if it is there already: this repairs a damaged file, and renews its time.
-            error = StorageAway(f"The local copy of {hash.hex()} is damaged.", REASON, 1.0)
-            pieces = sound(self._recent.read(hash), hash.hex(), error)
-            await self.bucket.put(key_of(hash.hex()), pieces, blob.size)
+            await self._send(blob)
         except BaseException:
             if not known:
                 dropping = asyncio.create_task(self._recent.delete(hash, math.inf))
@@ -110,6 +109,17 @@ class S3Blobs:
         self.comparison.note(hash.hex(), damaged=False)
         await self._make_room(blob.size)
         return blob
+
+    async def _send(self, blob: Blob) -> None:
+        name, had_checksums = blob.hash.hex(), self.bucket.checksums
+        error = StorageAway(f"The local copy of {name} is damaged.", REASON, 1.0)
+        pieces = sound(self._recent.read(blob.hash), name, error)
+        try:
+            await self.bucket.put(key_of(name), pieces, blob.size)
+        except BucketError:
+            if self.bucket.checksums == had_checksums:
+                raise
+            await self._send(blob)
 
     async def touch(self, hash: bytes) -> bool:
         await self._hold(hash)
@@ -174,6 +184,10 @@ class S3Blobs:
         going = self._going[hash] = asyncio.get_running_loop().create_future()
         try:
             await self.bucket.delete(key_of(hash.hex()))
+        except BucketError as error:
+            if error.kind is not Failure.ITEM:
+                raise
+            return False  # A locked object must not keep the others from being deleted.
         finally:
             del self._going[hash]
             going.set_result(None)

@@ -16,17 +16,20 @@ from collections.abc import (
     Awaitable,
     Callable,
     Generator,
-    Iterator,
     Sequence,
 )
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from datetime import timedelta
-from itertools import cycle
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypeVar, get_args
 
 from msgspec import Struct
 
+from hearth.core.models.operators import Problem
 from hearth.core.ports.failures import StorageAway, Unusable
+from hearth.core.retry import Failure, backoff_s
+from hearth.core.service_health import ServiceHealth
+from hearth.store.bucket_errors import Fault, explain, is_missing_object
+from hearth.store.retrying import Retrier, ServiceError
 
 if TYPE_CHECKING:
     from obstore import ListStream, ObjectMeta
@@ -56,7 +59,14 @@ FIRST_PAUSE_S, LONGEST_PAUSE_S = 1.0, 60.0
 REASON = "file storage unavailable"
 """The reason that clients get."""
 
-MISSING = "NoSuchBucket"
+RETRIES = 3
+"""Quick retries within one request. Long jobs add a `Retrier`."""
+
+PART_RETRIES = 8
+"""Retries for one part of a large object. Afterwards, all parts must be sent again."""
+
+Access = Literal["read", "write", "list", "delete"]
+"""Kinds of requests that fail independently: a full bucket still serves its files."""
 
 _BYTES = {"Content-Type": "application/octet-stream"}
 """The type of all objects. Some servers would guess one, and send a file as a web page."""
@@ -91,30 +101,43 @@ class Item(NamedTuple):
     written_at: float
 
 
-class Fault(NamedTuple):
-    """Why a request failed: a sentence, and advice.
+class BucketError(StorageAway, ServiceError):
+    """A request has failed, or was not sent because the previous one failed."""
 
-    `code` is empty if the server may just be away. Otherwise, a setting or the clock is wrong.
-    """
+    def __init__(self, fault: Fault, retry_s: float) -> None:
+        super().__init__(f"{fault.text} {fault.todo}", REASON, retry_s)
+        self.fault = fault
+        self.kind, self.answered, self.summary = fault.kind, bool(fault.status), fault.text
 
-    code: str
-    text: str
-    todo: str
+
+class _Pause(NamedTuple):
+    """The time without requests after consecutive failures."""
+
+    fault: Fault
+    failures: int
+    until: float
+
+
+class _Clients(NamedTuple):
+    """The clients of one endpoint. They differ in timeouts and retries."""
+
+    usual: "S3Store"
+    upload: "S3Store"
+    multipart: "S3Store"
 
 
 class Bucket:
     """The objects below one prefix.
 
-    All methods raise `StorageAway` if the server does not answer or refuses a request. After a
-    failure, they do so at once until a pause is over. If the place has several endpoints, the next
-    one replaces one that does not answer.
+    All methods raise `BucketError` if the server does not answer or refuses a request. Unless that
+    concerns one object only, requests of the same `Access` then fail at once until a pause is over.
+    If the place has several endpoints, the next one replaces one that does not answer.
     """
 
     def __init__(self, place: Place) -> None:
         """Raises `Unusable` if `obstore` is not installed."""
         try:
             import obstore
-            from obstore.store import S3Store
         except ImportError:
             raise Unusable(
                 "Files in a bucket need a package that is not installed. Install it with:"
@@ -125,15 +148,27 @@ class Bucket:
         """Requests since the start, and those that failed."""
         self.fault: Fault | None = None
         """Why the last request failed, or None if it succeeded."""
+        self.health = {access: ServiceHealth() for access in get_args(Access)}
+        self.versioned = False
+        """Whether a reply has shown that the bucket keeps old versions of objects."""
+        self.checksums = False
+        """Whether uploads carry a checksum. Object Lock demands one, and some servers refuse it."""
         self._obstore = obstore
-        self._pause_s = self._until = 0.0
+        self._pauses: dict[Access, _Pause] = {}
+        self._clients = [self._connect(each) for each in place.endpoints]
+        self._current = 0
+        self._tries = len(place.endpoints)
 
-        alone = len(place.endpoints) == 1
+    def _connect(self, endpoint: str) -> _Clients:
+        from obstore.store import S3Store
 
-        def store(endpoint: str, timeout_s: float) -> "S3Store":
+        place, alone = self.place, len(self.place.endpoints) == 1
+
+        def store(timeout_s: float, retries: int) -> "S3Store":
             return S3Store(
                 place.bucket,
                 prefix=place.prefix or None,
+                config={"checksum_algorithm": "SHA256"} if self.checksums else None,
                 endpoint=endpoint,
                 region=place.region,
                 virtual_hosted_style_request=False,
@@ -151,29 +186,33 @@ class Bucket:
                     "timeout": timedelta(seconds=timeout_s),
                 },
                 retry_config={
-                    "max_retries": 3 if alone else 1,
+                    "max_retries": retries if alone else 1,
                     "retry_timeout": timedelta(seconds=timeout_s),
                     "backoff": {"init_backoff": timedelta(milliseconds=200), "base": 2},
                 },
             )
 
         upload_s = REQUEST_S + PART_BYTES / SLOW_BYTES
-        self._stores: Iterator[tuple[S3Store, S3Store]] = cycle(
-            [(store(at, REQUEST_S), store(at, upload_s)) for at in place.endpoints]
+        return _Clients(
+            store(REQUEST_S, RETRIES), store(upload_s, RETRIES), store(upload_s, PART_RETRIES)
         )
-        self._store: S3Store
-        self._store, self._uploads = next(self._stores)
-        self._tries = len(place.endpoints)
+
+    @property
+    def _store(self) -> "S3Store":
+        return self._clients[self._current].usual
 
     def is_ready(self) -> bool:
-        """Return False during the pause after a failure."""
-        return time.monotonic() >= self._until
+        """Return False during the pause after a failed read, or after any unanswered request."""
+        return not any(
+            time.monotonic() < pause.until and (access == "read" or not pause.fault.status)
+            for access, pause in list(self._pauses.items())
+        )
 
-    def require(self) -> None:
-        """Raise `StorageAway` during the pause after a failure."""
-        left_s = self._until - time.monotonic()
-        if left_s > 0:
-            raise StorageAway(f"{self.place.name} is not available.", REASON, left_s)
+    def require(self, access: Access) -> None:
+        """Raise `BucketError` during the pause after a failure."""
+        pause = self._pauses.get(access)
+        if pause is not None and (left_s := pause.until - time.monotonic()) > 0:
+            raise BucketError(pause.fault, left_s)
 
     async def put(self, key: str, chunks: AsyncIterable[bytes], size: int) -> None:
         """Store an object of `size` bytes, or nothing if `chunks` raises an error."""
@@ -187,34 +226,59 @@ class Bucket:
                 broken.append(error)
                 raise
 
-        source, whole = watched(), b""
+        multipart, whole = size > PART_BYTES, b""
 
         async def send() -> None:
-            if size > PART_BYTES:
-                await self._obstore.put_async(
-                    self._uploads,
+            clients, had_checksums = self._clients[self._current], self.checksums
+            try:
+                result = await self._obstore.put_async(
+                    clients.multipart if multipart else clients.upload,
                     key,
-                    source,
+                    watched() if multipart else whole,
                     attributes=_BYTES,
+                    use_multipart=multipart,
                     chunk_size=PART_BYTES,
                     max_concurrency=2,
                 )
+            except self._obstore.exceptions.BaseError as error:
+                fault = explain(self.place, error)
+                if fault.cause == "checksum" and not had_checksums:
+                    self.checksums = True
+                    self._clients = [self._connect(each) for each in self.place.endpoints]
+                    if multipart:  # Only the caller can produce the chunks again.
+                        raise BucketError(fault._replace(cause="interrupted"), 0.0) from None
+                    await send()
+                elif not await self._is_duplicate(key, size, fault):
+                    raise
             else:
-                await self._obstore.put_async(
-                    self._uploads, key, whole, attributes=_BYTES, use_multipart=False
-                )
+                self._note_version(result["version"])
 
-        if size <= PART_BYTES:
-            self.require()
+        self.require("write")
+        if not multipart:
             whole = b"".join([chunk async for chunk in chunks])
         elif self._tries > 1:
             await self.item(key)  # Parts cannot be sent again, so find an endpoint that answers.
-        await self._ask(send, REQUEST_S + size / SLOW_BYTES, broken, once=size > PART_BYTES)
+        await self._ask("write", send, REQUEST_S + size / SLOW_BYTES, broken, once=multipart)
+
+    async def _is_duplicate(self, key: str, size: int, fault: Fault) -> bool:
+        """Return whether a refused write was for a file that the bucket has under its hash.
+
+        R2 refuses a second write to a key within a second, and every one under a bucket lock.
+        """
+        if name_of(key) and (fault.status == 429 or fault.cause == "locked"):
+            with suppress(self._obstore.exceptions.BaseError, OSError):
+                return (await self._obstore.head_async(self._store, key))["size"] == size
+        return False
+
+    def _note_version(self, version: str | None) -> None:
+        # R2 and Garage name a version in each reply, but keep only the last one.
+        if version and not re.fullmatch(r"null|([0-9a-f]{32}){1,2}", version):
+            self.versioned = True
 
     async def read(self, key: str, start: int, end: int) -> bytes:
         """Return the bytes from `start` to before `end`. Raises FileNotFoundError."""
         read = self._obstore.get_range_async
-        return bytes(await self._ask(lambda: read(self._store, key, start=start, end=end)))
+        return bytes(await self._ask("read", lambda: read(self._store, key, start=start, end=end)))
 
     async def whole(self, key: str) -> bytes | None:
         """Return a small object, or None if there is none."""
@@ -223,21 +287,35 @@ class Bucket:
             return bytes(await (await self._obstore.get_async(self._store, key)).bytes_async())
 
         try:
-            return await self._ask(get)
+            return await self._ask("read", get)
         except FileNotFoundError:
             return None
 
     async def item(self, key: str) -> Item | None:
         """Return size and time of an object, or None if there is none."""
+
+        async def head() -> Item:
+            try:
+                found = await self._obstore.head_async(self._store, key)
+            except self._obstore.exceptions.BaseError as error:
+                if explain(self.place, error).status in (400, 403):
+                    # The reply to HEAD has no body, so GET must fail to tell the cause.
+                    await self._obstore.get_range_async(self._store, key, start=0, end=1)
+                    found = await self._obstore.head_async(self._store, key)
+                else:
+                    raise
+            self._note_version(found["version"])
+            return _item(found)
+
         try:
-            return _item(await self._ask(lambda: self._obstore.head_async(self._store, key)))
+            return await self._ask("read", head)
         except FileNotFoundError:
             return None
 
     async def delete(self, key: str) -> None:
         """Delete an object, if there is one."""
         try:
-            await self._ask(lambda: self._obstore.delete_async(self._store, key))
+            await self._ask("delete", lambda: self._obstore.delete_async(self._store, key))
         except FileNotFoundError:
             return
 
@@ -253,10 +331,10 @@ class Bucket:
         async def next_page() -> "Sequence[ObjectMeta] | None":
             return await anext(pages, None)
 
-        page = await self._ask(first_page)
+        page = await self._ask("list", first_page)
         while page is not None:
             yield [_item(each) for each in page]
-            page = await self._ask(next_page, once=True)
+            page = await self._ask("list", next_page, once=True)
 
     def sizes(self, folder: str | None = None, most: int = sys.maxsize) -> dict[str, int]:
         """Return the sizes of all files, or of a folder, by their hashes in hexadecimal.
@@ -272,7 +350,7 @@ class Bucket:
                     break
             return found
 
-        with self._watch():
+        with self._watch("list"):
             for _ in range(self._tries - 1):
                 with self._or_next():
                     return read()
@@ -283,6 +361,7 @@ class Bucket:
 
     async def _ask(
         self,
+        access: Access,
         work: Callable[[], Awaitable[T]],
         timeout_s: float = REQUEST_S,
         broken: Sequence[Exception] = (),
@@ -293,7 +372,7 @@ class Bucket:
 
         `once` says that the request cannot be repeated at another endpoint.
         """
-        with self._watch(broken):
+        with self._watch(access, broken):
             for _ in range(0 if once else self._tries - 1):
                 with self._or_next():
                     async with asyncio.timeout(timeout_s):
@@ -304,20 +383,21 @@ class Bucket:
     @contextmanager
     def _or_next(self) -> Generator[None]:
         """Go on with the next endpoint if the present one does not answer during the block."""
-        used = self._store
+        used = self._current
         try:
             yield
         except (self._obstore.exceptions.BaseError, OSError) as error:
-            if isinstance(error, FileNotFoundError) or explain(self.place, error).code:
+            fault = explain(self.place, error)
+            if is_missing_object(error) or fault.stops_start or fault.kind is Failure.ITEM:
                 raise
-            if self._store is used:  # Requests that failed together count once.
-                self._store, self._uploads = next(self._stores)
-                logger.warning("next endpoint of the file storage reason=%s", _reason(error))
+            if self._current == used:  # Requests that failed together count once.
+                self._current = (used + 1) % len(self._clients)
+                logger.warning("next endpoint of the file storage reason=%s", fault.reason)
 
     @contextmanager
-    def _watch(self, broken: Sequence[Exception] = ()) -> Generator[None]:
+    def _watch(self, access: Access, broken: Sequence[Exception] = ()) -> Generator[None]:
         """Begin a pause if the block fails, and end it if the block succeeds."""
-        self.require()
+        self.require(access)
         self.requests += 1
         try:
             yield
@@ -326,44 +406,55 @@ class Bucket:
                 raise broken[0] from None
             if not isinstance(error, self._obstore.exceptions.BaseError | OSError):
                 raise
-            if isinstance(error, FileNotFoundError) and code_of(error) != MISSING:
-                self._succeeded()
+            if access in ("read", "delete") and is_missing_object(error):
+                self._succeeded(access)
                 raise
-            raise self._failed(error) from None
-        self._succeeded()
+            raise self._failed(access, error) from None
+        self._succeeded(access)
 
-    def _succeeded(self) -> None:
-        if self.fault is not None:
-            logger.info("file storage available place=%s", self.place.name)
-        self.fault, self._pause_s, self._until = None, 0.0, 0.0
+    def _succeeded(self, access: Access) -> None:
+        if self._pauses.pop(access, None) is not None:
+            logger.info("file storage available place=%s access=%s", self.place.name, access)
+        self.fault = None
+        self.health[access].succeeded(time.monotonic())
 
-    def _failed(self, error: Exception) -> StorageAway:
+    def _failed(self, access: Access, error: Exception) -> BucketError:
         self.failures += 1
         fault = self.fault = explain(self.place, error)
-        now = time.monotonic()
-        if now >= self._until:  # Requests that failed together count once.
-            self._pause_s = min(max(FIRST_PAUSE_S, 2 * self._pause_s), LONGEST_PAUSE_S)
-            self._until = now + self._pause_s
-            logger.warning(
-                "file storage unavailable retry_s=%.0f reason=%s", self._pause_s, fault.text
-            )
-        away = StorageAway(f"{fault.text} {fault.todo}", REASON, self._until - now)
-        away.__context__ = error
-        return away
+        now, pause = time.monotonic(), self._pauses.get(access)
+        problem = Problem(f"Hearth cannot {access} files. {fault.text}", fault.todo)
+        self.health[access].failed(fault.kind, problem, now)
+        if fault.kind is Failure.ITEM:
+            logger.warning("object refused access=%s reason=%s %s", access, fault.text, fault.todo)
+            return BucketError(fault, LONGEST_PAUSE_S)
+        if pause is None or now >= pause.until:  # Requests that failed together count once.
+            failures = 0 if pause is None else pause.failures
+            pause_s = backoff_s(failures, FIRST_PAUSE_S, LONGEST_PAUSE_S)
+            pause = self._pauses[access] = _Pause(fault, failures + 1, now + pause_s)
+            logger.warning("file storage unavailable retry_s=%.0f access=%s reason=%s",
+                           pause_s, access, fault.text)  # fmt: skip
+        return BucketError(fault, pause.until - now)
 
 
 class Listing:
     """The files of a bucket, from one list if there are few, otherwise a folder at a time.
 
-    This is for threads without an event loop.
+    This is for threads without an event loop. With `check`, it waits for the end of an outage, and
+    `check` may raise to stop it.
     """
 
-    def __init__(self, bucket: Bucket) -> None:
-        self._bucket = bucket
+    def __init__(self, bucket: Bucket, check: Callable[[], None] | None = None) -> None:
+        self._bucket, self._check = bucket, check
+        self._retrier = Retrier()
         self._all: dict[str, int] | None = None
 
     def sizes(self, folder: str) -> dict[str, int]:
         """Return the size of each file of a folder such as `ab`, by its hash in hexadecimal."""
+        if self._check is None:
+            return self._sizes(folder)
+        return self._retrier.run_blocking(lambda: self._sizes(folder), self._check)
+
+    def _sizes(self, folder: str) -> dict[str, int]:
         if self._all is None:
             self._all = self._bucket.sizes(most=FEW)
         if len(self._all) > FEW:
@@ -395,60 +486,7 @@ def name_of(key: str) -> str | None:
     return found[3] if found else None
 
 
-def explain(place: Place, error: BaseException) -> Fault:
-    """Return why a request failed, and the setting to change. The text has no secrets."""
-    code, where = code_of(error), place.endpoint
-    bucket = f'bucket "{place.bucket}"'
-    match code:
-        case "NoSuchBucket" | "InvalidBucketName":
-            text, todo = f"{where} has no {bucket}.", "Create the bucket, or change files"
-        case "InvalidAccessKeyId":
-            text, todo = f"{where} does not know the key {place.key_id}.", "Change s3_key_id"
-        case "SignatureDoesNotMatch":
-            text, todo = f"{where} refused the signature of requests.", "Change s3_secret"
-        case "AuthorizationHeaderMalformed" | "PermanentRedirect" | "IllegalLocationConstraint":
-            text = f"The {bucket} is not in region {place.region}."
-            todo = "Change s3_region or s3_endpoint"
-        case "RequestTimeTooSkewed":
-            text = f"The clocks of this machine and of {where} differ by more than 15 minutes."
-            return Fault(code, text, "Synchronise the clock: timedatectl set-ntp true.")
-        case _ if code == "AccessDenied" or "403 Forbidden" in str(error):
-            code, text = (
-                "AccessDenied",
-                f"{where} does not let the key {place.key_id} use {bucket}.",
-            )
-            todo = "Let it list the bucket, and read, write and delete objects, or change s3_key_id"
-        case _:
-            code, text = "", f"{where} cannot be used: {_reason(error)}."
-            todo = "Check the server, or change s3_endpoint"
-    return Fault(code, text, f"{todo} in section [storage].")
-
-
 _KEY = re.compile(r"^([0-9a-f]{2})/([0-9a-f]{2})/(\1\2[0-9a-f]{60})$")
-_CODE = re.compile(r"<Code>(\w+)</Code>")
-_STATUS = re.compile(r"status code: (\d{3} [A-Za-z ]+)|status (\d{3} [A-Za-z ]+)")
-_CAUSE = re.compile(
-    r'message: "([^"\n]{1,200})"|((?:invalid peer certificate|dns error)[^\n"]{0,100})'
-)
-
-
-def code_of(error: BaseException | str) -> str:
-    """Return the S3 server's code in an error or in a reply, or an empty text."""
-    found = _CODE.search(str(error))
-    return found[1] if found else ""
-
-
-def _reason(error: BaseException) -> str:
-    """Return the innermost cause that the text of an error names."""
-    if isinstance(error, TimeoutError):
-        return "it does not answer in time"
-    text = str(error)
-    found = _CODE.search(text) or _STATUS.search(text) or _CAUSE.search(text)
-    if found is not None:
-        return next(filter(None, found.groups())).strip()
-    if "timed out" in text.lower() or "TimedOut" in text:
-        return "it does not answer in time"
-    return text.partition("\n")[0][:200]
 
 
 def _item(found: Any) -> Item:

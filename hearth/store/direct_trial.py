@@ -10,7 +10,7 @@ from typing import NamedTuple
 from urllib.parse import urlsplit
 
 from hearth.core.signing import origin_of
-from hearth.store.bucket import code_of
+from hearth.store.bucket_errors import code_of
 from hearth.store.direct_addresses import COPY, Addresses, Guard
 
 TEXT = b"Hearth tries signed addresses with this object.\n"

@@ -9,6 +9,7 @@ import hashlib
 import os
 from collections.abc import AsyncIterator, Callable
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Protocol
 
@@ -21,6 +22,7 @@ from hearth.store.blobs_disk import DiskBlobs
 from hearth.store.blobs_s3 import READ_BYTES, sound
 from hearth.store.bucket import REASON, Bucket, Listing, key_of
 from hearth.store.comparing import FOLDERS
+from hearth.store.retrying import Retrier
 
 STATE = "copied.json"
 
@@ -134,7 +136,7 @@ async def copy_files(
     Raises `StorageFull`, and `StorageAway` if a bucket does not answer or a copy is damaged.
     """
     state = _state(data, to)
-    done = Copied()
+    done, retrier = Copied(), Retrier()
     together = asyncio.Semaphore(TOGETHER)
 
     async def one(name: str, size: int, size_there: int | None) -> None:
@@ -143,7 +145,6 @@ async def copy_files(
             if size_there is not None and await _is_sound(target, name, size_there):
                 size = size_there
             else:
-                done.new += 1
                 for _ in range(TRIES):
                     pieces = sound(source.read(name, size), name, Damaged())
                     await target.write(name, size, pieces)
@@ -155,19 +156,21 @@ async def copy_files(
                     _save(data, state)
                     text = f"The copy of file {name} in {to} is damaged. Check that place."
                     raise StorageAway(text, REASON, 1.0)
+                done.new += 1
             done.files += 1
             done.bytes += size
 
     async def one_or_none(name: str, size: int, size_there: int | None) -> None:
         try:
-            await one(name, size, size_there)
+            await retrier.run(partial(one, name, size, size_there))
         except Damaged:
             done.damaged.append(name)
         except NoBlob:  # The server has deleted the file meanwhile.
             return
 
     for number, folder in enumerate(FOLDERS):
-        wanted, there = await source.sizes(folder), await target.sizes(folder)
+        wanted = await retrier.run(partial(source.sizes, folder))
+        there = await retrier.run(partial(target.sizes, folder))
         try:
             async with asyncio.TaskGroup() as group:
                 for name, size in sorted(wanted.items()):

@@ -5,7 +5,7 @@ import re
 import shutil
 import sqlite3
 from collections.abc import Callable, Generator, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import lmdb
@@ -48,13 +48,15 @@ class Restored(Struct):
     """The restored data, and the damage in the backup.
 
     `left_out` has files without a sound copy. `damaged_messages` (`CHANNEL/MESSAGE`) are hidden.
-    `bucket` is the place of the files, if the backup has only their list.
+    `bucket` is the place of the files, if the backup has only their list. `lost` has the files
+    that the server had lost before it made the backup.
     """
 
     counts: Counts
     left_out: list[str]
     damaged_messages: tuple[str, ...]
     bucket: str = ""
+    lost: tuple[str, ...] = ()
 
 
 def _no_bucket(place: str) -> Bucket:
@@ -102,19 +104,28 @@ def restore(
             left_out = _find_blobs(bucket, stage, without_damaged)
             keep_place(stage, new_owner(manifest.bucket))
         settle(stage, manifest, metadata, messages, map_size_bytes)
-    return Restored(manifest.counts, left_out, manifest.damaged_messages, manifest.bucket)
+    return Restored(
+        manifest.counts, left_out, manifest.damaged_messages, manifest.bucket, manifest.lost
+    )
 
 
 @contextmanager
-def staged(data: Path) -> Generator[Path]:
-    """Return a new folder in `data`, whose contents move to `data` if the block succeeds."""
+def staged(data: Path, resumable: Callable[[BaseException], bool] | None = None) -> Generator[Path]:
+    """Return a folder in `data`, whose contents move to `data` if the block succeeds.
+
+    People's files stay in the folder after an error that is `resumable`. The next call with this
+    argument finds them there, and keeps them until it succeeds.
+    """
     stage = data / RESTORING
-    stage.mkdir(mode=0o700)
+    _clear(stage, keep_files=resumable is not None)
+    resumed = stage.exists()
+    folders(stage)
     try:
         yield stage
         os.sync()
-    except BaseException:
-        shutil.rmtree(stage, ignore_errors=True)
+    except BaseException as error:
+        with suppress(OSError):
+            _clear(stage, keep_files=resumed or (resumable is not None and resumable(error)))
         raise
     for path in list(stage.iterdir()):
         path.rename(data / path.name)
@@ -122,6 +133,17 @@ def staged(data: Path) -> Generator[Path]:
     # No server starts on the directory before this.
     stage.rmdir()
     flush(data)
+
+
+def _clear(stage: Path, *, keep_files: bool) -> None:
+    if not keep_files or not any((stage / BLOBS).glob("*/*/*")):
+        shutil.rmtree(stage, ignore_errors=True)
+        return
+    for path in list(stage.iterdir()):
+        if not path.is_dir():
+            path.unlink()
+        elif path.name != BLOBS:
+            shutil.rmtree(path)
 
 
 def settle(
@@ -190,7 +212,7 @@ def _blobs(
 def _find_blobs(bucket: Bucket, stage: Path, without_damaged: bool) -> list[str]:
     """Look for every file of the list in the bucket. Return those that are left out."""
     left_out: list[str] = []
-    listing = Listing(bucket)
+    listing = Listing(bucket, check=lambda: None)
     folder, there = "", dict[str, int]()
     for name, length in listed(stage / BLOB_LIST):
         if folder != name[:2]:

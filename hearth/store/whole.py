@@ -56,7 +56,7 @@ def require_whole(data: Path, *, elsewhere: bool = False) -> None:
     if (data / RESTORING / ORDER).exists():
         raise Unusable(f"A restore into {data} was interrupted. Start the server to complete it.")
     if (data / RESTORING).exists():
-        raise Unusable(f"A restore into {data} was interrupted. Empty the directory and repeat it.")
+        raise Unusable(f"A restore into {data} was interrupted. Repeat it to continue.")
     metadata, messages = data / "metadata.db", data / "messages" / "data.mdb"
     if elsewhere and _size(metadata):
         raise Unusable(

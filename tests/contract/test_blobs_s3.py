@@ -7,7 +7,6 @@ import socket
 import subprocess
 import sys
 from collections.abc import AsyncIterator
-from hashlib import sha256
 from pathlib import Path
 
 import msgspec
@@ -135,8 +134,10 @@ async def test_pauses_grow_until_the_server_is_back(
                 await put(blobs, b"new")
             waits.append(away.value.retry_s)
             # Until then, calls fail without a request.
-            with pytest.raises(StorageAway, match="not available"):
-                await blobs.size(sha256(b"new").digest())
+            sent = blobs.bucket.requests
+            with pytest.raises(StorageAway):
+                await put(blobs, b"other")
+            assert blobs.bucket.requests == sent
             now += away.value.retry_s
     finally:
         s3.start()

@@ -27,6 +27,7 @@ from hearth.server.backup_process import back_up
 from hearth.server.backup_schedule import SNAPSHOT, WORK, Order
 from hearth.server.backup_trial import try_restore
 from hearth.server.stores import opened
+from hearth.store import retrying
 from hearth.store.bucket import key_of
 from hearth.store.copying import Copier
 from hearth.store.vault import age
@@ -328,8 +329,9 @@ async def test_an_sftp_server_must_show_a_known_key(site: Site, sftp: SftpServer
 
 
 async def test_a_lost_connection_and_a_full_sftp_server_leave_whole_backups(
-    site: Site, sftp: SftpServer
+    site: Site, sftp: SftpServer, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setattr(retrying, "OUTAGE_S", 0)
     site.change(test_days=0, **NONE_KEPT)
     await site.good_night(0)
     before = site.objects()
@@ -343,6 +345,21 @@ async def test_a_lost_connection_and_a_full_sftp_server_leave_whole_backups(
     sftp.cut_after_bytes = 1 << 60
     await site.good_night(2, test=True)
     assert not site.objects("*.part")
+
+
+async def test_backups_and_restores_reconnect_to_an_sftp_server(
+    site: Site, sftp: SftpServer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(retrying, "FIRST_WAIT_S", 0)
+    site.change(test_days=0)
+    for _ in range(8):
+        await site.add(700_000)
+    sftp.cuts = [3, 1_000_000, 2_000_000]
+    await site.good_night(0)
+    assert (sftp.cuts, site.objects("*.part")) == ([], set())
+    sftp.cuts = [100, 900, 900]
+    assert await site.faults("2026-01-01.1") == []
+    assert sftp.logins == 8
 
 
 @pytest.mark.parametrize(

@@ -9,6 +9,7 @@ from typing import get_args, get_type_hints
 from hearth.commands.checkup import Finding
 from hearth.commands.checkup_all import CHECKS
 from hearth.config.adjustable import ADJUSTABLE
+from hearth.server import service_alerts
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = ROOT / "hearth/web/src/views/console"
@@ -37,7 +38,7 @@ def test_each_alert_has_a_remedy() -> None:
     sources = [*(ROOT / "hearth").glob("[!w]*/**/*.py"), *(ROOT / "hearth/world").glob("*.py")]
     keys = {key for file in sources if "raise_alert(" in file.read_text() for key in keys_of(file)}
     table = (PAGES / "server/remedies.ts").read_text()
-    assert keys == set(re.findall(r'^  "([a-z-]+)": ', table, re.MULTILINE))
+    assert keys | service_alerts.KEYS == set(re.findall(r'^  "([a-z-]+)": ', table, re.MULTILINE))
     pages = set(re.findall(r'name: "(\w+)"', (PAGES / "pages.ts").read_text()))
     assert set(re.findall(r'page: "(\w+)', table)) <= pages
 

@@ -25,6 +25,11 @@ FAILURES = (Unusable, StorageFull, OSError)
 """Errors that a place, a disk or damaged data can cause."""
 
 
+def is_interruption(error: BaseException) -> bool:
+    """Return whether a restore that has ended with this error can continue later."""
+    return isinstance(error, VaultFailed | KeyboardInterrupt) and not isinstance(error, Damaged)
+
+
 def trouble_of(error: Exception) -> Trouble:
     """Return one of `FAILURES` in words for the operator."""
     if isinstance(error, VaultFailed):

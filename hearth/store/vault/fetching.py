@@ -2,12 +2,12 @@
 
 import asyncio
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
 from hearth.core.ports.backups import BLOBS, MANIFEST, SEAL, Manifest, Part
 from hearth.store.bucket import key_of as blob_key
-from hearth.store.copying import Copier, folders
+from hearth.store.copying import Copier, folders, part_of
 from hearth.store.restore import read_manifest
 from hearth.store.vault import age
 from hearth.store.vault.archive import OBJECT_LIST, unpack
@@ -52,15 +52,22 @@ async def fetch_files(
     """Fetch people's files after `fetch_stores`. Return the hashes of the sound ones, and the rest.
 
     `keys_for` returns the private keys for a hash. Without `keep`, files are only compared.
+    Files that an interrupted restore has left in `folder` are verified, and not fetched again.
     """
     sound, damaged = set[str](), list[str]()
-    (folder / BLOBS).mkdir(mode=0o700)
+    resumed = (folder / BLOBS).exists()
+    folders(folder / BLOBS)
 
     async def fetch(line: bytes) -> None:
         if (found := _LINE.fullmatch(line)) is None:
             raise Damaged(f"{OBJECT_LIST} in the archive is damaged.")
         hash, size, name = found[1].decode(), int(found[2]), found[3].decode()
         target = folder / BLOBS / blob_key(hash)
+        if resumed and target.exists():
+            if await asyncio.to_thread(part_of, target) == Part(size, hash):
+                sound.add(hash)
+                return
+            target.unlink()
         if keep:
             folders(target.parent)
         copier.breathe(size)
@@ -74,9 +81,22 @@ async def fetch_files(
     with (folder / OBJECT_LIST).open("rb") as lines:
         await for_each(lines, fetch)
     (folder / OBJECT_LIST).unlink()
+    if resumed:  # The interrupted restore may have been that of another backup.
+        for path in _files(folder):
+            if path.name not in sound:
+                path.unlink()
     if len(sound) + len(damaged) != manifest.counts.blobs:
         raise Damaged(f"{OBJECT_LIST} and {MANIFEST} in the archive name other numbers of files.")
     return sound, sorted(damaged)
+
+
+def fetched_bytes(folder: Path) -> int:
+    """Return the size of the files that an interrupted restore has left in `folder`."""
+    return sum(path.stat().st_size for path in _files(folder))
+
+
+def _files(folder: Path) -> Iterator[Path]:
+    return (folder / BLOBS).glob("*/*/*")
 
 
 async def fetch_file(

@@ -4,16 +4,19 @@ import asyncio
 import errno
 import os
 import secrets
-from collections.abc import AsyncIterator, Generator
+from collections.abc import AsyncIterator, Awaitable, Callable, Generator
 from contextlib import contextmanager, suppress
+from functools import partial
 from pathlib import Path
-from typing import Protocol
+from typing import Protocol, TypeVar
 
-from hearth.core.ports.failures import StorageAway
-from hearth.store.bucket import Bucket
+from hearth.store.bucket import Bucket, BucketError
 from hearth.store.copying import PIECE_BYTES, Copier, flush, pieces
 from hearth.store.free_space import NO_ROOM, disk_full, free_bytes
+from hearth.store.retrying import Retrier
 from hearth.store.vault.failures import VaultFailed
+
+T = TypeVar("T")
 
 
 class Place(Protocol):
@@ -140,9 +143,10 @@ def _flush(folder: Path) -> None:
 class BucketPlace:
     """A bucket. The section `section` of the settings has its keys."""
 
-    def __init__(self, bucket: Bucket, section: str = "backups") -> None:
+    def __init__(self, bucket: Bucket, retrier: Retrier, section: str = "backups") -> None:
         self.name = bucket.place.name
-        self._bucket = bucket
+        self.bucket = bucket
+        self._retrier = retrier
         self._section = section
 
     def require_room(self, count: int) -> None:
@@ -153,39 +157,50 @@ class BucketPlace:
             for piece in pieces(source):
                 yield piece
 
-        with self._explained():
-            await self._bucket.put(key, chunks(), (await asyncio.to_thread(source.stat)).st_size)
+        size = (await asyncio.to_thread(source.stat)).st_size
+        await self._request(lambda: self.bucket.put(key, chunks(), size))
 
     async def get(self, key: str, target: Path) -> bool:
-        with self._explained():
-            item = await self._bucket.item(key)
-            if item is None:
-                return False
-            with target.open("xb") as file:
-                for at in range(0, item.size, PIECE_BYTES):
-                    file.write(await self._bucket.read(key, at, min(at + PIECE_BYTES, item.size)))
+        try:
+            size = await self._request(partial(self._size, key))
+        except FileNotFoundError:
+            return False
+        with target.open("xb") as file:
+            for at in range(0, size, PIECE_BYTES):
+                read = partial(self.bucket.read, key, at, min(at + PIECE_BYTES, size))
+                try:
+                    file.write(await self._request(read))
+                except FileNotFoundError:
+                    return False
         return True
 
     async def sizes(self, folder: str) -> dict[str, int]:
-        with self._explained():
-            pages = self._bucket.pages(folder)
+        async def listed() -> dict[str, int]:
+            pages = self.bucket.pages(folder)
             return {item.key: item.size async for page in pages for item in page}
 
-    async def delete(self, key: str) -> None:
-        with self._explained():
-            await self._bucket.delete(key)
+        return await self._request(listed)
 
-    @contextmanager
-    def _explained(self) -> Generator[None]:
+    async def delete(self, key: str) -> None:
+        await self._request(partial(self.bucket.delete, key))
+
+    async def _size(self, key: str) -> int:
+        """Return the size of an object. Raises FileNotFoundError."""
+        item = await self.bucket.item(key)
+        if item is None:
+            # Only the body of a 404 tells a missing object from a missing bucket or a proxy's page.
+            await self.bucket.read(key, 0, 1)
+            item = await self.bucket.item(key)
+        if item is None:
+            raise FileNotFoundError(key)
+        return item.size
+
+    async def _request(self, request: Callable[[], Awaitable[T]]) -> T:
         try:
-            yield
-        except StorageAway as error:
-            fault = self._bucket.fault
-            if fault is None:  # Another request has succeeded since.
-                raise
-            todo = fault.todo
+            return await self._retrier.run(request)
+        except BucketError as error:
+            todo = error.fault.todo
             if self._section == "backups":
-                todo = todo.replace("[storage]", "[backups]").replace(
-                    "change files", "change place"
-                )
-            raise VaultFailed(fault.text, todo) from error
+                todo = todo.replace("[storage]", "[backups]")
+                todo = todo.replace("change files", "change place")
+            raise VaultFailed(error.fault.text, todo) from error

@@ -119,7 +119,8 @@ class Sender:
             if self._bucket is not None and not source.exists():
                 source = fetched
                 self._copier.breathe(self._sizes[hash])
-                await self._bucket.get(blob_key(hash), fetched)
+                if not await self._bucket.get(blob_key(hash), fetched):
+                    return False
             try:
                 plain, encrypted = await asyncio.to_thread(
                     age.encrypt, pieces(source), path, public_keys, self._copier

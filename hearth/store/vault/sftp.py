@@ -7,16 +7,19 @@ import asyncio
 import os
 import posixpath
 import stat
-from collections.abc import AsyncGenerator, Callable, Generator
+from collections.abc import AsyncGenerator, Awaitable, Callable, Generator
 from contextlib import asynccontextmanager, contextmanager, suppress
 from pathlib import Path
-from typing import Self, cast
+from typing import Self, TypeVar, cast
 
 import asyncssh
 from msgspec import Struct
 
+from hearth.store.retrying import Retrier, ServiceError
 from hearth.store.vault.failures import VaultFailed
 from hearth.store.vault.places import draft_of
+
+T = TypeVar("T")
 
 ANSWER_S = 120.0
 """Timeout for connecting, and for each request or piece of a file."""
@@ -26,6 +29,25 @@ PIECE_BYTES = 512 << 10
 
 _HOST_KEYS = "ssh-ed25519,ecdsa-sha2-nistp256,ecdsa-sha2-nistp384,ecdsa-sha2-nistp521,rsa-sha2-512"
 """Kinds of host keys in the order of OpenSSH, so that both show the same fingerprint."""
+
+_TEMPORARY = (
+    OSError,
+    asyncssh.ConnectionLost,
+    asyncssh.MACError,
+    asyncssh.SFTPConnectionLost,
+    asyncssh.SFTPNoConnection,
+)
+"""Errors after which a new connection can succeed. All others need the operator."""
+
+_TEMPORARY_DISCONNECTS = (asyncssh.DISC_BY_APPLICATION, asyncssh.DISC_TOO_MANY_CONNECTIONS)
+
+
+class _Interrupted(VaultFailed, ServiceError):
+    """The connection has failed."""
+
+    def __init__(self, text: str, remedy: str) -> None:
+        super().__init__(text, remedy)
+        self.summary = text
 
 
 class Login(Struct, frozen=True):
@@ -70,19 +92,14 @@ class _Client(asyncssh.SSHClient):
 
 
 @asynccontextmanager
-async def connected(login: Login) -> AsyncGenerator["SftpPlace"]:
+async def connected(login: Login, retrier: Retrier) -> AsyncGenerator["SftpPlace"]:
     """Return the place during the block. Raises `VaultFailed`."""
-    connection = await _connect(login)
+    place = SftpPlace(login, retrier)
     try:
-        with _explained(login):
-            async with asyncio.timeout(ANSWER_S):
-                client = await connection.start_sftp_client(path_errors="surrogateescape")
-        yield SftpPlace(login, client)
+        await retrier.run(place.connect)
+        yield place
     finally:
-        connection.close()
-        with suppress(TimeoutError):
-            await asyncio.wait_for(connection.wait_closed(), 5)
-        connection.abort()
+        await place.close()
 
 
 async def _connect(login: Login) -> asyncssh.SSHClientConnection:
@@ -157,21 +174,88 @@ def _explained(login: Login) -> Generator[None]:
             reason = error.reason[:200]
             if isinstance(error, asyncssh.SFTPError):
                 remedy = "Check the free space there, and that the user may write to the folder."
-        raise VaultFailed(f"{login.name} cannot be used: {reason}.", remedy) from error
+        temporary = isinstance(error, _TEMPORARY) or (
+            isinstance(error, asyncssh.DisconnectError) and error.code in _TEMPORARY_DISCONNECTS
+        )
+        failure = _Interrupted if temporary else VaultFailed
+        raise failure(f"{login.name} cannot be used: {reason}.", remedy) from error
 
 
 class SftpPlace:
-    """A folder of an SFTP server."""
+    """A folder of an SFTP server. After a lost connection, transfers continue on a new one."""
 
-    def __init__(self, login: Login, client: asyncssh.SFTPClient) -> None:
+    def __init__(self, login: Login, retrier: Retrier) -> None:
         self.name = login.name
+        self._login, self._retrier = login, retrier
+        self._session: _Session | None = None
+        self._connecting = asyncio.Lock()
+
+    def require_room(self, count: int) -> None:
+        """Do nothing: with quotas, the free space that a server tells says little."""
+
+    async def put(self, key: str, source: Path) -> None:
+        await self._request(lambda session: session.put(key, source))
+
+    async def get(self, key: str, target: Path) -> bool:
+        return await self._request(lambda session: session.get(key, target))
+
+    async def sizes(self, folder: str) -> dict[str, int]:
+        return await self._request(lambda session: session.sizes(folder))
+
+    async def delete(self, key: str) -> None:
+        await self._request(lambda session: session.delete(key))
+
+    async def connect(self) -> "_Session":
+        """Return the open session, or a new one."""
+        async with self._connecting:
+            if self._session is None:
+                connection = await _connect(self._login)
+                try:
+                    with _explained(self._login):
+                        async with asyncio.timeout(ANSWER_S):
+                            client = await connection.start_sftp_client(
+                                path_errors="surrogateescape"
+                            )
+                except BaseException:
+                    connection.abort()
+                    raise
+                self._session = _Session(self._login, connection, client)
+            return self._session
+
+    async def close(self) -> None:
+        """End the connection."""
+        if self._session is not None:
+            connection = self._session.connection
+            connection.close()
+            with suppress(TimeoutError):
+                await asyncio.wait_for(connection.wait_closed(), 5)
+            connection.abort()
+
+    async def _request(self, request: "Callable[[_Session], Awaitable[T]]") -> T:
+        async def attempt() -> T:
+            session = await self.connect()
+            try:
+                return await request(session)
+            except _Interrupted:
+                session.connection.abort()
+                if self._session is session:
+                    self._session = None
+                raise
+
+        return await self._retrier.run(attempt)
+
+
+class _Session:
+    """The requests of `SftpPlace` on one connection."""
+
+    def __init__(
+        self, login: Login, connection: asyncssh.SSHClientConnection, client: asyncssh.SFTPClient
+    ) -> None:
+        self.connection = connection
         self._login = login
         self._client = client
         self._folders: set[str] = {"", ".", "/"}
         """Folders that are known to exist."""
-
-    def require_room(self, count: int) -> None:
-        """Do nothing: with quotas, the free space that a server tells says little."""
 
     async def put(self, key: str, source: Path) -> None:
         draft = self._path(draft_of(key))
@@ -199,8 +283,8 @@ class SftpPlace:
             except asyncssh.SFTPNoSuchFile:
                 return False
             size = (await source.stat()).size or 0
-            _append(target, b"")
-            for at in range(0, size, PIECE_BYTES):
+            received = _append(target, b"")  # An earlier attempt may have left a part.
+            for at in range(received, size, PIECE_BYTES):
                 piece = cast(bytes, await source.read(min(PIECE_BYTES, size - at), at))
                 _append(target, piece)
                 go_on()
@@ -269,10 +353,11 @@ def _mode(permissions: int) -> asyncssh.SFTPAttrs:
     return asyncssh.SFTPAttrs(permissions=permissions)
 
 
-def _append(path: Path, piece: bytes) -> None:
-    """Add to a local file. An error names the file, so that it is not taken for the server's."""
+def _append(path: Path, piece: bytes) -> int:
+    """Add to a local file, and return its size. Errors name the file, unlike the server's."""
     try:
         with path.open("ab") as file:
             file.write(piece)
+            return file.tell()
     except OSError as error:
         raise OSError(error.errno, error.strerror, str(path)) from error

@@ -21,6 +21,7 @@ const OF_ALERT: Record<string, Remedy[]> = {
   "backup": [{ words: "backup", task: "backup" }, backups],
   "backup-test": [{ words: "backupTest", task: "backup_test" }, backups],
   "backup-place": [{ words: "backup", task: "backup" }, backups],
+  "backup-gap": [checks, backups],
   "backup-off": [{ words: "setUp", page: "backups" }],
   "certificate": [
     { words: "renew", task: "renew", when: (state) => state.machine.certificate.renews_at !== null },
@@ -29,6 +30,10 @@ const OF_ALERT: Record<string, Remedy[]> = {
   "update": [{ words: "updates", page: "updates" }],
   "import": [{ words: "imports", page: "imports" }],
   "file-move": [checks],
+  "bucket-read": [checks],
+  "bucket-write": [checks],
+  "bucket-list": [checks],
+  "bucket-delete": [checks],
 };
 
 const steps = (guide: Guide["guide"], manual: string): Remedy => ({ words: "guide", guide, manual });

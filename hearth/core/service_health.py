@@ -1,0 +1,52 @@
+"""Decides when the failures of an outside service become an alert, and when the alert ends."""
+
+import math
+from collections.abc import Callable
+
+from hearth.core.models.operators import Problem
+from hearth.core.retry import Failure
+
+OUTAGE_S = 300.0
+"""Time after which uninterrupted temporary failures raise an alert."""
+
+REPEAT_S = 60.0
+"""Interval at which an unchanged state is reported again. Other processes share the alert."""
+
+Report = Callable[[Problem | None], None]
+"""Raises an alert, or clears it for None."""
+
+
+class ServiceHealth:
+    """The recent results of one kind of request."""
+
+    def __init__(self) -> None:
+        self._report: Report = lambda _: None
+        self._problem: Problem | None = None
+        self._failing_since = math.inf
+        self._reported_at = -math.inf
+
+    def connect(self, report: Report) -> None:
+        """Send the alerts to `report`, beginning with the present state if it is known."""
+        self._report = report
+        if math.isfinite(self._reported_at):
+            report(self._problem)
+
+    def succeeded(self, now: float) -> None:
+        """Record a success, which clears the alert."""
+        self._failing_since = math.inf
+        self._update(None, now)
+
+    def failed(self, kind: Failure, problem: Problem, now: float) -> None:
+        """Record a failure."""
+        if kind is Failure.ITEM:
+            return
+        self._failing_since = min(self._failing_since, now)
+        if kind is Failure.OPERATOR or now - self._failing_since >= OUTAGE_S:
+            # Replies contain request IDs, and each new text would show the alert again.
+            same = self._problem is not None and self._problem.remedy == problem.remedy
+            self._update(self._problem if same else problem, now)
+
+    def _update(self, problem: Problem | None, now: float) -> None:
+        if problem != self._problem or now - self._reported_at >= REPEAT_S:
+            self._problem, self._reported_at = problem, now
+            self._report(problem)
