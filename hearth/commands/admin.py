@@ -119,3 +119,21 @@ def check(operator: Operator) -> None:
     operator.show(value, *(faults or ["All is well."]))
     if faults:
         sys.exit(1)
+
+
+@admin.command()
+@click.option(
+    "--delete-snapshot",
+    is_flag=True,
+    help="Also delete the snapshot of the last upgrade, which `hearth rollback` needs.",
+)
+@by_operator
+def compact(operator: Operator, delete_snapshot: bool) -> None:
+    """Remove deleted text from the data files. The server can run meanwhile."""
+    value = operator.call("compact_storage", {"delete_snapshot": delete_snapshot})
+    sizes = f"{size(value['before_bytes'])} before, {size(value['after_bytes'])} now"
+    failures = [f"Not compacted: {failure}" for failure in value["failures"]]
+    copies = [f"Deleted data can remain in {place}." for place in value["copies"]]
+    operator.show(value, *(failures or [f"Compacted the data files: {sizes}."]), *copies)
+    if failures:
+        sys.exit(1)

@@ -193,6 +193,12 @@ class Storage(Struct, frozen=True, kw_only=True):
     """Free space to keep on the disk of the data directory. If less is left, new messages and edits
     are refused with status 503. Reading and deleting still work, so that people can free space."""
 
+    compact_hours: Annotated[
+        int, Meta(ge=0, le=8760, description="a whole number of hours from 0 to 8760")
+    ] = 24
+    """Hours between two [compactions](deletion.md#compaction), which remove deleted text from the
+    data files. With 0, only `hearth admin compact` does."""
+
     files: FilePlace = "disk"
     """The place of pictures and files. `disk` means `blobs/` in the data directory. An S3
     [bucket](operate.md#files-in-a-bucket) needs the keys below. If there are files already, `hearth

@@ -25,7 +25,7 @@ from hearth.net.workers.moves import Moves
 from hearth.net.workers.relay import VOICE_SOCKET, OwnerRelay, head_of
 from hearth.server.crew import Worker
 from hearth.server.files import open_copy
-from hearth.server.jobs import start_sweeps
+from hearth.server.jobs import every, start_sweeps
 from hearth.server.media_streams import MEDIA_SOCKET, hand_over
 from hearth.server.metrics import count_worker
 from hearth.server.patience import patiently
@@ -71,6 +71,8 @@ async def serve_door(config: Config, worker: Worker) -> None:
         stack.push_async_callback(log.close)
         world = await open_world(stack, config, line, log)
         config = live_settings(world).config
+        # An idle worker would keep the file from before a compaction on the disk.
+        world.tasks.start(every(1.0, log.refresh), name="log-refresh")
         door = Door(config, worker, world, line, number)
         gateway = door.gateway
 

@@ -164,7 +164,7 @@ class Member:
         # With a current copy, this node can take over within a second.
         self._follower = follow_messages(self._data, storage.messages, storage.map_size_bytes)
         self.watch.follower = self._follower
-        self._index = Standby(self._config, self._follower.confirmed)
+        self._index = Standby(self._config, self._follower.confirmed, self._follower.compact)
         self._standby.start(self._index.run(), name="standby")
 
     async def own(self) -> None:

@@ -36,6 +36,7 @@ from hearth.net.tls import Certificate
 from hearth.net.workers.relay import VOICE_SOCKET
 from hearth.server import restart
 from hearth.server.backup_schedule import start_backups
+from hearth.server.compaction import run_schedule
 from hearth.server.crew import OWNER, Worker
 from hearth.server.endpoints import open_endpoints
 from hearth.server.files import start_move
@@ -183,6 +184,9 @@ async def serve(
         else:
             member.admin.here = operate
         consumers = start_consumers(world)
+        assert world.compactor is not None
+        compacting = run_schedule(config, world.compactor.run)
+        consumers.append(world.tasks.start(compacting, name="compaction"))
         start_jobs(world, gateway, http, gateway.uses if owner is None else owner.uses)
         keep_mailing(live, world)
         start_move(config, world)  # Before backups, which wait for it.

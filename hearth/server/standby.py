@@ -26,6 +26,7 @@ from hearth.core.search import Search
 from hearth.edge.clock import Clock
 from hearth.edge.tasks import Tasks
 from hearth.net.cluster.jobs import ClearSearch, Find, job_of
+from hearth.server.compaction import CompactFile, mark_done, run_schedule
 from hearth.store.metadata import open_metadata_copy
 from hearth.store.search_fts import FtsSearch
 from hearth.store.search_tables import FORMAT
@@ -48,8 +49,8 @@ CURRENT_S, LOOK_S = 0.6, 0.02
 class Standby:
     """The search index of the messages in `log`."""
 
-    def __init__(self, config: Config, log: "ConfirmedLog") -> None:
-        self._config, self._log = config, log
+    def __init__(self, config: Config, log: "ConfirmedLog", compact_log: CompactFile) -> None:
+        self._config, self._log, self._compact_log = config, log, compact_log
         self._world: World | None = None
         """The world of the index while it is open."""
         self._woken = asyncio.Event()
@@ -120,11 +121,19 @@ class Standby:
             finally:
                 await asyncio.wait([opening])  # A takeover must not find the index half open.
             self._world = world
+            world.tasks.start(run_schedule(config, lambda: self._compact(world)), name="compaction")
             try:
                 await self._keep_current(world)
             finally:
                 self._world = None
                 await world.tasks.close()
+
+    async def _compact(self, world: World) -> None:
+        assert isinstance(world.search, FtsSearch)
+        await search.tidy(world)
+        for compact in (world.search.compact, self._compact_log):
+            await compact(self._config.storage.reserve_bytes)
+        mark_done(self._config.server.data)
 
     async def _keep_current(self, world: World) -> None:
         tidy_at = time.monotonic() + search.TIDY_S

@@ -10,6 +10,7 @@ from hearth.actions.imports.runs import halt_all
 from hearth.actions.people.sessions import write_uses
 from hearth.config import Config
 from hearth.core.ids import IdMaker
+from hearth.core.ports.backups import MESSAGES, METADATA
 from hearth.core.ports.clock import Clock
 from hearth.core.ports.message_log import Committed, Entry
 from hearth.core.ports.processes import Alone, Bus
@@ -17,6 +18,7 @@ from hearth.edge.clock import Clock as SystemClock
 from hearth.edge.metrics import Metrics
 from hearth.edge.tasks import Tasks
 from hearth.server.backup_schedule import Schedule
+from hearth.server.compaction import CompactFile, DataCompactor
 from hearth.server.files import count_bucket, open_files
 from hearth.server.import_sources import offer_sources
 from hearth.server.stored_settings import LiveSettings
@@ -136,6 +138,10 @@ async def opened(
         world.server_settings = live = await LiveSettings.open(config, world)
         if live.config.backups.place is not None:
             world.backup_schedule = Schedule(live.config, world)
+        compacted: dict[str, CompactFile] = {MESSAGES: log.compact, "search.db": index.compact}
+        if metadata is None:
+            compacted[METADATA] = directory.compact
+        world.compactor = DataCompactor(config, world, compacted)
         files.connect(world, config.storage)
         offer_sources(config, world)
         stack.push_async_callback(world.read_marks.flush)

@@ -9,6 +9,7 @@ import shutil
 import time
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 from pathlib import Path
 from struct import Struct as Layout
 from typing import Any
@@ -36,6 +37,7 @@ from hearth.store.cassandra.opening import create_tables, faults, opened, server
 from hearth.store.cassandra.owners import begin_epoch, renew_lease
 from hearth.store.cassandra.settler import Row, write_rows
 from hearth.store.free_space import disk_full, free_bytes, meaning
+from hearth.store.messages.swap import pinned
 
 _LOOKED = 100_000
 """Maximum rows that one transaction compares. A longer one would make the server's file grow."""
@@ -162,6 +164,8 @@ class LogCopy:
             shutil.rmtree(path, ignore_errors=True)
         self._path, self._target, self._told = path, target, told
         self._map_size_bytes, self._reserve_bytes = map_size_bytes, reserve_bytes
+        self._pin = ExitStack()
+        self._pin.enter_context(pinned(source))
         self._source = lmdb.open(
             str(source), map_size=map_size_bytes, max_dbs=16, readonly=True, create=False
         )
@@ -173,6 +177,7 @@ class LogCopy:
     def close(self) -> None:
         """Close both logs and the connection to the keyspace."""
         self._source.close()
+        self._pin.close()
         self._env.close()
         if self._target is not None:
             self._target.line.close()

@@ -18,7 +18,7 @@ from hearth.core.ports.failures import Unusable
 from hearth.core.search import MOST, Document, Phrase, Progress, Wanted
 from hearth.store import search_tables as tables
 from hearth.store.sql.database import Connection, Database
-from hearth.store.sql.sqlite import Sqlite
+from hearth.store.sql.sqlite import Sqlite, compact_sqlite
 
 if TYPE_CHECKING:
     from hearth.store.search_bulk import BulkWriter
@@ -189,6 +189,15 @@ class FtsSearch:
     async def clear(self) -> None:
         """See the port."""
         await self._write(tables.make)
+
+    async def compact(self, reserve_bytes: int) -> None:
+        """Rewrite the file without deleted words, which FTS5 keeps until it merges its segments."""
+        merge = "INSERT INTO found (found) VALUES ('optimize')"
+        async with self._writing:
+            if self._bulk is not None:
+                await self._bulk.settle()
+                await self._bulk.close()
+            await compact_sqlite(self._database, reserve_bytes, merge)
 
     async def check(self) -> list[str]:
         """See the port."""

@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
 from weakref import WeakValueDictionary
@@ -29,6 +30,7 @@ from hearth.core.ports.backup_schedule import BackupSchedule
 from hearth.core.ports.backups import Backups
 from hearth.core.ports.blobs import Blobs
 from hearth.core.ports.clock import Clock
+from hearth.core.ports.compaction import Compactor
 from hearth.core.ports.direct import Direct
 from hearth.core.ports.directory import Directory
 from hearth.core.ports.discord import Discord, no_discord
@@ -157,6 +159,7 @@ class World:
         self.importing = Importing()
         self.backups = backups
         self.backup_schedule: BackupSchedule | None = None
+        self.compactor: Compactor | None = None
         self.server_settings: ServerSettings | None = None
         self.machine: Machine | None = None
         self.console_tasks: dict[str, Task] = {}
@@ -180,6 +183,8 @@ class World:
         """Held while a ticket is marked as used, so that it works for one call only."""
         self.keeping: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
         """By guild: held while messages move between the log and their kept copies."""
+        self.consuming = defaultdict[str, asyncio.Lock](asyncio.Lock)
+        """By consumer of the journal: held during each of its steps."""
         self.collecting = asyncio.Lock()
         """Held while unused files are deleted, and while a backup needs them."""
 

@@ -263,3 +263,19 @@ async def test_the_owner_confirms_the_last_row_but_not_one_that_it_replaces(node
 
     await until(shows_all)
     assert await seen.page(1, 10, after=0) == [b"2", b"1"]
+
+
+async def test_a_follower_compacts_its_copy_and_goes_on(nodes: Nodes) -> None:
+    first = await nodes.own(nodes.first, 1)
+    await put(first, 1)
+    follower = await asyncio.to_thread(nodes.follow, nodes.second)
+    await until(lambda: follower.fault is None)
+    file = nodes.second / FOLDER / "data.mdb"
+    before = file.stat().st_ino
+    await follower.compact(0)
+    assert file.stat().st_ino != before
+    await put(first, 2)
+    await until(lambda: follower.row >= first.confirmed()[0])
+    await asyncio.to_thread(follower.close)
+    await first.close()
+    assert await (await nodes.own(nodes.second, 2)).page(1, 9) == [b"2", b"1"]

@@ -1127,6 +1127,7 @@ SOCKET: dict[str, dict[str, Any]] = {
     "join_guild": {"user": "stranger"},
     "join_bot": {"user": "madebot", "permissions": 8},
     "check_storage": {},
+    "compact_storage": {},
     "rebuild_search": {},
     "read_messages": {"channel": "{text}"},
     "read_operator_log": {},

@@ -155,6 +155,7 @@ LEFT_OUT: dict[str, str] = {
     "report_push": "belongs to `hearth doctor`; people test their devices in their own settings",
     "show_stats": "takes long; `start_task` runs it",
     "check_storage": "takes long; `start_task` does the same",
+    "compact_storage": "takes long; `start_task` does the same",
     "rebuild_search": "`start_task` does the same",
     "send_backup": "takes long; `start_task` does the same",
     "create_backup": "writes all data to any directory; the console makes scheduled backups",

@@ -26,6 +26,7 @@ from hearth.core.models.maintenance import (
 )
 from hearth.core.models.operators import AlertObject, OperatorEntry, alert_object
 from hearth.core.operations import operation
+from hearth.core.ports.compaction import Compacted, Compactor
 from hearth.core.ports.maintenance import Machine, MachineTask
 from hearth.core.take_over import doubt_of
 from hearth.core.wire import timestamp
@@ -36,7 +37,9 @@ from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
 
-TaskName = Literal[MachineTask, "check", "search", "stats", "backup", "backup_test", "take_over"]
+TaskName = Literal[
+    MachineTask, "check", "compact", "search", "stats", "backup", "backup_test", "take_over"
+]
 
 _SUMMARIES: dict[TaskName, str] = {
     "doctor": "Check the server",
@@ -47,6 +50,7 @@ _SUMMARIES: dict[TaskName, str] = {
     "upgrade": "Install the newer version",
     "restart": "Restart the server",
     "check": "Verify all data",
+    "compact": "Compact the data files",
     "search": "Rebuild the search index",
     "stats": "Measure the data",
     "backup": "Make a backup",
@@ -79,6 +83,12 @@ class TaskAsked(Struct):
 
     name: TaskName
     address: Annotated[str, Meta(max_length=254)] = ""
+
+
+class CompactionAsked(Struct):
+    """Whether to delete the snapshot of the last upgrade too, which a rollback needs."""
+
+    delete_snapshot: bool = False
 
 
 class RoomShown(Struct):
@@ -167,6 +177,14 @@ async def create_backup_key(here: AsOperator) -> BackupKey:
 
 
 @operation()
+async def compact_storage(here: AsOperator, body: CompactionAsked) -> Compacted:
+    """Rewrite the data files without the remains of deleted data."""
+    compactor = _compactor(here.world)
+    await write_down(here, "compact_storage")
+    return await compactor.run(delete_snapshot=body.delete_snapshot)
+
+
+@operation()
 async def start_task(here: AsOperator, body: TaskAsked) -> Task:
     """Start long work in the background, unless it runs already. `show_server` has its result."""
     world = here.world
@@ -236,6 +254,15 @@ async def _work(here: AsOperator, asked: TaskAsked, task: Task) -> list[Finding]
             if (more := len(faults) - MOST_FINDINGS) > 0:
                 faults[MOST_FINDINGS:] = [f"Further faults: {more}."]
             return [Finding("data", "trouble", each) for each in faults]
+        case "compact":
+            done = await _compactor(world).run()
+            return [
+                *(Finding("data", "trouble", failure) for failure in done.failures),
+                *(
+                    Finding("data", "warning", f"Deleted data can remain in {place}.")
+                    for place in done.copies
+                ),
+            ]
         case "search":
             await clear(world)
             return []
@@ -278,3 +305,9 @@ def _machine(world: World) -> Machine:
     if world.machine is None:
         raise Refused(FEATURE_DISABLED)
     return world.machine
+
+
+def _compactor(world: World) -> Compactor:
+    if world.compactor is None:
+        raise Refused(FEATURE_DISABLED)
+    return world.compactor

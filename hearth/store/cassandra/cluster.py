@@ -22,8 +22,8 @@ from hearth.store.cassandra.forms import (
 )
 from hearth.store.cassandra.line import REQUEST_S, Line, away
 from hearth.store.cassandra.recent import Recent, Starts, count
-from hearth.store.cassandra.recorder import Recorder
 from hearth.store.cassandra.settler import Row, Settler
+from hearth.store.messages.recorder import Recorder
 
 if TYPE_CHECKING:
     import lmdb

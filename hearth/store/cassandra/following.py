@@ -1,9 +1,12 @@
 """Keeps the copy of the messages on this disk current while another node writes them."""
 
+import asyncio
 import logging
 import threading
 import time
+from collections import deque
 from collections.abc import Callable
+from concurrent.futures import Future
 from contextlib import closing
 from pathlib import Path
 
@@ -16,6 +19,7 @@ from hearth.store.cassandra.forms import PART_BITS
 from hearth.store.cassandra.line import Line
 from hearth.store.cassandra.local_copy import LocalCopy, Outdated
 from hearth.store.cassandra.opening import create_tables, faults, server, update
+from hearth.store.messages.compaction import compact_idle
 from hearth.store.messages.tables import Tables
 
 logger = logging.getLogger(__name__)
@@ -59,6 +63,7 @@ class Follower:
         self._reason = "The copy of the messages is not complete yet."
         self._stop = threading.Event()
         self._line: Line | None = None
+        self._compactions = deque[tuple[int, Future[None]]]()
         self._thread = threading.Thread(target=self._run, name="log-follower", daemon=True)
         self._thread.start()
 
@@ -72,6 +77,23 @@ class Follower:
         """The reason why the copy is not current, in a sentence. None if it is."""
         lag_s = self.lag_s
         return None if lag_s is not None and lag_s < _BEHIND_S else self._reason
+
+    async def compact(self, reserve_bytes: int) -> None:
+        """Rewrite the copy without the remains of deleted messages. Following pauses meanwhile."""
+        done = Future[None]()
+        self._compactions.append((reserve_bytes, done))
+        await asyncio.wrap_future(done)
+
+    def _compact(self, tables: Tables, reserve_bytes: int, done: Future[None]) -> None:
+        def require_running() -> None:
+            if self._stop.is_set():
+                raise Unusable("The compaction was cancelled.")
+
+        if done.set_running_or_notify_cancel():
+            try:
+                done.set_result(compact_idle(tables, reserve_bytes, require_running))
+            except Exception as error:  # noqa: BLE001 - the caller gets it
+                done.set_exception(error)
 
     def close(self) -> None:
         """End the thread and its connections, also while Cassandra does not answer."""
@@ -135,6 +157,9 @@ class Follower:
                     trimmed_at = began
                     if copy.position.n < int(server(line).get("oldest", 0)) << PART_BITS:
                         raise Outdated
+                if self._compactions:
+                    self._compact(tables, *self._compactions.popleft())
+                    return  # The next round opens the new file.
                 self._stop.wait(_LOOK_S)
         finally:
             self.confirmed.use(None)

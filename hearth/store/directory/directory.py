@@ -53,7 +53,7 @@ from hearth.store.directory.webhooks import WebhookQueries
 from hearth.store.directory.welcome import WelcomeQueries
 from hearth.store.sql.database import Connection, Database, Engine, Instant
 from hearth.store.sql.migrate import migrate, migrations
-from hearth.store.sql.sqlite import Sqlite
+from hearth.store.sql.sqlite import Sqlite, compact_sqlite
 
 
 def _homes(connection: Connection, keys: list[int]) -> dict[int, Snapshot]:
@@ -165,6 +165,10 @@ class SqlDirectory(
     async def instant(self) -> Instant:
         """Return a copy of the metadata that can begin at any moment."""
         return await asyncio.to_thread(self._database.instant)
+
+    async def compact(self, reserve_bytes: int) -> None:
+        """Rewrite the SQLite file without the remains of deleted rows."""
+        await compact_sqlite(self._database, reserve_bytes)
 
     async def close(self) -> None:
         await self._database.close()

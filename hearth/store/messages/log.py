@@ -5,10 +5,11 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from hearth.core.ports.failures import StorageAway
+from hearth.core.ports.failures import StorageAway, Unusable
 from hearth.core.ports.message_log import ADDITIONS, REMOVALS, Committed, Entry, JournalRow, Kind
 from hearth.store.messages.reads import LogReads
 from hearth.store.messages.recent import Recent
+from hearth.store.messages.swap import remove_stage
 from hearth.store.messages.tables import Tables, UnknownFormat, message_key
 from hearth.store.messages.upstream import Upstream
 from hearth.store.messages.writer import Item, Outcome, Writer
@@ -45,8 +46,8 @@ class LmdbLog(LogReads):
         """With `upstream`, this log is a copy: each transaction is stored there first."""
         super().__init__(Tables(path, map_size_bytes, sync=sync))
         self._upstream = upstream
-        if upstream is not None:
-            upstream.join(self._tables)
+        remove_stage(path)
+        self._compaction: asyncio.Task[None] | None = None
         self._subscribers = [] if committed is None else [committed]
         self._last_pins: dict[int, int | None] = {}
         self._recent = Recent()
@@ -107,10 +108,29 @@ class LmdbLog(LogReads):
         finally:
             self._recent.clear()
 
+    async def compact(self, reserve_bytes: int) -> None:
+        """Rewrite the file without the remains of deleted messages. Writing goes on meanwhile.
+
+        No `Instant` may be open. Raises `StorageFull`, `Unusable`, OSError, lmdb.Error.
+        """
+        async with self._scanning:
+            if self._closed:
+                raise Unusable("The server is stopping.")
+            self._compaction = asyncio.create_task(self._compact(reserve_bytes))
+            await self._compaction
+
+    async def _compact(self, reserve_bytes: int) -> None:
+        from hearth.store.messages.compaction import compact
+
+        await compact(self._writer, reserve_bytes, self._switch)
+
     async def close(self) -> None:
         if self._closed:
             return
         self._closed = True
+        if self._compaction is not None:
+            self._compaction.cancel()
+            await asyncio.wait([self._compaction])
         await self._writer.stop()
         if self._upstream is not None:
             await asyncio.to_thread(self._upstream.close)

@@ -1,6 +1,7 @@
 """Reads the message log on LMDB, also in a process beside the one that writes it."""
 
 import asyncio
+import os
 from collections.abc import Callable, Collection, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
@@ -9,9 +10,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Concatenate, ParamSpec, TypeVar
 
 from hearth.core.models.messages import Message
+from hearth.core.ports.failures import Unusable
 from hearth.core.ports.message_log import Attached, Committed, Entry, JournalRow
 from hearth.store.messages import journal
 from hearth.store.messages.instant import Instant
+from hearth.store.messages.swap import LOCK, pinned
 from hearth.store.messages.tables import MAX, Tables, message_key
 
 if TYPE_CHECKING:
@@ -37,14 +40,26 @@ class LogReads:
 
     def __init__(self, tables: Tables) -> None:
         self._loop = asyncio.get_running_loop()
-        self._tables = tables
+        self._opened = tables
+        self._scanning = asyncio.Lock()
+        """Held by a check, which must not lose its file, and by a compaction."""
         self._pending: dict[bytes, Entry] = {}
         """The newest entry of each message that is not on disk yet."""
         self._readers = ThreadPoolExecutor(1, "log-reader")
 
+    @property
+    def _tables(self) -> Tables:
+        """The current tables. Ask on the event loop, and only once for each read."""
+        return self._opened
+
+    def _switch(self, tables: Tables) -> None:
+        """Read these tables from now on. The old ones close after the reads that are queued."""
+        self._readers.submit(self._opened.env.close)
+        self._opened = tables
+
     async def close(self) -> None:
         self._readers.shutdown()
-        self._tables.env.close()
+        self._opened.env.close()
 
     def get(self, channel_id: int, id: int) -> bytes | None:
         key = _pack(channel_id, id)
@@ -67,8 +82,9 @@ class LogReads:
         """Do nothing: this log has all channels."""
 
     def last_id(self, channel_id: int) -> int | None:
-        with self._tables.env.begin() as txn:
-            return self._tables.newest.of(txn, channel_id)
+        tables = self._tables
+        with tables.env.begin() as txn:
+            return tables.newest.of(txn, channel_id)
 
     async def page(
         self,
@@ -109,28 +125,35 @@ class LogReads:
     async def attached(
         self, channel_id: int, ids: Sequence[int], user_id: int, *, cold: bool = False
     ) -> dict[int, Attached]:
-        return await self._read(cold, self._tables.attached.read, channel_id, ids, user_id)
+        tables = self._tables
+        return await self._read(tables, cold, tables.attached.read, channel_id, ids, user_id)
 
     async def marked(
         self, channel_id: int, id: int, name: bytes, after: int, limit: int
     ) -> list[int]:
-        marked = self._tables.attached.marked
-        return await self._read(True, marked, channel_id, id, name, after, limit)
+        tables = self._tables
+        return await self._read(
+            tables, True, tables.attached.marked, channel_id, id, name, after, limit
+        )
 
     async def pins(self, channel_id: int) -> list[tuple[int, int]]:
-        return await self._read(True, self._tables.attached.pins, channel_id)
+        tables = self._tables
+        return await self._read(tables, True, tables.attached.pins, channel_id)
 
     def pinned(self, channel_id: int, id: int) -> bool:
-        with self._tables.env.begin() as txn:
-            return self._tables.attached.pinned(txn, _pack(channel_id, id))
+        tables = self._tables
+        with tables.env.begin() as txn:
+            return tables.attached.pinned(txn, _pack(channel_id, id))
 
     def pins_now(self, channel_id: int) -> list[tuple[int, int]]:
-        with self._tables.env.begin() as txn:
-            return self._tables.attached.pins(txn, channel_id)
+        tables = self._tables
+        with tables.env.begin() as txn:
+            return tables.attached.pins(txn, channel_id)
 
     def last_row(self) -> int:
-        with self._tables.env.begin() as txn:
-            return journal.last(txn, self._tables.journal)
+        tables = self._tables
+        with tables.env.begin() as txn:
+            return journal.last(txn, tables.journal)
 
     def last_pin_ms(self, channel_id: int) -> int | None:
         pins = self.pins_now(channel_id)
@@ -151,11 +174,13 @@ class LogReads:
         return [message_key.unpack(key) for key in keys]
 
     async def channels(self) -> list[int]:
-        return [*await self._read(True, self._tables.newest.all)]
+        tables = self._tables
+        return [*await self._read(tables, True, tables.newest.all)]
 
     def count(self) -> int:
-        with self._tables.env.begin() as txn:
-            return txn.stat(self._tables.messages)["entries"]
+        tables = self._tables
+        with tables.env.begin() as txn:
+            return txn.stat(tables.messages)["entries"]
 
     def greatest_id(self) -> int:
         return self._tables.greatest_id()
@@ -170,10 +195,12 @@ class LogReads:
         # Each record must be sound and decode to the message of its key. Reactions must match their
         # counts and belong to a message. The journal must have no gaps, and its end must match the
         # messages.
-        return await asyncio.to_thread(self._tables.check, decode, tail_rows)
+        async with self._scanning:
+            return await asyncio.to_thread(self._tables.check, decode, tail_rows)
 
     async def _read(
         self,
+        tables: Tables,
         cold: bool,
         read: Callable[Concatenate["lmdb.Transaction[bytes]", P], R],
         *args: P.args,
@@ -182,7 +209,7 @@ class LogReads:
         """Return the result of `read` in a transaction, from a thread if the disk may be slow."""
 
         def run() -> R:
-            with self._tables.env.begin() as txn:
+            with tables.env.begin() as txn:
                 return read(txn, *args, **kwargs)
 
         return await self._loop.run_in_executor(self._readers, run) if cold else run()
@@ -200,9 +227,39 @@ class LogCopy(LogReads):
         map_size_bytes: int,
         found: Callable[[tuple[int, int]], None] | None = None,
     ) -> None:
-        super().__init__(Tables(path, map_size_bytes, only_reads=True))
+        self._lock_file = str(path / LOCK)
+        super().__init__(self._open(path, map_size_bytes))
         if found is not None:
-            self._tables.found = partial(self._loop.call_soon_threadsafe, found)
+            self._opened.found = partial(self._loop.call_soon_threadsafe, found)
+
+    def _open(self, path: Path, map_size_bytes: int) -> Tables:
+        with pinned(path):
+            tables = Tables(path, map_size_bytes, only_reads=True)
+            self._inode = os.stat(self._lock_file).st_ino
+        return tables
+
+    @property
+    def _tables(self) -> Tables:
+        self.refresh()
+        return self._opened
+
+    def refresh(self) -> None:
+        """Open the log again if a compaction has replaced its files."""
+        try:
+            if os.stat(self._lock_file).st_ino == self._inode:
+                return
+        except FileNotFoundError:
+            return  # Nobody writes before the next lock file exists.
+        old = self._opened
+        try:
+            new = self._open(old.path, old.map_size_bytes)
+        except Unusable:
+            # After an interrupted swap the data file is the same, which LMDB opens only once.
+            self._readers.submit(old.env.close).result()
+            self._inode = None
+            new = self._open(old.path, old.map_size_bytes)
+        new.found, new.damaged = old.found, old.damaged
+        self._switch(new)
 
     def subscribe(self, committed: Committed) -> None:
         """Do nothing: this process writes no batches."""

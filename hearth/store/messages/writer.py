@@ -5,10 +5,13 @@ import logging
 import struct
 import threading
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections import deque
+from collections.abc import Callable, Generator, Iterable, Iterator
+from contextlib import contextmanager
 from functools import partial
 from itertools import chain
 from queue import Empty, SimpleQueue
+from typing import Any
 
 import lmdb
 from msgspec import Struct
@@ -18,6 +21,7 @@ from hearth.core.ports.message_log import ADDITIONS, Entry, Exists, Kind, Missin
 from hearth.core.record import protect
 from hearth.store.free_space import disk_full, free_bytes, meaning
 from hearth.store.messages import journal
+from hearth.store.messages.recorder import Recorder
 from hearth.store.messages.tables import MAX, Tables, message_key
 from hearth.store.messages.upstream import Begin, Upstream
 
@@ -93,11 +97,10 @@ class Writer:
         reserve_bytes: int,
         upstream: Upstream | None = None,
     ) -> None:
-        self._tables = tables
         self._upstream = upstream
-        self._begin: Begin = partial(tables.env.begin, write=True)
-        if upstream is not None:
-            self._begin = upstream.begin
+        self.use(tables)
+        self.changed = deque[tuple[bytes, bytes]]()
+        """Table and key of the rows that were committed while changes are tracked."""
         self._finish = finish
         self._wall = wall
         self._reserve_bytes = reserve_bytes
@@ -144,6 +147,20 @@ class Writer:
         """Delete the rows of the journal before row `before`. Return how many there were."""
         return await self._in_pieces(partial(self._trim_piece, before))
 
+    async def track_changes(self, *, on: bool) -> None:
+        """Start or stop filling `changed`, between two transactions."""
+
+        def switch() -> int:
+            self._begin = self._begin_tracked if on else self._begin_plain
+            self.changed.clear()
+            return 0
+
+        await self.run(switch)
+
+    def take_changed(self, limit: int = MAX) -> list[tuple[bytes, bytes]]:
+        """Remove and return the oldest rows of `changed`."""
+        return [*{self.changed.popleft() for _ in range(min(limit, len(self.changed)))}]
+
     async def stop(self) -> None:
         """Write what is queued, then end the thread."""
         await self.run(self._stop)
@@ -163,6 +180,24 @@ class Writer:
                 return total
 
     # Called in the thread
+
+    def use(self, tables: Tables) -> None:
+        """Write to these tables from now on."""
+        self.tables = tables
+        self._begin_plain: Begin = partial(tables.env.begin, write=True)
+        if self._upstream is not None:
+            self._upstream.join(tables)
+            self._begin_plain = self._upstream.begin
+        self._begin: Begin = self._begin_plain
+
+    @contextmanager
+    def _begin_tracked(self) -> Generator[Any]:
+        named = self.tables.named()
+        with self._begin_plain() as txn:
+            recorder = Recorder(txn, {table: n for n, table in enumerate(named.values())})
+            yield recorder
+        names = list(named)
+        self.changed.extend([(names[n], key) for n, key in recorder.changes])
 
     def _write(self) -> None:
         queue = self._queue
@@ -250,7 +285,7 @@ class Writer:
 
     def _transact(self, batch: Iterable[Item]) -> Outcome:
         """Write one transaction with one row of the journal. It is on disk when this returns."""
-        tables = self._tables
+        tables = self.tables
         messages = tables.messages
         outcome: Outcome = []
         row: list[tuple[int, int, int]] = []
@@ -305,7 +340,7 @@ class Writer:
         therefore stays within about a third above the nonces of ten minutes.
         """
         now_ms = int(self._wall() * 1000)
-        with txn.cursor(self._tables.nonces) as cursor:
+        with txn.cursor(self.tables.nonces) as cursor:
             found = cursor.set_range(self._sweep) if self._sweep else cursor.first()
             for _ in range(_PRUNE_FACTOR * self._unpruned):
                 if not found:
@@ -321,7 +356,7 @@ class Writer:
 
     def _purge_piece(self, channel_id: int) -> int:
         """Delete up to `PIECE` messages of a channel. Return how many there were."""
-        tables = self._tables
+        tables = self.tables
         gone = 0
         end = _pack(channel_id, MAX)
         with self._begin() as txn, txn.cursor(tables.messages) as cursor:
@@ -339,14 +374,14 @@ class Writer:
     def _trim_piece(self, before: int) -> int:
         """Delete up to `PIECE` rows of the journal before row `before`. Return how many."""
         with self._begin() as txn:
-            return journal.trim(txn, self._tables.journal, before, PIECE)
+            return journal.trim(txn, self.tables.journal, before, PIECE)
 
     def _stop(self) -> int:
         self._running = False
         return 0
 
     def _meaning(self, error: Exception) -> Exception:
-        return meaning(error, self._tables.path, self._tables.map_size_bytes)
+        return meaning(error, self.tables.path, self.tables.map_size_bytes)
 
     def _note_full(self, why: StorageFull) -> None:
         """Remember that a message had no room, and log it once a minute at most."""
@@ -361,7 +396,7 @@ class Writer:
         now = time.monotonic()
         if now >= self._disk_at:
             self._disk_at = now + _DISK_EVERY_S
-            path, reserve = self._tables.path, self._reserve_bytes
+            path, reserve = self.tables.path, self._reserve_bytes
             low = disk_full(path, reserve) if free_bytes(path) < reserve else None
             was_low = self.low is not None and not isinstance(self.low, StorageAway)
             if (low is not None) is not was_low:
@@ -372,7 +407,7 @@ class Writer:
         if now >= self._readers_at:
             self._readers_at = now + _READERS_EVERY_S
             try:
-                self._tables.env.reader_check()
+                self.tables.env.reader_check()
             except lmdb.Error:
                 logger.exception("reader check failed")
 

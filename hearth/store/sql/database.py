@@ -261,6 +261,10 @@ class Database:
                 return doubt.answer
             raise self._engine.meaning(doubt.lost) from doubt
 
+    async def maintain(self, fn: Callable[[Connection], None]) -> None:
+        """Run `fn` on the writing connection, between two transactions."""
+        await asyncio.wrap_future(self._writer.submit(self._run, self._write_idle, fn, Mode.LOOK))
+
     async def read(self, fn: Callable[[Connection], T], *, one_moment: bool = False) -> T:
         """Return the result of `fn`, which sees everything written before this call.
 

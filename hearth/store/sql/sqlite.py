@@ -1,15 +1,18 @@
 """The SQL engine SQLite, version 3.38 or later."""
 
+import os
 import sqlite3
+import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import closing, suppress
 from pathlib import Path
 from typing import Any
 
 import msgspec
 
 from hearth.core.ports.failures import Conflict, StorageFull, Unusable
-from hearth.store.free_space import disk_full
-from hearth.store.sql.database import Row, Value
+from hearth.store.free_space import disk_full, free_bytes
+from hearth.store.sql.database import Connection, Database, Row, Value
 
 _COPY_CACHE_KIB = 256
 """Page cache of a connection in a worker. Each write of the owner empties it anyway."""
@@ -37,6 +40,11 @@ _FULL = frozenset(
 
 _PAGES, _PAGE_BYTES = 1_024, 4_096
 """Pages that are copied at a time, and the size of each."""
+
+_COPY_SUFFIX = ".compacting"
+
+_FLUSH_PAGES, _CANCEL_STEPS = 256, 500_000
+"""During a compaction: pages between two flushes, and steps between two checks for cancellation."""
 
 
 class SqliteConnection:
@@ -152,6 +160,48 @@ class SqliteConnection:
         lines = [line for line in text.splitlines() if not line.startswith("***")]
         return None if text == "ok" else "".join(lines[:1]) or text
 
+    def compact(self, reserve_bytes: int, cancelled: Callable[[], bool], *first: str) -> None:
+        """Run the statements `first`, rebuild the file from its rows, and empty the WAL.
+
+        `secure_delete` alone leaves copies of rows behind when pages are rebalanced. A plain VACUUM
+        would put its copy into the system's temporary directory. The file changes in one
+        transaction. Raises `StorageFull`, `Unusable`, sqlite3.Error.
+        """
+        raw = self._raw
+        path = Path(raw.execute("PRAGMA database_list").fetchone()[2])
+        copy = Path(f"{path}{_COPY_SUFFIX}")
+
+        def pragma(name: str) -> int:
+            return raw.execute(f"PRAGMA {name}").fetchone()[0]
+
+        def flush(*progress: int) -> None:
+            """Flush in small steps, because new messages would wait behind a large one."""
+            if cancelled():
+                raise Unusable("The compaction was cancelled.")
+            with open(f"{path}-wal", "rb") as wal:
+                os.fsync(wal.fileno())
+
+        used_bytes = (pragma("page_count") - pragma("freelist_count")) * pragma("page_size")
+        if free_bytes(path) < (needed := (3 if first else 2) * used_bytes + reserve_bytes):
+            raise disk_full(path.parent, needed)
+        raw.set_progress_handler(cancelled, _CANCEL_STEPS)
+        try:
+            for statement in first:
+                raw.execute(statement)
+            version = pragma("data_version")
+            copy.touch(0o600)
+            raw.execute("VACUUM INTO ?", (str(copy),))
+            if pragma("data_version") != version:
+                raise Unusable(f"Another program is writing to {path}.")
+            with closing(sqlite3.connect(copy)) as source:
+                source.backup(raw, pages=_FLUSH_PAGES, progress=flush)
+        finally:
+            raw.set_progress_handler(None, 0)
+            copy.unlink(missing_ok=True)
+            is_blocked = pragma("wal_checkpoint(TRUNCATE)")
+        if is_blocked:
+            raise Unusable(f"A long read keeps old pages of {path} in use.")
+
     def close(self) -> None:
         """Close the connection. No transaction may be open."""
         self._raw.close()
@@ -177,13 +227,16 @@ class Sqlite:
         write = write and not self._only_reads
         if self._path and write:
             self._path.touch(mode=0o600)
+            for suffix in (_COPY_SUFFIX, f"{_COPY_SUFFIX}-journal"):  # A crash can leave them.
+                with suppress(OSError):
+                    os.unlink(f"{self._path.resolve()}{suffix}")
         raw = sqlite3.connect(
             self._path or ":memory:",
             isolation_level=None,
             check_same_thread=False,
             cached_statements=256,
         )
-        pragmas = [f"busy_timeout = {_BUSY_TIMEOUT_MS}", "foreign_keys = ON"]
+        pragmas = [f"busy_timeout = {_BUSY_TIMEOUT_MS}", "foreign_keys = ON", "secure_delete = ON"]
         # WAL lets readers work beside the writer. FULL puts a commit on the disk before it returns.
         pragmas += ["journal_mode = WAL", "synchronous = FULL"] if write else ["query_only = ON"]
         if self._only_reads:
@@ -217,6 +270,20 @@ class Sqlite:
         if code & 0xFF in (sqlite3.SQLITE_NOTADB, sqlite3.SQLITE_CORRUPT):
             return Unusable(f"{self._path} cannot be read: {error}.")
         return error
+
+
+async def compact_sqlite(database: Database, reserve_bytes: int, *first: str) -> None:
+    """Run `SqliteConnection.compact`. Reads go on meanwhile, and writes wait."""
+    cancelled = threading.Event()
+
+    def compact(connection: Connection) -> None:
+        assert isinstance(connection, SqliteConnection)
+        connection.compact(reserve_bytes, cancelled.is_set, *first)
+
+    try:
+        await database.maintain(compact)
+    finally:
+        cancelled.set()
 
 
 class SqliteInstant:

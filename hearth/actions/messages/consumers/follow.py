@@ -81,14 +81,22 @@ async def step(world: World, name: str, derive: Derive) -> int:
     return taken
 
 
+async def drain(world: World, name: str, derive: Derive) -> None:
+    """Process all rows that the journal has by now."""
+    more = True
+    while more:
+        _, more = await _take(world, name, derive)
+
+
 async def _take(world: World, name: str, derive: Derive) -> tuple[int, bool]:
     """Return how many rows were processed, and whether there are more."""
-    cursor = await world.directory.cursor(name)
-    rows, more = await next_rows(world, cursor)
-    if rows:
-        await world.calls.share(patient=False)
-        save, delete = await derive(world, rows)
-        await world.directory.consume(name, rows[-1].n, save, delete)
+    async with world.consuming[name]:
+        cursor = await world.directory.cursor(name)
+        rows, more = await next_rows(world, cursor)
+        if rows:
+            await world.calls.share(patient=False)
+            save, delete = await derive(world, rows)
+            await world.directory.consume(name, rows[-1].n, save, delete)
     return len(rows), more
 
 

@@ -45,6 +45,9 @@ export default function Checks(): JSX.Element {
             <Part title={text.data} intro={text.dataIntro} actions={<TaskButton server={server} name="check">{text.verify}</TaskButton>}>
               <TaskResult server={server} names={["check"]} verdict />
             </Part>
+            <Part title={text.compaction} intro={text.compactionIntro} actions={<TaskButton server={server} name="compact">{text.compact}</TaskButton>}>
+              <TaskResult server={server} names={["compact"]} verdict />
+            </Part>
             <Part title={text.search} intro={text.searchIntro} actions={<TaskButton server={server} name="search" question={question}>{text.rebuild}</TaskButton>}>
               <p role="status">{state().search_ready ? text.ready : text.building}</p>
               <Show when={state().tasks.search?.findings.length}>

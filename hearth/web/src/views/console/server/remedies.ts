@@ -29,6 +29,7 @@ const OF_ALERT: Record<string, Remedy[]> = {
   ],
   "update": [{ words: "updates", page: "updates" }],
   "import": [{ words: "imports", page: "imports" }],
+  "compaction": [checks],
   "file-move": [checks],
   "bucket-read": [checks],
   "bucket-write": [checks],

@@ -7,7 +7,7 @@ import type { ServerAlert, TakeOver } from "../../../store/serverAlerts.ts";
 import { say } from "../../../ui/toast.tsx";
 import { type Call, createCall } from "../calls.ts";
 
-export type TaskName = "doctor" | "voice" | "mail" | "renew" | "look" | "upgrade" | "restart" | "check" | "search" | "stats" | "backup" | "backup_test" | "take_over";
+export type TaskName = "doctor" | "voice" | "mail" | "renew" | "look" | "upgrade" | "restart" | "check" | "compact" | "search" | "stats" | "backup" | "backup_test" | "take_over";
 
 /** The steps of restores and rollbacks. They are tasks too. */
 export type Step = "find" | "test_key" | "prepare" | "restore" | "discard" | "rollback" | "delete_kept";

@@ -3,8 +3,6 @@
 from collections.abc import Mapping
 from typing import Any, Self
 
-from hearth.store.cassandra.forms import Changes
-
 
 class Recorder:
     """A write transaction of LMDB with the same methods. `changes` has what it has written."""
@@ -18,7 +16,7 @@ class Recorder:
         self.stat = txn.stat
 
     @property
-    def changes(self) -> Changes:
+    def changes(self) -> Mapping[tuple[int, bytes], bytes | None]:
         """The last value of each key that was changed."""
         return self._changes
 
