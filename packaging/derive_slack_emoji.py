@@ -1,4 +1,4 @@
-"""Write hearth/store/imports/slack/emoji_names.py: the emoji behind Slack's short names.
+"""Write hearth/core/text/emoji_names.py: the emoji behind Slack's short names.
 
 The source is the npm package emojibase-data, unpacked into a folder. Run the script with the oldest
 Python that Hearth supports, because names that its Unicode tables know are left out:
@@ -12,9 +12,9 @@ import textwrap
 from pathlib import Path
 
 from hearth.core.emoji import spelled
-from hearth.store.imports.slack.emoji import by_rule
+from hearth.core.text.shortcodes import by_rule
 
-TARGET = Path(__file__).resolve().parent.parent / "hearth/store/imports/slack/emoji_names.py"
+TARGET = Path(__file__).resolve().parent.parent / "hearth/core/text/emoji_names.py"
 
 HEAD = '''"""Slack's names of emoji that no rule gives, each with its hexadecimal code points.
 

@@ -3,13 +3,13 @@
 Names and messages stay text in both. `one_line` keeps them from adding headers or lines.
 """
 
-import unicodedata
 from collections.abc import Iterable, Sequence
 from html import escape
 from typing import NamedTuple
 
 from hearth.core.languages.texts import AccountMail
 from hearth.core.ports.mailer import Letter
+from hearth.core.text.unicode import ellipsize, single_line
 
 _PAGE = (
     '<!doctype html><html lang="{}"><head><meta charset="utf-8">'
@@ -50,9 +50,7 @@ Block = str | Heading | Button | Quote
 
 def one_line(text: str, most: int = 100) -> str:
     """Return text in one line of at most `most` characters, without control characters."""
-    kept = (" " if unicodedata.category(each)[0] in "CZ" else each for each in text)
-    plain = " ".join("".join(kept).split())
-    return plain if len(plain) <= most else plain[: most - 1].rstrip() + "…"
+    return ellipsize(single_line(text), most)
 
 
 def written(

@@ -18,7 +18,7 @@ from msgspec import Struct
 
 from hearth.core.models.notifying import STANDARD, Preferences, QuietHours, zone
 from hearth.core.models.settings import INHERIT, ChannelOverride, NotificationSettings
-from hearth.core.words import words
+from hearth.core.text.words import words
 
 ACTIVE_MS: Final = 5 * 60_000
 """Time after which a person who does nothing no longer counts as present."""

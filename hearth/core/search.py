@@ -19,7 +19,7 @@ from hearth.core.models.attachments import Attachment
 from hearth.core.models.messages import Message, MessageFlag
 from hearth.core.models.search import ChannelSearchQuery, Hits
 from hearth.core.previews import own_files
-from hearth.core.words import stands_alone, words
+from hearth.core.text.words import stands_alone, words
 
 MOST = 10_000
 """Maximum results that are counted, as `offset` and `limit` reach no further."""

@@ -1,7 +1,7 @@
 """The search index: SQLite's FTS5 in a file of its own.
 
-`core.words` splits the text, so FTS5's tokenizer finds only spaces. Words contain no quotes, so a
-query can never become FTS5 syntax.
+`core.text.words` splits the text, so FTS5's tokenizer finds only spaces. Words contain no quotes,
+so a query can never become FTS5 syntax.
 """
 
 import asyncio

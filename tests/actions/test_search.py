@@ -14,7 +14,7 @@ from hearth.core.errors import INDEX_NOT_READY, INVALID_FORM, MISSING_ACCESS, MI
 from hearth.core.models.channels import Channel, ChannelType
 from hearth.core.models.users import User
 from hearth.core.permissions import P
-from hearth.core.words import words
+from hearth.core.text.words import words
 from hearth.store import search_bulk
 from hearth.store.search_fts import FtsSearch
 from hearth.world import calls

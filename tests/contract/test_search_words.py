@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from hearth.core.models.messages import Message
 from hearth.core.models.search import ChannelSearchQuery
 from hearth.core.search import Document, Progress, document, wanted
-from hearth.core.words import words
+from hearth.core.text.words import words
 from hearth.store import search_tables
 from hearth.store.search_fts import FtsSearch
 from tests.sizes import size

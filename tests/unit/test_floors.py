@@ -60,7 +60,7 @@ NOT_PURE = {
 
 
 # Pure functions of modules that are not pure as a whole.
-PURE_PARTS = {"urllib.parse", "re2"}
+PURE_PARTS = {"urllib.parse", "re2", "regex", "idna"}
 
 
 def floor(path: str) -> str:

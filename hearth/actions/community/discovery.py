@@ -21,7 +21,7 @@ from hearth.core.models.voice import stage_object
 from hearth.core.operations import operation
 from hearth.core.outsiders import open_to_all
 from hearth.core.permissions import P, resolve
-from hearth.core.words import words
+from hearth.core.text.words import words
 from hearth.world.scopes import AsPerson, InGuild
 from hearth.world.world import World
 

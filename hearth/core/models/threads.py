@@ -11,8 +11,8 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from hearth.core.ids import created_ms
 from hearth.core.models.channels import ArchiveMinutes, Channel, ChannelName, ChannelType, Seconds
 from hearth.core.models.members import MemberObject
+from hearth.core.text.words import words
 from hearth.core.wire import Form, Problem, Snowflake, parse_timestamp, timestamp
-from hearth.core.words import words
 
 PINNED = 1 << 1
 """The flag of a post that stays at the top of its forum. It is never archived automatically."""

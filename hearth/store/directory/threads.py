@@ -5,7 +5,7 @@ from collections.abc import Iterable, Sequence
 from hearth.core.ids import EPOCH_MS
 from hearth.core.models.channels import Channel
 from hearth.core.models.threads import PINNED, Thread, ThreadCount, ThreadFilter, ThreadMember
-from hearth.core.words import words
+from hearth.core.text.words import words
 from hearth.store.directory.channels import CHANNELS, IS_DELETED, IS_THREAD, hidden
 from hearth.store.directory.queries import Queries
 from hearth.store.directory.tables import Table

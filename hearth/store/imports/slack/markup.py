@@ -5,9 +5,9 @@ from collections.abc import Callable, Mapping
 
 from hearth.core.imports.foreign import ForeignUser
 from hearth.core.markdown_writer import Span
+from hearth.core.text.shortcodes import emoji_named
 from hearth.core.webhooks.slack import SlackReader
 from hearth.core.webhooks.slack_text import unescaped
-from hearth.store.imports.slack.emoji import emoji_named
 
 _LABELED = re.compile(r"<(?:[@#]|!subteam\^)([A-Z0-9]{2,30})\|([^<>]{1,500})>")
 

@@ -14,13 +14,13 @@ from hearth.core.imports.foreign import (
     ForeignUser,
 )
 from hearth.core.imports.slack_ids import micros_of, timeless_id
+from hearth.core.text.shortcodes import emoji_named
 from hearth.core.webhooks.fitting import address, fitted
 from hearth.core.webhooks.slack import MAX_BLOCKS, SlackAttachment, SlackBlock, embed_of
 from hearth.core.wire import timestamp
 from hearth.store.imports.archive import Archive
 from hearth.store.imports.entries import Entry
 from hearth.store.imports.file_source import Tally
-from hearth.store.imports.slack.emoji import emoji_named
 from hearth.store.imports.slack.forms import File, Message
 from hearth.store.imports.slack.markup import Markup
 from hearth.store.imports.slack.workspace import Conversation, Workspace

@@ -5,7 +5,7 @@ import unicodedata
 from functools import lru_cache
 
 from hearth.core.emoji import spelled
-from hearth.store.imports.slack.emoji_names import NAMES
+from hearth.core.text.emoji_names import NAMES
 
 _CODES = dict[str, str](re.findall(r"(\S+)=(\S+)", NAMES)) | {"simple_smile": "1f642"}
 """Code points by name. Slack's own `simple_smile` is what ":)" became in older messages."""

@@ -1,0 +1,55 @@
+"""Character classes, and ways to shorten text that keep graphemes whole."""
+
+import re
+from functools import cache
+from typing import cast
+
+INVISIBLE = (
+    "\u00ad\u034f\u061c\u115f\u1160\u17b4\u17b5\u180b-\u180f\u200b-\u200f\u202a-\u202e"
+    "\u2060-\u206f\u3164\ufe00-\ufe0f\ufeff\uffa0\ufff0-\ufffb\U0001bca0-\U0001bca3"
+    "\U0001d173-\U0001d17a\U000e0000-\U000e0fff"
+)
+"""Soft hyphen, fillers, joiners, directional marks, variation selectors and tags."""
+
+ACCENTS = "\u0300-\u036f\u0483-\u0489\u1ab0-\u1aff\u1dc0-\u1dff\u20d0-\u20ff\ufe20-\ufe2f"
+"""Combining marks of Latin, Greek and Cyrillic letters, and of symbols."""
+
+VOWEL_POINTS = (
+    "\u0591-\u05bd\u05bf\u05c1\u05c2\u05c4\u05c5\u05c7\u0610-\u061a\u0640\u064b-\u065f\u0670"
+    "\u06d6-\u06dc\u06df-\u06e4\u06e7\u06e8\u06ea-\u06ed\u0711\u0730-\u074a\u08ca-\u08e1\u08e3-\u08ff"
+)
+"""The optional marks of Hebrew, Arabic and Syriac, and the Arabic tatweel."""
+
+_CONTROLS = re.compile("[\x00-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069\ud800-\udfff]")
+
+
+@cache
+def unicode_pattern(source: str) -> re.Pattern[str]:
+    """Compile a constant pattern with Unicode properties. The library loads on first use."""
+    import regex
+
+    return cast("re.Pattern[str]", regex.compile(source, regex.VERSION1))
+
+
+def truncate(text: str, length: int) -> str:
+    """Return at most `length` code points, without splitting a letter, a flag or an emoji."""
+    head = text[: length + 1]
+    if len(text) <= length or head.isascii():
+        return text[:length]
+    last = unicode_pattern(r"\X").findall(head)[-1]
+    return head.removesuffix(last) or text[:length]
+
+
+def ellipsize(text: str, length: int) -> str:
+    """Return at most `length` code points. A shortened text ends with an ellipsis."""
+    if len(text) <= length:
+        return text
+    return f"{truncate(text, length - 1).rstrip()}…" if length > 0 else ""
+
+
+def single_line(text: str) -> str:
+    """Return a text without line breaks, control characters and directional overrides.
+
+    Joiners stay, because Persian, Indic scripts and emoji need them.
+    """
+    return " ".join(_CONTROLS.sub(" ", text).split())
