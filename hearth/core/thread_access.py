@@ -32,6 +32,11 @@ def sees(snapshot: Snapshot, member: Member, channel: Channel) -> bool:
     return bool(resolve(snapshot, member, channel, NO_TIMEOUT_MS) & P.VIEW_CHANNEL)
 
 
+def reads_history(snapshot: Snapshot, member: Member, channel: Channel) -> bool:
+    """Return whether a member may read messages that they did not receive live."""
+    return bool(resolve(snapshot, member, channel, NO_TIMEOUT_MS) & P.READ_MESSAGE_HISTORY)
+
+
 def moderates(snapshot: Snapshot, member: Member, parent: Channel | None) -> bool:
     """Return whether a member sees all private threads of a channel.
 

@@ -7,7 +7,8 @@ import msgspec
 
 from hearth.core.commits import Commit
 from hearth.core.events.base import CONTENT, Event, Intent
-from hearth.core.events.guilds import GuildBanAdd, GuildMemberRemove
+from hearth.core.events.guilds import AuditLogEntryCreate, GuildBanAdd, GuildMemberRemove
+from hearth.core.models.audit import AuditEntry
 from hearth.core.models.channels import Channel
 from hearth.core.models.guilds import Snapshot
 from hearth.core.models.threads import Thread
@@ -109,6 +110,8 @@ class Oracle:
         self.expected: dict[Session, list[tuple[str, Any]]] = {}
         self.known: dict[int, dict[int, set[int]]] = {}
         self.channels: dict[int, dict[int, Channel]] = {}
+        self.live: dict[tuple[Session, int], dict[str, int]] = {}
+        """By session, guild and channel: the first message that arrived without history."""
         gateway.world.receivers.insert(0, self.receive)
 
     def watch(self, home: Home) -> None:
@@ -156,6 +159,10 @@ class Oracle:
         snapshot = home.snapshot
         assert snapshot is not None
         user_id = session.user_id
+        if not snapshot.admits(user_id) or self.known[home.key][user_id] - visible(
+            snapshot, user_id
+        ):
+            self.live.pop((session, home.key), None)
         if user_id not in snapshot.members:
             if session.intents & Intent.GUILDS:
                 yield "GUILD_DELETE", {"id": str(home.key), **_removal(session, commit)}
@@ -193,7 +200,42 @@ class Oracle:
             d = shown(event.data(home))
             if event.content and not session.intents & CONTENT:
                 d = readable(d, session.user_id)
-            yield event.name, d
+            if event.name in ("MESSAGE_CREATE", "MESSAGE_UPDATE"):
+                yield from self.of_message(home.snapshot, session, event.name, d)
+            else:
+                yield event.name, d
+
+    def of_message(self, snapshot: Snapshot, session: Session, name: str, d: Any) -> Told:
+        """Leave out messages from before a session's time, unless it may read the history."""
+        member, channel = snapshot.members[session.user_id], snapshot.channel(int(d["channel_id"]))
+        live = self.live.setdefault((session, member.guild_id), {})
+
+        def known(message: Any) -> bool:
+            own = message["author"]["id"] == str(member.user_id)
+            return own or int(message["id"]) >= live.get(message["channel_id"], 1 << 63)
+
+        if not resolve(snapshot, member, channel, 0) & P.READ_MESSAGE_HISTORY:
+            if name == "MESSAGE_CREATE":
+                live.setdefault(d["channel_id"], int(d["id"]))
+            elif not known(d):
+                return
+            if d.get("referenced_message") and not known(d["referenced_message"]):
+                del d["referenced_message"]
+        yield name, d
+
+    def may_audit(self, snapshot: Snapshot, user_id: int, entry: AuditEntry) -> bool:
+        """Return whether a member may read an entry of the audit log."""
+        member = snapshot.members[user_id]
+        if not resolve(snapshot, member, None, 0) & P.VIEW_AUDIT_LOG:
+            return False
+        about_id = entry.target_id if 10 <= entry.action_type <= 15 else entry.channel_id
+        if not about_id:
+            return True
+        if 72 <= entry.action_type <= 75:
+            return accessible(snapshot, user_id, about_id)
+        channel = (self.channels[entry.guild_id] | snapshot.channels)[about_id]
+        needs = P.READ_MESSAGE_HISTORY if 110 <= entry.action_type <= 112 else P.VIEW_CHANNEL
+        return bool(resolve(snapshot, member, channel, 0) & needs)
 
     def channel(self, home: Home, channel: Channel) -> Any:
         """Return a channel as events show it."""
@@ -210,9 +252,8 @@ class Oracle:
             return False
         if not session.intents & event.intent:
             return event.name == "GUILD_MEMBER_UPDATE" and about == session.user_id
-        if event.name == "GUILD_AUDIT_LOG_ENTRY_CREATE":
-            member = snapshot.members[session.user_id]
-            return bool(resolve(snapshot, member, None, 0) & P.VIEW_AUDIT_LOG)
+        if isinstance(event, AuditLogEntryCreate):
+            return self.may_audit(snapshot, session.user_id, event.entry)
         if event.name.startswith("INTEGRATION_"):
             member = snapshot.members[session.user_id]
             return bool(resolve(snapshot, member, None, 0) & P.MANAGE_GUILD)

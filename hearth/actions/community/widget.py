@@ -8,7 +8,6 @@ from msgspec.structs import replace
 
 from hearth.actions.guilds.guilds import SPOKEN
 from hearth.actions.guilds.invites import CODE_LENGTH, CODE_LETTERS, INVITABLE
-from hearth.core.default_avatars import COUNT
 from hearth.core.errors import (
     STORAGE_FULL,
     UNKNOWN_GUILD,
@@ -32,12 +31,12 @@ from hearth.core.models.widgets import (
     WidgetQuery,
     WidgetSettingsObject,
 )
-from hearth.core.notices import icon_of
 from hearth.core.operations import Png, operation
 from hearth.core.outsiders import open_to_all
 from hearth.core.patch import Change
 from hearth.core.permissions import P
 from hearth.core.ports.pictures import BadPicture, Banner
+from hearth.core.widget_avatars import widget_avatar_path
 from hearth.world.scopes import Audit, InGuild, Open
 from hearth.world.world import World
 
@@ -102,7 +101,7 @@ async def get_guild_widget(here: Open, guild_id: int) -> WidgetObject:
     members: list[WidgetMemberObject] = []
     for number, user_id in enumerate(islice(online, MOST_MEMBERS)):
         member, user = snapshot.members[user_id], world.user(user_id)
-        picture = icon_of(user) or f"/cdn/embed/avatars/{(user_id >> 22) % COUNT}.png"
+        picture = widget_avatar_path(world.settings.key, guild_id, user)
         shown = WidgetMemberObject(
             id=str(number),
             username=member.nick or user.global_name or user.username,

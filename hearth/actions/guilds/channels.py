@@ -119,7 +119,7 @@ async def create_guild_channel(here: InGuild, body: ChannelCreate) -> ChannelObj
         values["overwrites"] = overwrites = _known(overwrites)
         _may_overwrite(here, _givable(here, None, parent), (), overwrites)
     elif parent is not None:
-        values["overwrites"] = parent.overwrites
+        values["overwrites"] = inherited_overwrites(here, parent)
     if values.get("position") is None:
         values["position"] = _next_position(channels.values(), kind, values.get("parent_id"))
     if kind in (ChannelType.GUILD_VOICE, ChannelType.GUILD_STAGE_VOICE):
@@ -305,6 +305,13 @@ def synced_channels(snapshot: Snapshot, category: Channel) -> list[Channel]:
 def _effective(channel: Channel) -> frozenset[Overwrite]:
     """Return the overwrites that allow or deny something. Clients leave empty ones behind."""
     return frozenset(each for each in channel.overwrites if each.allow or each.deny)
+
+
+def inherited_overwrites(here: InGuild, category: Channel) -> tuple[Overwrite, ...]:
+    """Return a category's overwrites for a channel to copy, if the caller sees the category."""
+    if not here.sees_place(category.id):
+        raise lacking(P.VIEW_CHANNEL)
+    return category.overwrites
 
 
 def may_overwrite(here: InGuild, channel: Channel, after: Sequence[Overwrite]) -> None:

@@ -24,6 +24,7 @@ from hearth.core.models.messages import (
 from hearth.core.models.polls import Poll, results_object, vote_mark
 from hearth.core.models.reactions import FAMILY, emoji_of, reaction_object
 from hearth.core.models.users import User, user_json
+from hearth.core.permissions import P
 from hearth.core.ports.message_log import Attached
 from hearth.core.record import BadRecord, decode
 from hearth.world.scopes import InChannel, InGuild
@@ -115,6 +116,15 @@ def reads_content(here: InGuild) -> bool:
     return who.kind != "bot" or who.content or here.snapshot.guild is None
 
 
+def _lacks_history(here: InGuild) -> bool:
+    """Return whether a member calls in a channel whose earlier messages they may not read.
+
+    Changes such as publishing still work there, but their replies omit what others wrote.
+    """
+    in_channel = isinstance(here, InChannel) and here.member is not None
+    return in_channel and not here.may(P.READ_MESSAGE_HISTORY)
+
+
 def author_ids(messages: Iterable[Message]) -> set[int]:
     """Return the users who wrote these messages. Webhooks are none."""
     return {each.author_id for each in messages if each.via is None or not each.by_webhook}
@@ -137,7 +147,7 @@ async def page(
     """
     world = here.world
     ids: list[int] = []
-    plain = reads_content(here)
+    plain = reads_content(here) and not _lacks_history(here)
     for message in messages:
         ids.append(message.id)
         if message.reference is not None:
@@ -203,7 +213,8 @@ def show(
     """
     user, me = here.world.user, here.who.user_id
     other: MessageObject | UnsetType | None = UNSET
-    if message.shows_referenced:
+    restricted = _lacks_history(here)
+    if message.shows_referenced and not restricted:
         other = None
         if referenced is not None:
             named = [user_json(user(i)) for i in referenced.mentions]
@@ -218,7 +229,7 @@ def show(
             )
             _attach(here, referenced, other, attached.get(referenced.id))
     named = [user_json(user(i)) for i in message.mentions]
-    with_content = whole or concerns(message, me)
+    with_content = message.author_id == me if restricted else whole or concerns(message, me)
     author = user(message.author_id)
     files = here.world.files(message.channel_id, message.attachments)
     shown = message_object(message, author, named, other, with_content=with_content, files=files)

@@ -65,7 +65,11 @@ async def signals_in(here: InGuild) -> Signals:
     """Return the signals of a guild. Moderators do not learn of flags and reports on themselves."""
     directory, me = here.world.directory, here.who.user_id
     flagged = await directory.flagged(here.guild.id)
-    reported = await directory.reported(here.guild.id)
+    member, wall_ms = here.member, here.world.wall_ms()
+    reported = {
+        subject.user_id
+        for subject in await directory.reported(here.guild.id)
+        if subject.user_id and (not member or subject.visible_to(here.snapshot, member, wall_ms))
+    }
     flagged.discard(me)
-    reported.discard(me)
-    return Signals(flagged, reported, here.world.wall_ms())
+    return Signals(flagged, reported, wall_ms)

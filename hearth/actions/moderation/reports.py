@@ -28,7 +28,8 @@ from hearth.core.models.reports import (
 from hearth.core.models.users import UserObject, user_object
 from hearth.core.operations import operation
 from hearth.core.patch import Change
-from hearth.core.permissions import P, has_message_access, resolve
+from hearth.core.permissions import P, resolve
+from hearth.core.report_access import ReportSubject
 from hearth.world.scopes import Audit, InGuild, InMessages
 from hearth.world.world import World
 
@@ -131,7 +132,7 @@ async def _file(here: InGuild, report: Report) -> FiledReportObject:
     elif len(own) >= MOST_OPEN:
         text = f"You have {MOST_OPEN} open reports here. Wait until moderators have decided some."
         raise invalid_form((("category",), "REPORTS_MAX_OPEN", text))
-    await here.commit(beside=[report], tell=[ReportsUpdate()])
+    await here.commit(beside=[report], tell=[ReportsUpdate(ReportSubject.of(report))])
     shown = asdict(my_report_object(report, here.guild.name))
     return FiledReportObject(**shown, has_reader=_has_reader(here, report))
 
@@ -207,7 +208,10 @@ async def decide_report(here: InGuild, report_id: int, body: ReportDecision) -> 
         audit=[Audit(AuditAction.MEMBER_UPDATE, report.user_id, [change])]
         if report.user_id
         else [],
-        tell=[ReportsUpdate(), *(CasesUpdate(e.reporter_id) for e in decided if e.reporter_id)],
+        tell=[
+            ReportsUpdate(ReportSubject.of(report)),
+            *(CasesUpdate(e.reporter_id) for e in decided if e.reporter_id),
+        ],
     )
     await here.world.load_users({each for each in (report.reporter_id, report.user_id) if each})
     return report_object(here.world, decided[0])
@@ -238,17 +242,8 @@ def _may_see(here: InGuild, member: Member, report: Report) -> bool:
     Reports from a deleted channel are left to administrators, who could read every channel.
     """
     snapshot, wall_ms = here.snapshot, here.world.wall_ms()
-    rights = resolve(snapshot, member, None, wall_ms)
-    if report.user_id == member.user_id or not rights & P.MODERATE_MEMBERS:
-        return False
-    if report.channel_id is None or rights & P.ADMINISTRATOR:
-        return True
-    channel = snapshot.channels.get(report.parent_id or report.channel_id)
-    if channel is None:
-        return False
-    there = resolve(snapshot, member, channel, wall_ms)
-    needs = P.READ_MESSAGE_HISTORY | (P.MANAGE_THREADS if report.private_thread else 0)
-    return has_message_access(snapshot, member, channel, there) and there & needs == needs
+    moderates = resolve(snapshot, member, None, wall_ms) & P.MODERATE_MEMBERS
+    return bool(moderates) and ReportSubject.of(report).visible_to(snapshot, member, wall_ms)
 
 
 def report_object(world: World, report: Report) -> ReportObject:

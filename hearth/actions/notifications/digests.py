@@ -32,6 +32,7 @@ from hearth.core.notifying import Post, Verdict
 from hearth.core.ports.failures import StorageFull, reason_of
 from hearth.core.ports.ways import Sent
 from hearth.core.push_faults import FAULTS
+from hearth.core.thread_access import reads_history
 from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
@@ -248,6 +249,9 @@ class Digests:
         await world.threads.load(home, channel_id)
         snapshot = home.snapshot
         if message is None or snapshot is None or not _was_there(snapshot, user_id, message_id):
+            return None
+        channel = snapshot.channel(channel_id)
+        if channel is None or not reads_history(snapshot, snapshot.members[user_id], channel):
             return None
         post = judge.post(snapshot, message)
         if post is None:

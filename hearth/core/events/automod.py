@@ -7,7 +7,11 @@ from msgspec import Struct
 from hearth.core.events.base import PEOPLE, Audience, Context, Event, Intent, event, of_guild
 from hearth.core.events.social import ToUser
 from hearth.core.models.automod import AutomodRule, RuleAction, action_object, rule_object
+from hearth.core.models.guilds import Snapshot
+from hearth.core.models.members import Member
 from hearth.core.permissions import P
+from hearth.core.report_access import ReportSubject
+from hearth.core.thread_access import NO_TIMEOUT_MS
 
 _RULES, _ACTIONS = Intent.AUTO_MODERATION_CONFIGURATION, Intent.AUTO_MODERATION_EXECUTION
 
@@ -96,6 +100,11 @@ class ProfileActionExecuted(ActionExecuted):
 @event("REPORTS_UPDATE", intent=PEOPLE, needs=P.MODERATE_MEMBERS)
 class ReportsUpdate(Event):
     """The reports of a guild changed. Each moderator reads the list again, as far as they may."""
+
+    subject: ReportSubject | None = None
+
+    def visible_to(self, snapshot: Snapshot, member: Member) -> bool:
+        return self.subject is None or self.subject.visible_to(snapshot, member, NO_TIMEOUT_MS)
 
     def data(self, at: Context) -> Any:
         return of_guild(at)

@@ -4,6 +4,7 @@ from typing import Protocol
 
 from hearth.core.models.bans import Ban
 from hearth.core.models.reports import Appeal, Report
+from hearth.core.report_access import ReportSubject
 
 
 class Reports(Protocol):
@@ -29,8 +30,8 @@ class Reports(Protocol):
         """Return the open reports about a message."""
         ...
 
-    async def reported(self, guild_id: int) -> set[int]:
-        """Return the people whom open reports of a guild are about."""
+    async def reported(self, guild_id: int) -> set[ReportSubject]:
+        """Return the users and places that a guild's open reports are about."""
         ...
 
     async def appeal(self, appeal_id: int) -> Appeal | None:

@@ -5,6 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 import msgspec
 
 from hearth.core.events.base import CONTENT, EVERYTHING, Event
+from hearth.core.events.messages import MessageCreate
 from hearth.core.events.presence import TypingStart
 from hearth.core.events.social import FriendPresence
 from hearth.core.models.guilds import Snapshot
@@ -14,7 +15,7 @@ from hearth.net.gateway.codec import Payload
 from hearth.net.gateway.cohorts import GuildSessions
 from hearth.net.gateway.followed import LARGE
 from hearth.net.gateway.pump import Pump
-from hearth.net.gateway.session import Session
+from hearth.net.gateway.session import Cohort, Session
 from hearth.net.gateway.subscriptions import Subscriptions
 from hearth.net.gateway.threads import ThreadAudience
 from hearth.world.world import Home, World
@@ -106,6 +107,12 @@ class Audience:
             self._tell_some(event, home, guild, snapshot)
             return
         cohorts = guild.hearing(event) or self.threads.hearing(event, snapshot, guild)
+        if isinstance(event, MessageCreate) and (
+            restricted := guild.history.restricted(snapshot, guild.cohorts, event.channel_id)
+        ):
+            limited = [cohort for cohort in cohorts if cohort.key in restricted]
+            self._tell_without_history(event, home, guild, limited)
+            cohorts = [cohort for cohort in cohorts if cohort.key not in restricted]
         full: Payload | None = None
         blank: Payload | None = None
         dirty = self._pump.dirty
@@ -128,6 +135,23 @@ class Audience:
             if len(cohort.sessions) > len(cohort.bots) and intent & EVERYTHING:
                 full = full or _payload(event, event.data(home))
                 self._pump.tell_people(cohort, full)
+
+    def _tell_without_history(
+        self, event: MessageCreate, home: Home, guild: GuildSessions, cohorts: Iterable[Cohort]
+    ) -> None:
+        """Tell sessions that lack READ_MESSAGE_HISTORY, without messages from before their time."""
+        payloads: dict[tuple[int | None, bool], Payload] = {}
+        for session in (session for cohort in cohorts for session in cohort.sessions):
+            if not session.intents & event.intent or not guild.history.admit(session, event):
+                continue
+            quotes = event.referenced is None or guild.history.has_seen(session, event.referenced)
+            bot_id = None if session.intents & CONTENT else session.user_id
+            if (bot_id, quotes) not in payloads:
+                data = event.data(home) if bot_id is None else event.concerned(home, bot_id)
+                if not quotes:
+                    data.referenced_message = msgspec.UNSET  # Null would mean "deleted".
+                payloads[bot_id, quotes] = _payload(event, data)
+            self._pump.tell(session, payloads[bot_id, quotes])
 
     def _tell_some(
         self, event: Event, home: Home, guild: GuildSessions, snapshot: Snapshot

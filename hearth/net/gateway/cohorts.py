@@ -9,13 +9,14 @@ from collections.abc import Hashable, Iterable, Iterator
 from hearth.core.events.base import Event
 from hearth.core.models.guilds import Snapshot
 from hearth.core.visibility import Views, changes, cohort_key
+from hearth.net.gateway.history import HistoryFilter
 from hearth.net.gateway.session import Cohort, Session
 
 
 class GuildSessions:
     """The sessions of one guild in this process, by cohort."""
 
-    __slots__ = ("_by_channel", "_by_messages", "cohorts", "guild_id", "known", "views")
+    __slots__ = ("_by_channel", "_by_messages", "cohorts", "guild_id", "history", "known", "views")
 
     def __init__(self, guild_id: int, views: Views, known: Snapshot) -> None:
         self.guild_id = guild_id
@@ -23,6 +24,7 @@ class GuildSessions:
         self.known = known
         """The guild with its channels and roles as the sessions know them."""
         self.cohorts: dict[Hashable, Cohort] = {}
+        self.history = HistoryFilter()
         self._by_channel: dict[int, list[Cohort]] = {}
         self._by_messages: dict[int, list[Cohort]] = {}
 
@@ -36,7 +38,7 @@ class GuildSessions:
             self.cohorts[key] = cohort
             self._forget()
         if cohort not in session.cohorts:
-            self.leave(session)
+            self._leave_cohort(session)
             fellow = next(iter(cohort.sessions), session)
             cohort.add(session)
             # Most sessions are in the same cohorts as another one, and share its tuple.
@@ -46,6 +48,10 @@ class GuildSessions:
 
     def leave(self, session: Session) -> None:
         """Remove a session from the guild."""
+        self.history.forget(session)
+        self._leave_cohort(session)
+
+    def _leave_cohort(self, session: Session) -> None:
         cohort = session.cohort(self.guild_id)
         if cohort is None:
             return
@@ -91,6 +97,8 @@ class GuildSessions:
         turned: list[tuple[list[Session], list[int], list[int]]] = []
         for (seen, sees), sessions in ways.items():
             gained, lost = changes(before, seen, after, sees)
+            for session in sessions if lost else ():
+                self.history.forget(session)
             if gained or lost:
                 turned.append((sessions, gained, lost))
         return turned
@@ -127,6 +135,7 @@ class GuildSessions:
         """Forget which cohorts see and read which channels."""
         self._by_channel.clear()
         self._by_messages.clear()
+        self.history.invalidate()
 
     def sessions(self) -> Iterator[Session]:
         """Return every session of the guild."""

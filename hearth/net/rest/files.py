@@ -20,6 +20,7 @@ from hearth.core.operations import File, Png
 from hearth.core.ports.blobs import Blobs, NoBlob
 from hearth.core.ports.failures import StorageFull
 from hearth.core.ports.pictures import BadPicture
+from hearth.core.widget_avatars import resolve_widget_avatar
 from hearth.world.world import World
 
 FOR_EVER = "public, max-age=31536000, immutable"
@@ -78,7 +79,7 @@ class Files:
     async def answer(self, request: web.BaseRequest, path: str) -> web.StreamResponse:
         """Return the file at `path`, the part after /cdn/ or /media/, or refuse with 404."""
         try:
-            return await self._found(request, path)
+            return await self._found(request, resolve_widget_avatar(self._world.settings.key, path))
         except NoBlob:
             raise Refused(ROUTE_NOT_FOUND) from None
         except StorageFull as error:

@@ -2,6 +2,7 @@
 
 from hearth.core.models.bans import Ban
 from hearth.core.models.reports import Appeal, Report
+from hearth.core.report_access import ReportSubject
 from hearth.store.directory.bans import BANS
 from hearth.store.directory.queries import Queries
 from hearth.store.directory.tables import Table
@@ -39,9 +40,11 @@ class ReportQueries(Queries):
         rest = f"WHERE guild_id = ? AND message_id = ? AND {_OPEN} ORDER BY id DESC"
         return await self._few(REPORTS, rest, guild_id, message_id)
 
-    async def reported(self, guild_id: int) -> set[int]:
+    async def reported(self, guild_id: int) -> set[ReportSubject]:
         source = f"FROM reports WHERE guild_id = ? AND user_id IS NOT NULL AND {_OPEN}"
-        return {*await self._ids("user_id", source, guild_id)}
+        columns = ["user_id", "coalesce(parent_id, channel_id)", "private_thread"]
+        rows = await self._database.read(lambda sql: [*sql.bulk(columns, source, (guild_id,))])
+        return {ReportSubject(row[0], row[1], bool(row[2])) for row in rows}
 
     async def appeal(self, appeal_id: int) -> Appeal | None:
         return await self._one(APPEALS, "id = ?", appeal_id)
