@@ -7,6 +7,7 @@ ARGS ?=
 # Some systems have these names in their environment. Only the command line sets them.
 ARCH :=
 FORM :=
+SUBJECT :=
 BIN := .venv/bin
 export PYRIGHT_PYTHON_IGNORE_WARNINGS := 1
 # Keep bytecode: without it, each start of Python compiles all modules again.
@@ -20,18 +21,19 @@ WEB_SOURCES := $(shell find hearth/web/src hearth/web/public -type f) \
 
 help:
 	@echo "make serve   install what is missing and start Hearth; options: ARGS='--listen 0.0.0.0:8080'"
-	@echo "make test    run all tests; a selection: ARGS='tests/unit -k config'"
+	@echo "make test    run the fast tests; a selection: ARGS='tests/unit -k config'"
 	@echo ""
+	@echo "make test-slow  run the slow tests; a selection: SUBJECT='voice cluster'"
 	@echo "make quick   run tests that need Python only: ARGS='tests/unit/test_config.py'"
 	@echo "make format  format the Python code"
-	@echo "make check   check format, lint and types"
+	@echo "make check   check format, lint, style and types"
 	@echo "make tables  write the generated pages of the documentation"
 	@echo "make setup   install Hearth into .venv and build the web client"
 	@echo "make docs    build the documentation site into site/"
 	@echo "make dist    build all packages into dist/; fewer: ARCH=amd64 FORM=executable"
 	@echo "make wheel   build only the wheel and the source archive"
 	@echo "make bench   measure speed and memory, and write perf/RESULTS.md"
-	@echo "make soak    run all tests with their long runs"
+	@echo "make soak    run the hour-long tests and fuzzing"
 	@echo "make lock    update the lock files after a change of dependencies; newer versions: UPGRADE=1"
 	@echo "make lock-debian  pin the newest versions of Debian's packages for make dist"
 
@@ -61,27 +63,28 @@ serve: $(RUN) $(WEB)
 
 # Three workers pay off for the whole run only: each of them takes four seconds to start.
 test: $(DEV) $(WEB)
-	@packaging/test-deps.sh
-	@$(BIN)/pytest -q -m "not slow" $(if $(ARGS),$(ARGS),-n 3)
+	@packaging/test-deps.sh fast
+	@$(BIN)/pytest -q --tier=fast $(or $(ARGS),-n 3)
 
 test-slow: $(DEV) $(WEB)
-	@HEARTH_SOAK=1 packaging/test-deps.sh
-	@$(BIN)/pytest -q -m slow $(or $(ARGS),-n 3)
+	@packaging/test-deps.sh slow
+	@$(BIN)/pytest -q --tier=slow --retry-alone $(SUBJECT:%=--subject=%) $(or $(ARGS),-n 3)
 
 quick: $(DEV)
-	@$(BIN)/pytest -q -m "not slow" $(or $(ARGS),tests/unit tests/actions --ignore=tests/unit/test_web.py)
+	@$(BIN)/pytest -q --tier=fast $(or $(ARGS),tests/unit tests/actions --ignore=tests/unit/test_web.py)
 
 format: $(DEV)
 	@$(BIN)/ruff format $(ARGS)
 	@$(BIN)/ruff check --fix $(ARGS)
 
 soak: $(DEV) $(WEB)
-	@HEARTH_SOAK=1 packaging/test-deps.sh
-	@HEARTH_SOAK=1 $(BIN)/pytest -q --timeout=0 $(ARGS)
+	@packaging/test-deps.sh slow
+	@HEARTH_SOAK=1 $(BIN)/pytest -q --tier=soak --timeout=0 $(SUBJECT:%=--subject=%) $(ARGS)
 
 check: $(DEV) $(WEB)
 	@$(BIN)/ruff format --check .
 	@$(BIN)/ruff check .
+	@$(BIN)/pytest -q --tier=style tests/style
 	@$(BIN)/pyright $(ARGS)
 	@$(BIN)/python packaging/build_web.py check
 

@@ -20,7 +20,7 @@ NODES = 100
 
 def _soak(test: str, **env: str) -> str:
     """Run a long test, and return its output. The caller judges it."""
-    command = sys.executable, "-m", "pytest", "-q", "--tb=short", test
+    command = sys.executable, "-m", "pytest", "-q", "--tb=short", "--tier=soak", test
     lines: list[str] = []
     with subprocess.Popen(
         command,

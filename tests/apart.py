@@ -6,14 +6,16 @@ Processes of the machine see the same addresses as elsewhere.
 """
 
 import asyncio
-import shutil
 import socket
 import subprocess
 import sys
 import threading
 from collections.abc import Awaitable, Callable, Coroutine
-from contextlib import suppress
+from contextlib import closing, suppress
+from functools import cache
 from typing import Any
+
+from tests.requirements import require_program
 
 Place = tuple[str, int]
 
@@ -27,6 +29,7 @@ def turn(on):
         fcntl.ioctl(any_socket, 0x8914, struct.pack("16sH14x", b"lo", on))  # SIOCSIFFLAGS
 
 turn(1)
+line.send(b"ready")
 while asked := line.recv(8):
     if asked in (b"0", b"1"):
         turn(int(asked))
@@ -55,14 +58,15 @@ class Machine:
     """A network namespace. Its processes reach nothing but what `Cables` connect."""
 
     def __init__(self) -> None:
+        unshare = require_program("unshare")
         self._asking = threading.Lock()
         self._line, far = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         with far:
             command = [sys.executable, "-c", _AGENT, str(far.fileno())]
-            self._agent = subprocess.Popen(
-                ["unshare", "-r", "-n", *command], pass_fds=[far.fileno()]
-            )
-        self.socket("tcp").close()  # The namespace is ready now.
+            self._agent = subprocess.Popen([unshare, "-r", "-n", *command], pass_fds=[far.fileno()])
+        if self._line.recv(8) != b"ready":
+            self.close()
+            raise OSError("cannot set up a network namespace")
 
     def socket(self, kind: str) -> socket.socket:
         """Return a new socket of this machine. `kind` is `udp` or `tcp`."""
@@ -103,11 +107,14 @@ class Machine:
             assert self._line.recv(8) == b"done"
 
 
+@cache
 def is_possible() -> bool:
-    """Return whether this system allows network namespaces."""
-    if shutil.which("nsenter") is None or shutil.which("unshare") is None:
+    """Return whether this system lets the test create a machine, set it up and enter it."""
+    try:
+        with closing(Machine()) as machine:
+            return not subprocess.run([*machine.enter(), "true"]).returncode
+    except OSError:
         return False
-    return not subprocess.run(["unshare", "-r", "-n", "true"], check=False).returncode
 
 
 class Cables:

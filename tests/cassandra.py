@@ -20,14 +20,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from tests.coturn import free_port
-from tests.engines import missing
+from tests.requirements import CACHE, missing, slow_only
 
 if TYPE_CHECKING:
     from hearth.store.cassandra.line import Line
 
-PROGRAMS = (
-    Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "hearth/cassandra-5.0.5"
-)
+PROGRAMS = CACHE / "cassandra-5.0.5"
 FOLDER = Path(tempfile.gettempdir()) / f"hearth-cassandra-{os.getuid()}"
 
 START_S = 180.0
@@ -130,6 +128,7 @@ def start_node(
 
 def require_programs() -> None:
     """Skip or fail the test if Cassandra is not installed."""
+    slow_only("Cassandra")
     if not PROGRAMS.is_dir() or shutil.which("java") is None:
         missing("Cassandra")
 

@@ -9,6 +9,7 @@ import pytest
 from xdist.scheduler import LoadFileScheduling
 
 from tests import forks
+from tests.requirements import missing
 
 if TYPE_CHECKING:
     from tests.s3_server import S3Server
@@ -93,7 +94,7 @@ def weed(tmp_path_factory: pytest.TempPathFactory) -> Iterator["Weed"]:
     from tests.weed import PROGRAM, Weed
 
     if not PROGRAM.exists():
-        pytest.skip("SeaweedFS is not installed: HEARTH_SOAK=1 packaging/test-deps.sh")
+        missing("SeaweedFS")
     running = Weed(tmp_path_factory.mktemp("weed"))
     yield running
     running.kill()
@@ -131,16 +132,7 @@ def pytest_collection_finish() -> None:
     gc.freeze()
 
 
-@pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Start with the longest files, and skip soak tests outside `make soak`."""
+    """Start with the longest files."""
     place = {name: number for number, name in enumerate(LONGEST)}
     items.sort(key=lambda item: place.get(group(item.nodeid), len(place)))
-    for item in items:
-        if "weed" in getattr(item, "fixturenames", ()):
-            item.add_marker(pytest.mark.slow)
-    if os.environ.get("HEARTH_SOAK") == "1":
-        return
-    for item in items:
-        if item.get_closest_marker("soak"):
-            item.add_marker(pytest.mark.skip(reason="runs in make soak"))

@@ -12,6 +12,8 @@ from pathlib import Path
 
 from aioice import stun
 
+from tests.requirements import slow_only
+
 COTURN = shutil.which("turnserver")
 SECRET = "a-secret-of-two-servers"
 
@@ -45,6 +47,7 @@ def coturn(
     `changes` maps patterns in the settings to their replacements. `tls` is a certificate, its key,
     and the port for TLS.
     """
+    slow_only("coturn")
     port, above = free_port(), free_port()
     text = re.search(r"```conf\n(.*?)```", _PAGE.read_text(encoding="utf-8"), re.S)
     assert text is not None

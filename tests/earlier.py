@@ -15,10 +15,10 @@ from typing import Any
 
 import aiohttp
 import lmdb
-import pytest
 
 from hearth.store.sql.migrate import migrations
 from tests.harness import Client, Server
+from tests.requirements import probe, require_program
 
 ROOT = Path(__file__).parents[1]
 _DUMPS, _GOLDEN = ROOT / "tests/contract/golden", ROOT / "tests/unit/golden"
@@ -132,9 +132,9 @@ def content(data: Path) -> dict[str, str]:
 
 def checked_out(commit: str, folder: Path) -> tuple[str, ...]:
     """Unpack the code of a commit. Return the prefix with which a `Server` runs it."""
-    packed = subprocess.run(["git", "archive", commit, "hearth"], cwd=ROOT, capture_output=True)
-    if packed.returncode:
-        pytest.skip(f"this clone lacks commit {commit}")
+    git = require_program("git"), "-C", str(ROOT)
+    probe(f"commit {commit} in this clone", *git, "cat-file", "-e", commit)
+    packed = subprocess.run([*git, "archive", commit, "hearth"], capture_output=True, check=True)
     folder.mkdir()
     subprocess.run(["tar", "-x", "-C", folder], input=packed.stdout, check=True)
     return "env", "-C", str(folder)

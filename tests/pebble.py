@@ -13,13 +13,11 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-import pytest
-
 from hearth.net.certificates.authority import Authority
 from tests.harness import PAUSE_S, START_S, own_port
+from tests.requirements import CACHE, missing, slow_only
 
-CACHE = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache"))
-NEWER = CACHE / "hearth" / "pebble-2.10.3" / "pebble"
+NEWER = CACHE / "pebble-2.10.3" / "pebble"
 """A Pebble with profiles and renewal windows, which Debian's lacks. `make test-slow` builds it."""
 
 DAY_S = 86_400
@@ -65,9 +63,10 @@ class Pebble:
 @contextlib.contextmanager
 def running(folder: Path, *, valid_s: int = 90 * DAY_S, newer: bool = False) -> Iterator[Pebble]:
     """Run an authority whose certificates are valid for `valid_s`. Skip the test without Pebble."""
+    slow_only("Pebble")
     program = shutil.which(NEWER if newer else "pebble")
     if program is None or shutil.which("pebble-challtestsrv") is None:
-        pytest.skip("Pebble is missing: packaging/test-deps.sh installs it")
+        missing("Pebble")
     folder.mkdir(parents=True, exist_ok=True)
     pebble, names_port = Pebble(folder), own_port()
     names = f"127.0.0.1:{names_port}"

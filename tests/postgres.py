@@ -3,6 +3,7 @@
 import atexit
 import itertools
 import os
+import pwd
 import shutil
 import signal
 import subprocess
@@ -15,9 +16,10 @@ from pathlib import Path
 from hearth.store.directory import SqlDirectory
 from hearth.store.sql.database import Connection
 from tests.coturn import free_port
-from tests.engines import missing
+from tests.requirements import missing, probe, require_chown
 
 _numbers = itertools.count()
+_AS_POSTGRES = "setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"
 _OPTIONS = "-c listen_addresses=127.0.0.1 -c shared_buffers=32MB -c fsync=off"
 
 
@@ -38,6 +40,9 @@ class Server:
         programs = _programs()
         if programs is None:
             missing("PostgreSQL")
+        if os.getuid() == 0:
+            probe("running PostgreSQL as its own user", *_AS_POSTGRES, "true")
+            require_chown(pwd.getpwnam("postgres").pw_uid, -1)
         self._programs = programs
         self.folder = Path(tempfile.mkdtemp(prefix="hearth-postgres-"))
         if os.getuid() == 0:
@@ -131,13 +136,7 @@ class Server:
     def _run(self, program: str, *arguments: str) -> None:
         command = [str(self._programs / program), "-D", str(self.folder / "data"), *arguments]
         if os.getuid() == 0:  # PostgreSQL refuses to run as root.
-            command = [
-                "setpriv",
-                "--reuid=postgres",
-                "--regid=postgres",
-                "--clear-groups",
-                *command,
-            ]
+            command = [*_AS_POSTGRES, *command]
         done = subprocess.run(
             command, cwd=self.folder, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True
         )

@@ -3,7 +3,6 @@
 import json
 import os
 import re
-import shutil
 import signal
 import socket
 import ssl
@@ -13,12 +12,10 @@ from contextlib import suppress
 from pathlib import Path
 
 import aiohttp
-import pytest
 
 from tests.command import hearth
-from tests.engines import missing
 from tests.harness import Server, own_port, until
-from tests.pebble import CACHE
+from tests.requirements import CACHE, require_program, slow_only
 
 Recipe = Callable[[Path, Sequence[Server], int, str, str], list[str]]
 """Returns a command for a folder, the servers, the proxy's port, a certificate and its key."""
@@ -29,14 +26,9 @@ ROLES = "rest", "gateway"
 
 
 def program(recipe: Recipe) -> str:
-    """Return the program of a configuration, or skip the test. CI needs those for clusters."""
-    folders = os.environ.get("PATH", ""), "/usr/sbin", str(CACHE / "hearth/traefik-3.7.1/bin")
-    found = shutil.which(recipe.__name__, path=os.pathsep.join(folders))
-    if found is None:
-        if recipe in (haproxy, nginx):
-            missing(recipe.__name__)
-        pytest.skip(f"{recipe.__name__} is not installed: see packaging/test-deps.sh")
-    return found
+    """Return the program of a configuration, or skip the test."""
+    slow_only(recipe.__name__)
+    return require_program(recipe.__name__, CACHE / "traefik-3.7.1/bin")
 
 
 def changed(recipe: str, *changes: tuple[str, str]) -> str:

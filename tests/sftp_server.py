@@ -8,7 +8,7 @@ from typing import Any, Self
 
 import asyncssh
 
-from tests.engines import missing
+from tests.requirements import missing
 
 PROGRAM = "/usr/lib/openssh/sftp-server"
 USER = "backup"

@@ -7,8 +7,8 @@ import time
 from pathlib import Path
 from typing import Any, Self
 
-from tests.engines import missing
 from tests.harness import PAUSE_S, own_port
+from tests.requirements import missing
 
 PASSWORD = "se/cr@t"
 

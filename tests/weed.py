@@ -3,7 +3,6 @@
 import base64
 import hashlib
 import json
-import os
 import socket
 import subprocess
 import time
@@ -15,10 +14,10 @@ from typing import Any
 from hearth.core.signing import Signer
 from hearth.store.bucket import Place
 from tests.harness import PAUSE_S, START_S, own_port
+from tests.requirements import CACHE
 from tests.s3_server import KEY, SECRET
 
-CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
-PROGRAM = CACHE / "hearth" / "seaweedfs-4.18" / "bin" / "weed"
+PROGRAM = CACHE / "seaweedfs-4.18" / "bin" / "weed"
 
 _buckets = count()
 

@@ -31,7 +31,7 @@ def letters(text: str) -> str:
 def codes() -> dict[str, int]:
     """Return the codes of the reference by name."""
     if not FILE.exists():
-        pytest.skip("discord.js is not installed: packaging/test-deps.sh installs it from npm")
+        pytest.skip("discord.js is not installed")
     found = re.findall(r'RESTJSONErrorCodes\["(\w+)"\] = (\d+)\]', FILE.read_text())
     assert len(found) > 200
     return {letters(name): int(code) for name, code in found}

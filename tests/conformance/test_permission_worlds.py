@@ -21,8 +21,8 @@ from hearth.core.models.members import Member
 from hearth.core.models.roles import Role
 from hearth.core.models.threads import Thread, ThreadCount, ThreadMember
 from hearth.core.permissions import ALL, P, outranks, rank, resolve, top_role
+from tests.sizes import SOAK
 
-SOAK = os.environ.get("HEARTH_SOAK") == "1"
 WORLDS = 10_000 if SOAK else 400
 
 # The reference's table from top to bottom. It does not have bit 47.

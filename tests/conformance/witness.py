@@ -41,7 +41,8 @@ class Witness:
         """Compare at the end of the test session, if all tests in `files` ran."""
         yield
         config, ran = request.config, {item.path for item in request.session.items}
-        whole = files <= ran and not config.option.keyword and not config.option.markexpr
+        is_filtered = config.option.keyword or config.option.markexpr or config.option.subject
+        whole = files <= ran and not is_filtered
         if not whole or request.session.testsfailed or any("::" in each for each in config.args):
             return
         listed = json.loads(FILE.read_text())

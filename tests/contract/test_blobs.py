@@ -5,7 +5,6 @@ files on disk.
 import asyncio
 import os
 import resource
-import shutil
 import signal
 import subprocess
 import sys
@@ -24,7 +23,7 @@ from hearth.store.blobs_s3 import S3Blobs
 from hearth.store.bucket import Bucket
 from hearth.store.comparing import Stopped, is_sound
 from hearth.store.memory import MemoryBlobs
-from tests.engines import missing
+from tests.requirements import require_strace
 from tests.s3_server import S3Server
 
 MANY = 1 << 40
@@ -307,14 +306,11 @@ asyncio.run(main())
 
 
 def test_a_blob_is_flushed_before_it_gets_its_name(tmp_path: Path) -> None:
-    strace = shutil.which("strace")
-    if strace is None:
-        missing("strace")
+    strace = require_strace()
     command = [strace, "-f", "-y", "-e", "trace=fsync,rename,renameat2,write"]
     command += ["-o", str(tmp_path / "trace"), sys.executable, "-c", ONE, str(tmp_path / "blobs")]
     ran = subprocess.run(command, capture_output=True, check=False, timeout=60)
-    if ran.returncode:
-        pytest.skip(f"strace may not trace: {ran.stderr.decode().strip()[:200]}")
+    assert ran.returncode == 0, ran.stderr
     lines = (tmp_path / "trace").read_text().splitlines()
 
     def place(call: str, name: str) -> int:

@@ -20,6 +20,8 @@ from tests import cassandra
 from tests.contract.test_message_log import contents
 from tests.harness import until
 
+pytestmark = pytest.mark.slow
+
 SIZE = 1 << 30
 
 

@@ -386,6 +386,7 @@ async def test_trimming_the_journal_keeps_its_last_row(rig: Rig):
     assert not [said for said in await rig.log.check(decode) if "ournal" in said]
 
 
+@pytest.mark.slow
 async def test_a_trimmed_cluster_can_still_fill_a_new_copy(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
@@ -402,6 +403,7 @@ async def test_a_trimmed_cluster_can_still_fill_a_new_copy(
     await rig.finish()
 
 
+@pytest.mark.slow
 async def test_a_later_owner_replaces_an_earlier_one(tmp_path: Path):
     rig = Rig(*place("cassandra", tmp_path))
     await rig.create(1, 2, b"first")

@@ -78,6 +78,7 @@ def alerts(server: Server) -> list[str]:
     return [line for line in server.log.read_text().splitlines() if "alert key=certificate" in line]
 
 
+@pytest.mark.slow
 def test_port_443_is_enough_and_a_restart_keeps_the_certificate(
     tmp_path: Path, pebble: Pebble
 ) -> None:
@@ -96,6 +97,7 @@ def test_port_443_is_enough_and_a_restart_keeps_the_certificate(
         assert shown(server, pebble.trust(), "www.example.org") != first
 
 
+@pytest.mark.slow
 async def test_port_80_is_enough_and_sends_visitors_to_https(
     tmp_path: Path, pebble: Pebble
 ) -> None:
@@ -114,7 +116,8 @@ async def test_port_80_is_enough_and_sends_visitors_to_https(
                 assert reply.status == 404
 
 
-@pytest.mark.parametrize("workers", [2, pytest.param(1, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("workers", [2, 1])
+@pytest.mark.slow
 async def test_a_renewal_disturbs_no_visitor(tmp_path: Path, workers: int) -> None:
     with (
         pebbles.running(tmp_path / "pebble", valid_s=4) as pebble,
@@ -134,6 +137,7 @@ async def test_a_renewal_disturbs_no_visitor(tmp_path: Path, workers: int) -> No
         assert alerts(server) == []
 
 
+@pytest.mark.slow
 def test_every_worker_answers_a_challenge_that_comes_in_pieces(
     tmp_path: Path, pebble: Pebble
 ) -> None:
@@ -158,6 +162,7 @@ def test_every_worker_answers_a_challenge_that_comes_in_pieces(
             assert client.selected_alpn_protocol() == PROTOCOL
 
 
+@pytest.mark.slow
 async def test_a_failed_renewal_waits_and_alerts_near_the_end(
     tmp_path: Path, pebble: Pebble
 ) -> None:
@@ -183,6 +188,7 @@ async def test_a_failed_renewal_waits_and_alerts_near_the_end(
     assert read_failure(data) is None
 
 
+@pytest.mark.slow
 async def test_a_failure_ends_when_the_former_names_return(tmp_path: Path, pebble: Pebble) -> None:
     data = tmp_path / "data"
     store(data, ending_in(80, pebble.directory))

@@ -15,6 +15,8 @@ from tests.harness import Server, own_port, until
 from tests.nodes import cluster, linked
 from tests.s3_server import SECRET, S3Server, settings
 
+pytestmark = pytest.mark.slow
+
 SETTINGS = "metadata", "messages", "s3_endpoint"
 
 

@@ -13,8 +13,8 @@ import pytest
 
 from tests.command import hearth as command
 from tests.harness import Client, Server
+from tests.sizes import SOAK
 
-SOAK = os.environ.get("HEARTH_SOAK") == "1"
 ROUNDS = 200 if SOAK else 6
 SEED = int(os.environ.get("HEARTH_SEED", "20150102"))
 AT_ONCE = 4

@@ -25,6 +25,8 @@ from tests.coturn import free_port
 from tests.harness import Client, Server, until, until_yes
 from tests.sizes import size
 
+pytestmark = pytest.mark.slow
+
 AWAY = 503
 WITHIN_S = 60.0
 """Maximum time until messages are stored again."""
@@ -283,7 +285,6 @@ def test_a_keyspace_that_cannot_be_used_stops_the_start(server: Server, tmp_path
     assert "metadata.db is empty or missing, but there are messages" in refusal(lost, own)
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(300)
 def test_a_wrong_password_stops_the_start(tmp_path: Path) -> None:
     cassandra.require_programs()

@@ -17,6 +17,7 @@ from hearth.store.key import KEY_BYTES
 from tests.command import hearth
 from tests.doors.conftest import Den
 from tests.harness import PASSWORD, Server
+from tests.requirements import require_chown
 
 CREATE = {
     "serve",
@@ -177,8 +178,7 @@ def test_data_of_old_versions_gets_a_key(tmp_path: Path) -> None:
 @pytest.fixture
 def service() -> int:
     """The ID of a user without an entry in the system's user list."""
-    if os.geteuid() != 0:
-        pytest.skip("only root can hand files over")
+    require_chown(54_321, 54_321)
     return 54_321
 
 

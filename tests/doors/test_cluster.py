@@ -29,7 +29,10 @@ from tests.doors.test_import_uploads import in_console
 from tests.doors.test_interactions import EPHEMERAL, callback, hook
 from tests.harness import PASSWORD, Client, Gateway, Server, until
 from tests.nodes import KEY, Node, cluster, insist, linked, owner, put_apart, tried
+from tests.requirements import unsupported
 from tests.s3_server import S3Server
+
+pytestmark = pytest.mark.slow
 
 _names = count()
 
@@ -98,7 +101,6 @@ class Talk:
         return [each["content"] for each in reversed(page)]
 
 
-@pytest.mark.slow
 async def test_a_private_thread_goes_on_with_the_next_owner(nodes: list[Node]) -> None:
     talk, first = await Talk.begin(nodes), await owner(nodes)
     ann, place = talk.ann, talk.place.replace("messages", "threads")
@@ -148,7 +150,7 @@ async def test_a_node_that_is_cut_off_acknowledges_nothing(nodes: list[Node]) ->
     """It reaches neither the other nodes nor the databases, but clients still reach it."""
     first = await owner(nodes)
     if first.machine is None:
-        pytest.skip("no network namespaces for nodes of the test's own")
+        unsupported("network namespaces")
     talk = await Talk.begin(nodes)
     await talk.say("one")
     first.machine.cut()
@@ -228,7 +230,6 @@ async def test_a_mention_counts_at_a_log_in_on_another_node(nodes: list[Node]) -
     await asyncio.gather(bob.close(), talk.end())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("failure", ["frozen", "killed owner"])
 async def test_the_people_of_a_dead_node_go_offline(nodes: list[Node], failure: str) -> None:
     talk, first = await Talk.begin(nodes), await owner(nodes)
@@ -265,7 +266,6 @@ async def test_the_people_of_a_dead_node_go_offline(nodes: list[Node], failure: 
         await asyncio.gather(bob.close(), ann.close())
 
 
-@pytest.mark.slow
 async def test_sessions_go_on_while_the_owner_replaces_its_processes(nodes: list[Node]) -> None:
     talk, first = await Talk.begin(nodes), await owner(nodes)
     other = next(each for each in nodes if each is not first)
@@ -279,7 +279,6 @@ async def test_sessions_go_on_while_the_owner_replaces_its_processes(nodes: list
     await asyncio.gather(listener.close(), talk.end())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("ending", ["stop", "kill"])
 async def test_an_interaction_goes_on_with_the_next_owner(nodes: list[Node], ending: str) -> None:
     talk, first = await Talk.begin(nodes), await owner(nodes)
@@ -427,7 +426,6 @@ def _state(node: Node) -> dict[str, Any]:
     return {name: state[name] for name in ("address", "owner", "epoch")}
 
 
-@pytest.mark.slow
 async def test_the_console_exports_through_any_node_and_with_the_next_owner(
     nodes: list[Node],
 ) -> None:
@@ -450,7 +448,6 @@ async def test_the_console_exports_through_any_node_and_with_the_next_owner(
     await ann.close()
 
 
-@pytest.mark.slow
 async def test_settings_of_the_console_reach_all_nodes_and_the_next_owner(
     nodes: list[Node],
 ) -> None:
@@ -485,7 +482,6 @@ async def test_settings_of_the_console_reach_all_nodes_and_the_next_owner(
     await talk.end()
 
 
-@pytest.mark.slow
 async def test_a_node_waits_while_the_first_owner_creates_the_server(
     tmp_path: Path, s3: S3Server
 ) -> None:

@@ -18,7 +18,10 @@ from tests.callers import hear
 from tests.harness import Server
 from tests.outages import Crowd, Outage, kill, show, three_nodes, undisturbed, whole
 from tests.proxies import Proxy, haproxy
+from tests.requirements import unsupported
 from tests.s3_server import S3Server
+
+pytestmark = pytest.mark.slow
 
 SEEDS = 200
 """Number of random failures in `make soak`."""
@@ -86,7 +89,7 @@ async def run(crowd: Crowd, plan: Plan) -> Result:
     """Check all messages around a failure, and that a call goes on without the node."""
     nodes, traffic = crowd.nodes, None
     if plan.outage == "cut" and nodes[0].machine is None:
-        pytest.skip("this system allows no network namespaces")
+        unsupported("network namespaces")
     try:
         async with asyncio.timeout(RUN_S):
             await whole(nodes)
@@ -132,7 +135,6 @@ async def test_a_call_leaves_a_node_that_is_killed(crowd: Crowd) -> None:
     await undisturbed(crowd.nodes, attempt)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("outage", ["cut", "kill"])
 async def test_the_other_nodes_go_on_without_the_owner(crowd: Crowd, outage: Outage) -> None:
     await run(crowd, Plan(outage, 0, 0, 0))

@@ -14,6 +14,7 @@ from tests import apart, cassandra, postgres
 from tests.harness import WAIT_S, Answer, Client, until_yes
 from tests.nodes import Node, cluster, linked, owner, put_apart
 from tests.outages import kill, whole
+from tests.requirements import unsupported
 from tests.s3_server import S3Server
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
@@ -108,7 +109,7 @@ def database() -> Iterator[postgres.Server]:
 @pytest.fixture
 async def scene(tmp_path: Path, s3: S3Server, database: postgres.Server) -> AsyncIterator[Scene]:
     if not apart.is_possible():
-        pytest.skip("this system allows no network namespaces")
+        unsupported("network namespaces")
     nodes = await cluster(tmp_path, s3, database.create(), count=3)
     with ExitStack() as stack:
         stack.callback((cables := put_apart(nodes)).close)

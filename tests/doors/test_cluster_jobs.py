@@ -23,7 +23,7 @@ from tests.pictures import still
 from tests.push_service import Browser, PushService, listening
 from tests.s3_server import S3Server
 
-pytestmark = pytest.mark.timeout(300)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 _numbers = count()
 
@@ -222,14 +222,12 @@ async def test_the_owner_tries_again_if_another_node_gets_no_answer(jobs: Jobs) 
     await jobs.push("fails-once")
 
 
-@pytest.mark.slow
 async def test_the_owner_reads_the_page_if_the_disk_of_another_node_is_full(jobs: Jobs) -> None:
     async with helper_with(jobs, HEARTH_STORAGE_RESERVE_BYTES=str(1 << 45)):
         await jobs.preview()
         assert await jobs.done("preview") == 0
 
 
-@pytest.mark.slow
 async def test_only_one_search_waits_for_an_index_that_hangs(jobs: Jobs) -> None:
     await jobs.den.say(jobs.den.ann, "lime")
     await jobs.helper_finds("lime", "lime")
@@ -261,7 +259,6 @@ async def test_a_node_with_other_settings_declines(jobs: Jobs) -> None:
         await until_yes(is_named)
 
 
-@pytest.mark.slow
 async def test_a_former_owner_helps(jobs: Jobs) -> None:
     """Its index has the last row of the journal already."""
     await jobs.den.say(jobs.den.ann, "fig")

@@ -17,7 +17,7 @@ from tests.s3_server import S3Server
 from tests.valkey import Valkey
 from tests.voicebot import VoiceBot
 
-pytestmark = pytest.mark.timeout(400)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(400)]
 
 
 @pytest.fixture(scope="module")
@@ -110,7 +110,6 @@ async def test_sessions_survive_a_stop_of_all_nodes(
     await undisturbed(nodes, attempt)
 
 
-@pytest.mark.slow
 async def test_sessions_wait_in_the_database_while_valkey_is_away(
     visit: Visit, nodes: list[Node], shelf: Valkey
 ) -> None:
@@ -122,7 +121,6 @@ async def test_sessions_wait_in_the_database_while_valkey_is_away(
     await visit.goes_on()
 
 
-@pytest.mark.slow
 async def test_a_caller_gets_a_new_token(visit: Visit, nodes: list[Node]) -> None:
     den = visit.den
     await visit.connect()
@@ -146,7 +144,6 @@ async def test_a_caller_gets_a_new_token(visit: Visit, nodes: list[Node]) -> Non
     await bot.close()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("change", ["command", "owner"])
 async def test_sessions_end_if_they_may_have_missed_a_change(
     visit: Visit, nodes: list[Node], shelf: Valkey, change: str
@@ -167,7 +164,6 @@ async def test_sessions_end_if_they_may_have_missed_a_change(
     await visit.is_over()
 
 
-@pytest.mark.slow
 async def test_sessions_survive_an_update_that_changes_the_database(
     visit: Visit, nodes: list[Node], tmp_path: Path
 ) -> None:

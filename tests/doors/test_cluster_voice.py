@@ -24,7 +24,7 @@ REGIONS = ["east", "north", "west"]
 ATTEMPT_S = 90.0
 """Time for one attempt of a test, which takes a few seconds on a quiet machine."""
 
-pytestmark = pytest.mark.timeout(400)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(400)]
 
 
 @pytest.fixture(scope="module")
@@ -92,7 +92,6 @@ async def in_call(nodes: list[Node], test: Callable[[Call], Awaitable[None]]) ->
     await undisturbed(nodes, attempt)
 
 
-@pytest.mark.slow
 async def test_a_browser_reaches_the_node_of_its_room_by_tcp(nodes: list[Node]) -> None:
     async def hears(call: Call) -> bool:
         async def reach(browser: TestPeer) -> None:
@@ -111,7 +110,6 @@ async def test_a_browser_reaches_the_node_of_its_room_by_tcp(nodes: list[Node]) 
     await in_call(nodes, lambda call: until_yes(lambda: hears(call)))
 
 
-@pytest.mark.slow
 async def test_forwarded_sockets_need_a_valid_token(nodes: list[Node]) -> None:
     async def code(real: VoiceBot, op: int, **changed: Any) -> int | None:
         bot = VoiceBot(real.client, real.guild)
@@ -136,7 +134,6 @@ async def test_forwarded_sockets_need_a_valid_token(nodes: list[Node]) -> None:
     await in_call(nodes, test)
 
 
-@pytest.mark.slow
 async def test_the_region_of_a_channel_moves_its_room(nodes: list[Node]) -> None:
     async def test(call: Call) -> None:
         ann, guild = call.den.ann, f"/guilds/{call.den.guild}"
@@ -155,7 +152,6 @@ async def test_the_region_of_a_channel_moves_its_room(nodes: list[Node]) -> None
     await in_call(nodes, test)
 
 
-@pytest.mark.slow
 async def test_a_room_leaves_a_node_that_hangs_or_stops(nodes: list[Node]) -> None:
     async def test(call: Call) -> None:
         call.far.signal(signal.SIGSTOP)
@@ -170,7 +166,6 @@ async def test_a_room_leaves_a_node_that_hangs_or_stops(nodes: list[Node]) -> No
     await in_call(nodes, test)
 
 
-@pytest.mark.slow
 async def test_a_call_survives_the_owner_but_not_on_a_node_that_is_alone(nodes: list[Node]) -> None:
     async def test(call: Call) -> None:
         kill(call.owner)

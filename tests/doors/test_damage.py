@@ -13,6 +13,7 @@ import pytest
 from hearth.store import whole
 from tests.command import hearth
 from tests.harness import Server
+from tests.requirements import probe
 
 STORES = ("metadata.db", "messages/data.mdb")
 READ_ONLY = 'mount --bind "$0" "$0" && mount -o remount,bind,ro "$0" && exec "$@"'
@@ -123,8 +124,7 @@ def test_a_read_only_disk_is_refused(lived: Path, tmp_path: Path, used: bool) ->
     if used:
         shutil.copytree(lived, data)
     prefix = ["unshare", "-r", "-m", "sh", "-c", READ_ONLY, str(tmp_path)]
-    if shutil.which("unshare") is None or subprocess.run([*prefix, "true"], check=False).returncode:
-        pytest.skip("no mount namespace for a disk of the test's own")
+    probe("mounts in a user namespace", *prefix, "true")
     before = contents(tmp_path)
     words = ["-m", "hearth", "serve", "--data", str(data), "--listen", "127.0.0.1:0"]
     done = subprocess.run(

@@ -24,8 +24,8 @@ from hearth.server.stores import opened
 from hearth.world.gate import call
 from tests.command import hearth as command
 from tests.harness import Client, Server
+from tests.sizes import SOAK
 
-SOAK = os.environ.get("HEARTH_SOAK") == "1"
 ROUNDS = 1000 if SOAK else 15
 SEED = int(os.environ.get("HEARTH_SEED", "20150101"))
 POSTERS = 3

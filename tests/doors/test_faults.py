@@ -4,8 +4,6 @@ import asyncio
 import contextlib
 import json
 import os
-import shutil
-import subprocess
 from pathlib import Path
 from typing import Any
 
@@ -22,6 +20,7 @@ from hearth.world.gate import call
 from hearth.world.upkeep import check
 from tests.command import hearth as command
 from tests.harness import Server
+from tests.requirements import probe
 
 pytestmark = pytest.mark.usefixtures("clean_log")
 
@@ -63,8 +62,7 @@ MOUNT = 'mount -t tmpfs -o size=24m tmpfs "$0" && exec "$@"'
 def may_mount(tmp_path: Path) -> None:
     """Skip the test if the process cannot mount a disk."""
     words = ["unshare", "-r", "-m", "sh", "-c", MOUNT, str(tmp_path), "true"]
-    if shutil.which("unshare") is None or subprocess.run(words, check=False).returncode:
-        pytest.skip("no mount namespace for a disk of the test's own")
+    probe("mounts in a user namespace", *words)
 
 
 class Shelf:

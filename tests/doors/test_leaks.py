@@ -1,7 +1,6 @@
 """After random actions in guilds, every session has exactly the events that it may see."""
 
 import asyncio
-import os
 import random
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
@@ -29,7 +28,7 @@ from tests.sizes import size
 
 WORLDS = size(35, 100)
 STEPS = 40
-SOAK = 20 if os.environ.get("HEARTH_SOAK") == "1" else 1
+SOAK = size(1, 20)
 
 pytestmark = pytest.mark.timeout(120 * SOAK)
 

@@ -17,13 +17,14 @@ from hearth.core.permissions import EVERYONE, P, resolve
 from hearth.net.gateway.session import Session
 from hearth.world.home import Home
 from tests.doors.oracle import Oracle, Told, first_threads, may_see, sees_thread, shown
-from tests.doors.test_leaks import BOTS, GUILDS, SOAK, Play, game, guilds_shown
+from tests.doors.test_leaks import BOTS, GUILDS, Play, game, guilds_shown
+from tests.sizes import size
 
 assert guilds_shown
 
 WORLDS, STEPS = 8, 70
 
-pytestmark = pytest.mark.timeout(120 * SOAK)
+pytestmark = pytest.mark.timeout(120 * size(1, 20))
 
 ROLES = [EVERYONE, *(EVERYONE | P.VIEW_AUDIT_LOG | more for more in (0, P.MANAGE_THREADS))]
 
@@ -245,7 +246,7 @@ async def test_private_threads_stay_invisible_to_outsiders(
 ) -> None:
     names: set[str] = set()
     hidden = 0
-    for seed in range(WORLDS * SOAK // worlds**2):
+    for seed in range(WORLDS * size(1, 20) // worlds**2):
         async with game(seed, worlds, guilds_shown, ThreadPlay) as playing:
             assert isinstance(playing, ThreadPlay)
             for _ in range(STEPS):

@@ -17,6 +17,7 @@ import pytest
 from hearth.store.lock import lock
 from tests.command import hearth
 from tests.harness import Gateway, Held, Server, until
+from tests.requirements import unsupported
 
 
 def ask(family: socket.AddressFamily, address: object, path: str = "/healthz") -> bytes:
@@ -71,8 +72,9 @@ async def test_the_server_listens_on_several_addresses(tmp_path: Path) -> None:
     assert not path.exists()
 
 
-@pytest.mark.skipif(not has_ipv6(), reason="this machine has no IPv6")
 def test_one_address_can_accept_ipv4_and_ipv6(tmp_path: Path) -> None:
+    if not has_ipv6():
+        unsupported("IPv6")
     with socket.create_server(("127.0.0.1", 0)) as probe:
         port = probe.getsockname()[1]
     server = Server(tmp_path / "data")

@@ -106,6 +106,7 @@ def sides(tmp_path: Path, s3: S3Server) -> tuple[Path, Path]:
     return written(tmp_path / "now.toml"), later
 
 
+@pytest.mark.slow
 async def test_a_server_moves_into_a_cluster_and_back(
     tmp_path: Path, sides: tuple[Path, Path]
 ) -> None:
@@ -173,6 +174,7 @@ SEEDS = [0, *(pytest.param(seed, marks=pytest.mark.soak) for seed in range(1, 30
 
 
 @pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.slow
 async def test_a_killed_move_continues(tmp_path: Path, sides: tuple[Path, Path], seed: int) -> None:
     """The server runs between the attempts. Each move goes the other way than the one before."""
     chance = random.Random(seed)
@@ -219,6 +221,7 @@ async def test_a_killed_move_continues(tmp_path: Path, sides: tuple[Path, Path],
     assert done.stdout == "All is well.\n", done
 
 
+@pytest.mark.slow
 async def test_wrong_settings_are_refused(tmp_path: Path, s3: S3Server) -> None:
     data, now, later = tmp_path / "data", written(tmp_path / "now.toml"), tmp_path / "later.toml"
     assert not hearth("admin", "user", "create", "ann", "--link", "--data", data).returncode

@@ -21,8 +21,8 @@ from tests.command import hearth
 from tests.doors.maintenance import change, state_with, task
 from tests.doors.test_rollback import Done, good, kill_at, refused
 from tests.earlier import FILES, TEXTS, history
-from tests.engines import missing
 from tests.harness import Held, Server, until
+from tests.requirements import missing
 
 MIGRATION = "CREATE TABLE next (id ID);\n"
 

@@ -8,6 +8,8 @@ import re
 from contextlib import suppress
 from pathlib import Path
 
+import pytest
+
 from tests import cassandra, postgres, valkey
 from tests.command import hearth
 
@@ -48,6 +50,7 @@ async def test_an_old_postgresql_stops_the_start(tmp_path: Path) -> None:
     assert "change metadata in section [storage]" in said
 
 
+@pytest.mark.slow
 async def test_an_old_cassandra_stops_the_start(tmp_path: Path) -> None:
     address, version = cassandra.emptied(), rb"(?<=\0\0\0\x05)5\.\d\.\d"
     said = await refusal(tmp_path, "MESSAGES", address, cassandra.port(), version, b"4.1.9")

@@ -17,9 +17,10 @@ from hearth.net.rest.static import DIST
 from tests.harness import PASSWORD, Client, Gateway, Server, own_port
 from tests.proxies import Proxy, Recipe, caddy, haproxy, nginx, program
 
-pytestmark = pytest.mark.skipif(
-    shutil.which("openssl") is None, reason="the openssl command is missing"
-)
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.skipif(shutil.which("openssl") is None, reason="the openssl command is missing"),
+]
 
 
 @pytest.fixture(scope="module", params=[nginx, caddy, haproxy], ids=lambda each: each.__name__)

@@ -202,7 +202,7 @@ def test_the_snapshot_is_a_backup(data: Path, tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(0)
+@pytest.mark.timeout(900)
 @pytest.mark.parametrize("commit", ["6742cc8", "df2394a5", "253a4e2e", "4c0c57c5", "a6ec461c"])
 async def test_the_earlier_program_opens_the_data_again(tmp_path: Path, commit: str) -> None:
     old, new = Server(tmp_path / "data"), Server(tmp_path / "data")
@@ -305,7 +305,7 @@ def test_kills_at_some_steps_lose_nothing(data: Path) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(0)
+@pytest.mark.timeout(900)
 def test_kills_at_every_step_lose_nothing(data: Path) -> None:
     trip = Trip(data)
     for kill in (trip.kill_upgrade, trip.kill_rollback):

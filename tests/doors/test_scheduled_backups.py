@@ -24,9 +24,9 @@ from hearth.config.load import load
 from tests import postgres
 from tests.command import hearth
 from tests.doors.test_backup import history, open_to_others, send
-from tests.engines import missing
 from tests.harness import Client, Server, runs, until
 from tests.nodes import cluster, owner
+from tests.requirements import missing, probe
 from tests.s3_server import S3Server, settings
 
 ROOT = Path(__file__).parents[2]
@@ -289,8 +289,7 @@ async def test_a_small_disk_for_backups_is_not_filled(home: Home) -> None:
     home.place.mkdir()
     mount = 'mount -t tmpfs -o size=1m tmpfs "$0" && exec "$@"'
     prefix = ("unshare", "-r", "-m", "sh", "-c", mount, str(home.place))
-    if await (await asyncio.create_subprocess_exec(*prefix, "true")).wait():
-        pytest.skip("no file system can be mounted here")
+    probe("mounts in a user namespace", *prefix, "true")
     await home.begin()
     server = home.server
     await home.ann.close()

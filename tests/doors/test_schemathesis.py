@@ -6,7 +6,6 @@ Most random IDs belong to existing objects.
 """
 
 import copy
-import os
 from collections.abc import Iterator
 from functools import cached_property
 from typing import Any
@@ -30,6 +29,7 @@ from hearth.actions.all import MODULES
 from hearth.core.operations import OPERATIONS
 from tests.harness import Server
 from tests.pictures import data_uri, still
+from tests.sizes import size
 
 assert MODULES
 
@@ -40,7 +40,7 @@ CHECKS = [
     response_schema_conformance,
 ]
 NAMES = [name for name, each in OPERATIONS.items() if each.path]
-RIGHT = WRONG = 300 if os.environ.get("HEARTH_SOAK") == "1" else 3
+RIGHT = WRONG = size(3, 300)
 """Number of requests of each kind per operation."""
 
 TWINS = {

@@ -17,6 +17,7 @@ from hearth.store.upgrades.still_backup import needed_bytes
 from tests import earlier
 from tests.command import hearth
 from tests.earlier import FILES, blob, content
+from tests.requirements import require_chown
 
 UNREADABLE = "/proc/self/mem"
 """A file whose first byte gives an I/O error, even to root."""
@@ -93,8 +94,8 @@ def test_a_damaged_table_stops_no_snapshot(data: Path) -> None:
     assert (snapshot(data) / "metadata.db").exists()
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files away")
 def test_roots_rollback_leaves_linked_messages_to_their_owner(data: Path, tmp_path: Path) -> None:
+    require_chown(4242, 4242)
     (data / "messages").symlink_to((data / "messages").rename(tmp_path / "disk"))
     for path in (data, *tmp_path.rglob("*")):
         os.chown(path, 4242, 4242)

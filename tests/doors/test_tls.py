@@ -16,6 +16,7 @@ import pytest
 
 from tests.command import hearth
 from tests.harness import PASSWORD, Server
+from tests.requirements import require_chown
 
 
 def cert(data: Path, *words: str) -> dict[str, Any]:
@@ -193,8 +194,8 @@ def test_an_authority_of_the_operator_signs(tmp_path: Path, kind: str, more: str
     openssl("verify -CAfile ca.pem -verify_hostname localhost certificate.pem")
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root makes files for others")
 def test_certificates_created_by_root_belong_to_the_server(tmp_path: Path) -> None:
+    require_chown(4711, 4712)
     data = tmp_path / "data"
     data.mkdir()
     os.chown(data, 4711, 4712)

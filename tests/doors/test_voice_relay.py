@@ -21,7 +21,10 @@ from tests.coturn import COTURN, SECRET, coturn, free_port
 from tests.doors.test_voice_check import examine
 from tests.harness import Server
 
-pytestmark = pytest.mark.skipif(COTURN is None, reason="coturn is not installed")
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.skipif(COTURN is None, reason="coturn is not installed"),
+]
 
 
 @pytest.fixture

@@ -15,6 +15,7 @@ from hearth.server.run import LATE_S
 from tests.callers import Caller, calling, hear
 from tests.doors.conftest import Den
 from tests.harness import Client, Gateway, Server, until, until_yes
+from tests.requirements import unsupported
 from tests.voicebot import VoiceBot
 
 WORKERS = 3
@@ -324,7 +325,7 @@ async def test_auto_starts_one_worker_for_each_core(tmp_path: Path, count: int) 
     """Only the cores that the server may use count. One core needs no launcher."""
     cores = sorted(os.sched_getaffinity(0))[:count]
     if len(cores) < count:
-        pytest.skip("this machine has one core")
+        unsupported("a second core")
     server = Server(tmp_path / "data", HEARTH_SERVER_WORKERS="auto")
     server.prefix = "taskset", "--cpu-list", ",".join(map(str, cores))
 

@@ -11,6 +11,7 @@ from playwright.async_api import Browser, async_playwright
 from hearth.net.rest.static import DIST
 from tests.e2e.people import ARGS, CHROMIUM, SHELL
 from tests.harness import PASSWORD, Client, Server
+from tests.requirements import missing
 
 Launch = Callable[[Path], Awaitable[Browser]]
 
@@ -58,6 +59,10 @@ async def clients(server: Server) -> AsyncIterator[Callable[[str], Client]]:
 @pytest_asyncio.fixture(scope="session", loop_scope="session")
 async def launch() -> AsyncIterator[Launch]:
     """Return a function that starts a browser once. All tests share it, because that is slow."""
+    if not CHROMIUM.exists():
+        missing("Chromium")
+    if not (DIST / "index.html").exists():
+        pytest.skip("the web client is not built: make setup")
     running: dict[Path, Browser] = {}
     async with async_playwright() as playwright:
 

@@ -14,6 +14,7 @@ from typing import Any
 import aiohttp
 
 from tests.harness import PAUSE_S, until
+from tests.requirements import slow_only
 
 FIREFOX = shutil.which("firefox-esr")
 WITHIN_S = 45.0
@@ -56,6 +57,7 @@ class Firefox:
 
         `settings` are further settings, with `__` in place of dots.
         """
+        slow_only("Firefox")
         assert FIREFOX is not None
         more = {name.replace("__", "."): value for name, value in settings.items()}
         log = _prepare(profile, _SETTINGS | more)

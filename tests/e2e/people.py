@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import os
 import re
 from pathlib import Path
 from typing import Any
@@ -10,8 +11,8 @@ from playwright.async_api import Browser, ConsoleMessage, Page, expect
 
 from tests.harness import PASSWORD, PAUSE_S, Client, Server, until_yes
 
-CHROMIUM = Path("/usr/bin/chromium")
-SHELL = Path("/usr/bin/chromium-headless-shell")
+CHROMIUM = Path(os.environ.get("HEARTH_TEST_CHROMIUM") or "/usr/bin/chromium")
+SHELL = CHROMIUM.with_name("chromium-headless-shell")
 """Chromium without its own interface. It needs a third less CPU time, and has no notifications."""
 LACKS = (
     # Parts of the browser's own interface, which headless windows start as well.

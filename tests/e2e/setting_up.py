@@ -21,7 +21,7 @@ DOMAIN = "hearth.test"
 async def trusting(browser: Browser, root: Path, home: Path) -> AsyncIterator[Browser]:
     """Start another browser whose user, with the folder `home`, has installed an authority."""
     if shutil.which("certutil") is None:
-        pytest.skip("certutil is missing: packaging/test-deps.sh installs it")
+        pytest.skip("certutil is missing")
     _install(root, home / ".pki" / "nssdb")
     made = await browser.browser_type.launch(
         executable_path=CHROMIUM, args=ARGS, env={**os.environ, "HOME": str(home)}

@@ -2,18 +2,12 @@
 
 import re
 
-import pytest
 from playwright.async_api import Browser, Locator, Page, expect
 
-from tests.e2e.people import CHROMIUM, Reader
-from tests.e2e.test_screens import AXE, Inspector
+from tests.e2e.people import Reader
+from tests.e2e.test_screens import Inspector
 from tests.harness import PASSWORD, Client, Server
 from tests.pictures import still
-
-pytestmark = [
-    pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
-    pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup"),
-]
 
 
 def button(within: Page | Locator, name: str) -> Locator:
@@ -34,7 +28,6 @@ async def prove(page: Page) -> None:
     await page.keyboard.press("Enter")
 
 
-@pytest.mark.slow
 async def test_a_person_sets_up_a_bot(browser: Browser, server: Server) -> None:
     ann = await Reader.open(browser, server, "ann")
     page, inspector = ann.page, Inspector()

@@ -2,16 +2,11 @@
 
 from collections.abc import Callable
 
-import pytest
 from playwright.async_api import Browser, Locator, Page, expect
 
-from tests.e2e.people import CHROMIUM, Reader
-from tests.e2e.test_screens import AXE, Inspector
+from tests.e2e.people import Reader
+from tests.e2e.test_screens import Inspector
 from tests.harness import Client, Server
-
-pytestmark = pytest.mark.skipif(
-    not CHROMIUM.exists() or not AXE.exists(), reason="Chromium or axe is missing: make setup"
-)
 
 
 def button(page: Page, name: str) -> Locator:

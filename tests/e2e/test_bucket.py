@@ -4,20 +4,17 @@ import asyncio
 import json
 from pathlib import Path
 
-import pytest
 from playwright.async_api import Browser, expect
 
 from tests import sounds
 from tests.command import hearth
 from tests.doors.test_bucket_direct import DIRECT
-from tests.e2e.people import CHROMIUM, Reader
+from tests.e2e.people import Reader
 from tests.e2e.test_offline import KEPT, READY
 from tests.harness import Server
 from tests.pictures import still
 from tests.s3_server import settings
 from tests.weed import Weed
-
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
 
 async def test_files_go_straight_to_the_bucket_and_back(

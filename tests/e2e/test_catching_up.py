@@ -3,13 +3,10 @@
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 
-import pytest
 from playwright.async_api import Browser, expect
 
-from tests.e2e.people import CHROMIUM, Reader
+from tests.e2e.people import Reader
 from tests.harness import Client, Server
-
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
 
 async def _channels(

@@ -11,11 +11,9 @@ from playwright.async_api import Browser, Page, expect
 
 from tests.discord_sample import sample
 from tests.discord_stand_in import StandIn, stand_in_thread
-from tests.e2e.people import CHROMIUM, Reader
+from tests.e2e.people import Reader
 from tests.e2e.test_screens import AXE, STILL, violations
 from tests.harness import PASSWORD, Server, until, until_yes
-
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
 
 @pytest.fixture

@@ -9,7 +9,7 @@ import pytest
 from playwright.async_api import Browser, expect
 
 from hearth.net.rest.static import POLICY, policy_of
-from tests.e2e.people import CHROMIUM, WITHIN_MS, Reader
+from tests.e2e.people import WITHIN_MS, Reader
 from tests.harness import PASSWORD, Client, Server, until_yes
 from tests.sizes import size
 
@@ -17,8 +17,6 @@ PNG = base64.b64decode(
     "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mP8z8BQDwAEhQGAhKmMIQAAAABJRU5ErkJggg=="
 )
 """A picture of one pixel."""
-
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
 
 async def _both(browser: Browser, server: Server) -> tuple[Reader, Reader]:

@@ -11,7 +11,6 @@ import pytest
 from playwright.async_api import Browser
 
 from tests.callers import calling, hear
-from tests.e2e.people import CHROMIUM
 from tests.e2e.test_voice import Speaker
 from tests.harness import PASSWORD, until_yes
 from tests.nodes import Node, linked, owner
@@ -22,7 +21,6 @@ from tests.s3_server import S3Server
 pytestmark = [
     pytest.mark.slow,
     pytest.mark.timeout(400),
-    pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
 ]
 
 STALL_S = 2.2

@@ -6,16 +6,12 @@ from pathlib import Path
 import pytest
 from playwright.async_api import Browser
 
-from tests.e2e.people import CHROMIUM
 from tests.e2e.test_without_mouse import SCENARIOS
 from tests.harness import PASSWORD, Client, Server
 from tests.outages import three_nodes
 from tests.s3_server import S3Server
 
-pytestmark = [
-    pytest.mark.slow,
-    pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
-]
+pytestmark = pytest.mark.slow
 
 
 @pytest.fixture

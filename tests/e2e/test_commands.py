@@ -3,16 +3,11 @@
 from collections.abc import Callable
 from typing import Any
 
-import pytest
 from playwright.async_api import Browser, Page, expect
 
-from tests.e2e.people import CHROMIUM, Reader
-from tests.e2e.test_screens import AXE, Inspector
+from tests.e2e.people import Reader
+from tests.e2e.test_screens import Inspector
 from tests.harness import Client, Server
-
-pytestmark = pytest.mark.skipif(
-    not CHROMIUM.exists() or not AXE.exists(), reason="Chromium or axe is missing: make setup"
-)
 
 
 def option(name: str, kind: int, description: str, **more: Any) -> dict[str, Any]:

@@ -5,7 +5,6 @@ from collections.abc import AsyncIterator, Callable
 from dataclasses import dataclass
 from typing import Any
 
-import pytest
 import pytest_asyncio
 from playwright.async_api import Browser, Page, Route, expect
 
@@ -28,15 +27,10 @@ from tests.components import (
     thumbnail,
 )
 from tests.doors.test_attachments import form
-from tests.e2e.people import CHROMIUM, Reader
-from tests.e2e.test_screens import AXE, Inspector
+from tests.e2e.people import Reader
+from tests.e2e.test_screens import Inspector
 from tests.harness import Client, Server
 from tests.pictures import still
-
-pytestmark = [
-    pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
-    pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup"),
-]
 
 ORDER = button("order", label="Order", emoji={"name": "🍕"})
 ROWS = [

@@ -10,15 +10,11 @@ from playwright.async_api import Browser, Locator, Page, expect
 
 from hearth.core.totp import PERIOD_S, code_at
 from tests.actions.accounts import BASE32, SECRET
-from tests.e2e.people import CHROMIUM, Reader, settled
+from tests.e2e.people import Reader, settled
 from tests.e2e.setting_up import visit
-from tests.e2e.test_screens import AXE, Inspector
+from tests.e2e.test_screens import Inspector
 from tests.harness import PASSWORD, Client, Server
 from tests.pictures import data_uri, still
-
-pytestmark = pytest.mark.skipif(
-    not CHROMIUM.exists() or not AXE.exists(), reason="Chromium or axe is missing: make setup"
-)
 
 LONG_NAME = "<b>Wheel" + "e" * 60
 

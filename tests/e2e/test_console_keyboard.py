@@ -14,15 +14,12 @@ from yarl import URL
 
 from tests.dce_export import write_export
 from tests.doors.test_recovery import back_up
-from tests.e2e.people import CHROMIUM, Reader, drawn, settled
+from tests.e2e.people import Reader, drawn, settled
 from tests.e2e.test_console import furnish
 from tests.e2e.test_console_server import prove
 from tests.harness import Client, Server, until
 
-pytestmark = [
-    pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
-    pytest.mark.slow,
-]
+pytestmark = pytest.mark.slow
 
 MOST_STOPS = 300
 """Maximum presses of Tab for one page or dialog."""

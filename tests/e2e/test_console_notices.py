@@ -12,18 +12,13 @@ from tests.dce_export import CATEGORY_ID, channel, id_at, message, user, write_c
 from tests.doors.maintenance import state_with, task
 from tests.doors.test_going_back import entry_of_now
 from tests.doors.test_recovery import back_up
-from tests.e2e.people import CHROMIUM, PASSWORD
+from tests.e2e.people import PASSWORD
 from tests.e2e.setting_up import visit
 from tests.e2e.test_console_restore import Owner
 from tests.e2e.test_console_server import console, prove
-from tests.e2e.test_screens import AXE
 from tests.harness import Server
 
-pytestmark = [
-    pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
-    pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup"),
-    pytest.mark.slow,
-]
+pytestmark = pytest.mark.slow
 
 
 async def test_a_spent_operator_link_says_so_when_it_opens(

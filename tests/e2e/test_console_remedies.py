@@ -8,19 +8,14 @@ import pytest
 from playwright.async_api import Browser, Locator, expect
 
 from tests.doors.test_recovery import back_up
-from tests.e2e.people import CHROMIUM, PASSWORD
+from tests.e2e.people import PASSWORD
 from tests.e2e.test_console_keyboard import _WATCHER, MOST_STOPS, Walker
 from tests.e2e.test_console_restore import Owner
 from tests.e2e.test_console_server import TASK_MS, console
-from tests.e2e.test_screens import AXE
 from tests.harness import Server
 from tests.provider import provider
 
-pytestmark = [
-    pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
-    pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup"),
-    pytest.mark.slow,
-]
+pytestmark = pytest.mark.slow
 
 
 class Typist(Walker):

@@ -12,16 +12,12 @@ from hearth.store.vault.age import new_private_key
 from tests.doors.test_new_version import MIGRATION, Machine
 from tests.doors.test_recovery import back_up
 from tests.doors.test_rollback import good
-from tests.e2e.people import CHROMIUM, PASSWORD, Reader
+from tests.e2e.people import PASSWORD, Reader
 from tests.e2e.test_console_server import PICTURES, TASK_MS, console, prove
-from tests.e2e.test_screens import AXE, Inspector
+from tests.e2e.test_screens import Inspector
 from tests.harness import Server
 
-pytestmark = [
-    pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
-    pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup"),
-    pytest.mark.slow,
-]
+pytestmark = pytest.mark.slow
 
 
 class Owner:

@@ -12,14 +12,9 @@ import pytest
 from playwright.async_api import Browser, Page, expect
 
 from hearth.core.figures import SLOTS
-from tests.e2e.people import CHROMIUM, PASSWORD, WITHIN_MS, Reader
-from tests.e2e.test_screens import AXE, Inspector
+from tests.e2e.people import PASSWORD, WITHIN_MS, Reader
+from tests.e2e.test_screens import Inspector
 from tests.harness import Server
-
-pytestmark = [
-    pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
-    pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup"),
-]
 
 PICTURES = os.environ.get("HEARTH_PICTURES")
 """A directory for pictures of the pages, to judge their look."""

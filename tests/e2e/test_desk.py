@@ -7,13 +7,9 @@ from contextlib import closing
 import pytest
 from playwright.async_api import Browser, expect
 
-from tests.e2e.people import CHROMIUM, Reader, indexed
-from tests.e2e.test_screens import AXE, Inspector
+from tests.e2e.people import Reader, indexed
+from tests.e2e.test_screens import Inspector
 from tests.harness import Client, Server
-
-pytestmark = pytest.mark.skipif(
-    not CHROMIUM.exists() or not AXE.exists(), reason="Chromium or axe is missing: make setup"
-)
 
 VIEW = 1 << 10
 

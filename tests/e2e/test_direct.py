@@ -10,11 +10,8 @@ import pytest
 from playwright.async_api import Browser, expect
 
 from hearth.net.rest.static import DIST
-from tests.e2e.people import CHROMIUM
 from tests.e2e.test_voice import WAIT_S, Speaker
 from tests.harness import PASSWORD, Client, Server
-
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
 logger = logging.getLogger(__name__)
 

@@ -6,10 +6,8 @@ from collections.abc import Callable
 import pytest
 from playwright.async_api import Browser, Page, Route, WebSocket, expect
 
-from tests.e2e.people import CHROMIUM, SAID, Reader
+from tests.e2e.people import SAID, Reader
 from tests.harness import Client, Server
-
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
 
 async def channel_of(ann: Client) -> tuple[str, str]:

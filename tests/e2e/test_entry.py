@@ -3,13 +3,10 @@
 import asyncio
 from collections.abc import Callable
 
-import pytest
 from playwright.async_api import Browser, Request, expect
 
-from tests.e2e.people import CHROMIUM, Reader
+from tests.e2e.people import Reader
 from tests.harness import Client, Server
-
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
 Clients = Callable[[str], Client]
 

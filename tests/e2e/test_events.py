@@ -6,14 +6,10 @@ from collections.abc import Callable
 import pytest
 from playwright.async_api import Browser, Page, expect
 
-from tests.e2e.people import CHROMIUM, Reader
+from tests.e2e.people import Reader
 from tests.e2e.test_screens import AXE, violations
 from tests.harness import Client, Server
 from tests.pictures import still
-
-pytestmark = pytest.mark.skipif(
-    not CHROMIUM.exists() or not AXE.exists(), reason="Chromium or axe is missing: make setup"
-)
 
 BERLIN = {"timezone_id": "Europe/Berlin", "locale": "en-GB"}
 

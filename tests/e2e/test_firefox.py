@@ -14,7 +14,7 @@ from playwright.async_api import Browser, expect
 from hearth.sfu.room import Peer
 from hearth.sfu.sfu import Sfu
 from tests.e2e.firefox import FIREFOX, Firefox, Tab
-from tests.e2e.people import CHROMIUM, SAID, Reader
+from tests.e2e.people import SAID, Reader
 from tests.e2e.test_direct import choose
 from tests.e2e.test_screens import AXE
 from tests.e2e.test_voice import MEDIA, NEAR_HZ, Speaker
@@ -25,8 +25,8 @@ from tests.sfu.relay import Relay
 from tests.sfu.told import ALL, Told
 
 pytestmark = [
+    pytest.mark.slow,
     pytest.mark.skipif(FIREFOX is None, reason="firefox-esr is not installed"),
-    pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
 ]
 
 OWN_MICROPHONE = f"""() => {{
@@ -158,7 +158,6 @@ async def seen(look: Callable[[], Awaitable[dict[str, int]]], width: range) -> N
         raise AssertionError(f"{last} is not {width}, after {decoded} frames") from None
 
 
-@pytest.mark.slow
 async def test_people_in_firefox_and_chromium_hear_and_see_each_other(
     server: Server, browser: Browser, firefox: Firefox
 ) -> None:
@@ -322,7 +321,6 @@ async def test_lost_video_packets_are_sent_again(firefox: Firefox, blank: str) -
     await tab.close()
 
 
-@pytest.mark.slow
 async def test_a_direct_call_works_between_firefox_and_chromium(
     server: Server, browser: Browser, firefox: Firefox, clients: Callable[[str], Client]
 ) -> None:

@@ -8,10 +8,8 @@ import pytest
 from playwright.async_api import Browser, Route, expect
 
 from hearth.core.permissions import P
-from tests.e2e.people import CHROMIUM, Reader
+from tests.e2e.people import Reader
 from tests.harness import PASSWORD, Client, Server
-
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
 SHARING = "navigator.share = async (data) => { window.shared = data.url }"
 

@@ -4,15 +4,12 @@ import re
 from collections.abc import Callable
 from typing import Any
 
-import pytest
 from playwright.async_api import Browser, Route, expect
 
 from hearth.core.models.channels import ChannelType
-from tests.e2e.people import CHROMIUM, Reader
+from tests.e2e.people import Reader
 from tests.e2e.test_screens import Inspector
 from tests.harness import PASSWORD, Client, Server, until_yes
-
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
 
 async def befriend(one: Client, other: Client) -> None:

@@ -13,11 +13,9 @@ from yarl import URL
 from tests.dce_export import save_media, write_export
 from tests.discord_sample import sample
 from tests.discord_stand_in import stand_in_thread
-from tests.e2e.people import CHROMIUM, Reader
+from tests.e2e.people import Reader
 from tests.e2e.test_screens import Inspector
 from tests.harness import PASSWORD, Server
-
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
 
 async def _press(page: Page, name: str, *, in_dialog: bool = False) -> None:

@@ -10,13 +10,9 @@ from playwright.async_api import Browser, Page, expect
 
 from tests.components import Json, button, row
 from tests.doors.test_interactions import EPHEMERAL, PORT, Endpoint, callback, hook
-from tests.e2e.people import CHROMIUM, Reader
-from tests.e2e.test_screens import AXE, Inspector
+from tests.e2e.people import Reader
+from tests.e2e.test_screens import Inspector
 from tests.harness import Client, Server
-
-pytestmark = pytest.mark.skipif(
-    not CHROMIUM.exists() or not AXE.exists(), reason="Chromium or axe is missing: make setup"
-)
 
 ROLL = {
     "name": "roll",

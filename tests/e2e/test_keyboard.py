@@ -2,13 +2,10 @@
 
 from collections.abc import Callable
 
-import pytest
 from playwright.async_api import Browser, Locator, Page, expect
 
-from tests.e2e.people import CHROMIUM, Reader, indexed
+from tests.e2e.people import Reader, indexed
 from tests.harness import Client, Server
-
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
 FURTHEST = 60
 """Maximum presses of Tab to reach anything on a screen."""

@@ -6,20 +6,14 @@ import os
 import time
 from collections.abc import AsyncGenerator, Callable
 
-import pytest
 import pytest_asyncio
 from playwright.async_api import Browser, Page, expect
 
 from hearth.core.totp import PERIOD_S, code_at
-from tests.e2e.people import CHROMIUM, Reader
-from tests.e2e.test_screens import AXE, Inspector
+from tests.e2e.people import Reader
+from tests.e2e.test_screens import Inspector
 from tests.harness import PASSWORD, Client, Server
 from tests.mailbox import Mailbox, link_in, mailbox
-
-pytestmark = [
-    pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
-    pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup"),
-]
 
 ADDRESS = "ann@mail.test"
 PICTURES = os.environ.get("HEARTH_PICTURES")
@@ -66,7 +60,6 @@ async def _second_factor(ann: Client, password: str) -> str:
     return answer.body["backup_codes"][0]["code"]
 
 
-@pytest.mark.slow
 async def test_a_forgotten_password_is_reset_by_mail(
     server: Server, browser: Browser, box: Mailbox, clients: Callable[[str], Client]
 ) -> None:

@@ -8,11 +8,9 @@ import aiohttp
 import pytest
 from playwright.async_api import Browser, Page, Route, expect
 
-from tests.e2e.people import CHROMIUM, Reader, settled
+from tests.e2e.people import Reader, settled
 from tests.harness import Client, Server
 from tests.pictures import still
-
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
 Clients = Callable[[str], Client]
 

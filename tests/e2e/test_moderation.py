@@ -5,10 +5,8 @@ from collections.abc import Callable
 import pytest
 from playwright.async_api import Browser, Locator, Page, expect
 
-from tests.e2e.people import CHROMIUM, Reader, settled
+from tests.e2e.people import Reader, settled
 from tests.harness import PASSWORD, Client, Server
-
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
 Clients = Callable[[str], Client]
 

@@ -7,13 +7,10 @@ from typing import Any
 import pytest
 from playwright.async_api import Browser, Page, expect
 
-from tests.e2e.people import CHROMIUM, Reader
+from tests.e2e.people import Reader
 from tests.harness import Client, Server, until
 
-pytestmark = [
-    pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
-    pytest.mark.whole_browser,
-]
+pytestmark = pytest.mark.whole_browser
 
 SENT = """async (bodies) => {
   const worker = await navigator.serviceWorker.ready;

@@ -5,19 +5,13 @@ import re
 from collections.abc import Callable
 from urllib.parse import parse_qs, urlencode, urlsplit
 
-import pytest
 from playwright.async_api import Browser, expect
 
 from hearth.core.permissions import P
 from tests.actions.test_oauth import PKCE, VERIFIER
-from tests.e2e.people import CHROMIUM, WITHIN_MS, Reader
-from tests.e2e.test_screens import AXE, Inspector
+from tests.e2e.people import WITHIN_MS, Reader
+from tests.e2e.test_screens import Inspector
 from tests.harness import Client, Server
-
-pytestmark = [
-    pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
-    pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup"),
-]
 
 PICTURES = os.environ.get("HEARTH_PICTURES")
 """A directory for pictures of the screens, to judge their look."""

@@ -17,8 +17,6 @@ from tests.e2e.people import ARGS, CHROMIUM, Reader
 from tests.harness import PASSWORD, Client, Server
 from tests.pictures import data_uri, still
 
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
-
 Clients = Callable[[str], Client]
 
 READY = "navigator.serviceWorker.ready.then(() => true)"

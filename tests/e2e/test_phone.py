@@ -8,12 +8,10 @@ from typing import Any
 import pytest
 from playwright.async_api import Browser, FilePayload, Locator, Page, expect
 
-from tests.e2e.people import CHROMIUM, WITHIN_MS, Reader, settled
+from tests.e2e.people import WITHIN_MS, Reader, settled
 from tests.e2e.test_notifications import WITHOUT_PUSH
 from tests.harness import Client, Server
 from tests.pictures import still
-
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
 PHONE: dict[str, Any] = {
     "viewport": {"width": 390, "height": 844},

@@ -6,15 +6,11 @@ from collections.abc import Callable
 import pytest
 from playwright.async_api import Browser, Locator, Page, expect
 
-from tests.e2e.people import CHROMIUM, settled
-from tests.e2e.test_screens import AXE, Inspector
+from tests.e2e.people import settled
+from tests.e2e.test_screens import Inspector
 from tests.e2e.test_voice import Speaker
 from tests.harness import Client, Server, until_yes
 from tests.sounds import wav
-
-pytestmark = pytest.mark.skipif(
-    not CHROMIUM.exists() or not AXE.exists(), reason="Chromium or axe is missing: make setup"
-)
 
 NOTE_SOUNDS = """() => {
   const play = HTMLMediaElement.prototype.play;

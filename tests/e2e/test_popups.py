@@ -6,10 +6,8 @@ from typing import Any, Literal
 import pytest
 from playwright.async_api import Browser, Locator, Page, expect
 
-from tests.e2e.people import CHROMIUM, Reader
+from tests.e2e.people import Reader
 from tests.harness import Client, Server
-
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
 NEAR_PX = 12
 """Maximum space between a pop-up and what opened it."""

@@ -5,20 +5,14 @@ from collections.abc import AsyncIterator, Callable
 from pathlib import Path
 from shutil import copytree
 
-import pytest
 import pytest_asyncio
 from aiohttp import web
 from playwright.async_api import Browser, Route, expect
 
-from tests.e2e.people import CHROMIUM, Reader, drawn
+from tests.e2e.people import Reader, drawn
 from tests.e2e.test_screens import AXE, violations
 from tests.harness import Client, Server
 from tests.pictures import still
-
-pytestmark = [
-    pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
-    pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup"),
-]
 
 
 class Site:

@@ -4,15 +4,12 @@ import asyncio
 from collections.abc import Callable
 
 import aiohttp
-import pytest
 from playwright.async_api import Browser, Route, expect
 
-from tests.e2e.people import CHROMIUM, Reader, drawn
+from tests.e2e.people import Reader, drawn
 from tests.e2e.test_screens import Inspector
 from tests.harness import PASSWORD, Client, Server
 from tests.pictures import still
-
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
 Clients = Callable[[str], Client]
 

@@ -11,11 +11,9 @@ import pytest_asyncio
 from playwright.async_api import Browser, Locator, Page, expect
 
 from tests.conformance.discord_py.conftest import point
-from tests.e2e.people import CHROMIUM, Reader, indexed, settled
+from tests.e2e.people import Reader, indexed, settled
 from tests.harness import Client, Server
 from tests.pictures import still
-
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
 Bots = Callable[[str], Awaitable["Ponger"]]
 

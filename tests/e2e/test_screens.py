@@ -11,17 +11,12 @@ import pytest_asyncio
 from playwright.async_api import Browser, Page, expect
 
 from hearth.net.rest.static import DIST
-from tests.e2e.people import CHROMIUM, Reader, indexed, settled
+from tests.e2e.people import Reader, indexed, settled
 from tests.harness import PASSWORD, Client, Server
 from tests.pictures import data_uri, moving
 
 AXE = DIST.parent / "node_modules" / "axe-core" / "axe.min.js"
 WIDTHS = {"wide": (1440, "dark"), "middle": (1024, "light"), "narrow": (390, "light")}
-
-pytestmark = [
-    pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
-    pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup"),
-]
 
 
 async def violations(page: Page, axe: str) -> list[str]:

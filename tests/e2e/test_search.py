@@ -7,10 +7,8 @@ from collections.abc import Callable
 import pytest
 from playwright.async_api import Browser, Route, expect
 
-from tests.e2e.people import CHROMIUM, Reader, indexed
+from tests.e2e.people import Reader, indexed
 from tests.harness import Client, Server
-
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
 Clients = Callable[[str], Client]
 

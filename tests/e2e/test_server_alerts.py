@@ -5,17 +5,11 @@ import os
 import sqlite3
 from contextlib import closing
 
-import pytest
 from playwright.async_api import Browser, expect
 
-from tests.e2e.people import CHROMIUM, WITHIN_MS, Reader
-from tests.e2e.test_screens import AXE, Inspector
+from tests.e2e.people import WITHIN_MS, Reader
+from tests.e2e.test_screens import Inspector
 from tests.harness import Server
-
-pytestmark = [
-    pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
-    pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup"),
-]
 
 PICTURES = os.environ.get("HEARTH_PICTURES")
 """A directory for pictures of the banner, to judge its look."""

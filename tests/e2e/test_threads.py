@@ -6,12 +6,10 @@ from typing import Any
 import pytest
 from playwright.async_api import Browser, Page, expect
 
-from tests.e2e.people import CHROMIUM, Reader, indexed, settled
-from tests.e2e.test_screens import AXE, Inspector
+from tests.e2e.people import Reader, indexed, settled
+from tests.e2e.test_screens import Inspector
 from tests.harness import Client, Server
 from tests.pictures import still
-
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
 Look = Callable[[Page, str], Awaitable[None]]
 
@@ -155,7 +153,6 @@ async def test_threads_and_a_forum_are_used(
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup")
 async def test_the_screens_are_accessible_at_each_width(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:

@@ -5,10 +5,8 @@ from typing import Any
 import pytest
 from playwright.async_api import Browser, Page, expect
 
-from tests.e2e.people import CHROMIUM, Reader
+from tests.e2e.people import Reader
 from tests.harness import Client, Server, until_yes
-
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
 MANY = 400
 

@@ -6,14 +6,11 @@ from collections.abc import Callable
 from typing import Any
 
 import aiohttp
-import pytest
 from playwright.async_api import Browser, Locator, expect
 
-from tests.e2e.people import CHROMIUM, Reader, settled
+from tests.e2e.people import Reader, settled
 from tests.harness import Client, Server
 from tests.pictures import still
-
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
 LONGER_MS = 1000
 """Longer than a long press."""

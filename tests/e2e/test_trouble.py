@@ -7,10 +7,8 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from playwright.async_api import Browser, Route, expect
 
-from tests.e2e.people import CHROMIUM, WITHIN_MS, Reader
+from tests.e2e.people import WITHIN_MS, Reader
 from tests.harness import PAUSE_S, Client, Server
-
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
 
 async def _lose(route: Route) -> None:

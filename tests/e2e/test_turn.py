@@ -8,7 +8,6 @@ from playwright.async_api import Browser, expect
 
 from hearth.net.rest.static import DIST
 from tests.coturn import COTURN, SECRET, coturn
-from tests.e2e.people import CHROMIUM
 from tests.e2e.test_voice import Speaker
 from tests.e2e.test_voice import rooms as rooms
 from tests.harness import PASSWORD, Server
@@ -23,10 +22,7 @@ ONLY_RELAYS = """
   };
 """
 
-pytestmark = [
-    pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
-    pytest.mark.skipif(COTURN is None, reason="coturn is not installed"),
-]
+pytestmark = pytest.mark.skipif(COTURN is None, reason="coturn is not installed")
 
 
 @pytest.fixture

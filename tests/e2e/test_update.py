@@ -12,10 +12,8 @@ from playwright.async_api import Browser, Page, expect
 
 import hearth
 from hearth.net.rest.static import DIST
-from tests.e2e.people import CHROMIUM, Reader
+from tests.e2e.people import Reader
 from tests.harness import Client, Server, until_yes
-
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
 RENEWED_MS = 45_000
 """Maximum wait for the new client: the service worker first loads all of its files."""

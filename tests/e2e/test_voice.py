@@ -11,8 +11,8 @@ import pytest
 import pytest_asyncio
 from playwright.async_api import Browser, Locator, expect
 
-from tests.e2e.people import CHROMIUM, WITHIN_MS, Reader
-from tests.e2e.test_screens import AXE, Inspector
+from tests.e2e.people import WITHIN_MS, Reader
+from tests.e2e.test_screens import Inspector
 from tests.harness import Client, Server
 
 NEAR_HZ = 15.0
@@ -106,8 +106,6 @@ NOTE_WORDS = """() => {
     .observe(told, { subtree: true, childList: true, characterData: true });
 }"""
 """Records all texts of the voice panel from now on."""
-
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
 
 class Speaker(Reader):
@@ -346,7 +344,6 @@ async def test_a_camera_is_sent_only_to_viewers(
     assert ann.faults == bob.faults == []
 
 
-@pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup")
 @pytest.mark.parametrize(
     ("width", "scheme"), [(1440, "light"), pytest.param(390, "dark", marks=pytest.mark.slow)]
 )
@@ -415,7 +412,6 @@ async def test_a_shared_screen_is_sent_only_to_people_who_watch(
     assert eye.faults == []
 
 
-@pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup")
 @pytest.mark.slow
 async def test_listeners_ask_to_speak_on_a_stage(
     server: Server, browser: Browser, clients: Callable[[str], Client], rooms: tuple[str, str]
@@ -471,7 +467,6 @@ async def test_listeners_ask_to_speak_on_a_stage(
     assert ann.faults == bob.faults == eye.faults == []
 
 
-@pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup")
 @pytest.mark.slow
 async def test_a_voice_message_is_recorded_and_played(server: Server, browser: Browser) -> None:
     """The sender can listen to the recording before sending it."""

@@ -9,13 +9,11 @@ from collections.abc import Callable
 import pytest
 from playwright.async_api import Browser, expect
 
-from tests.e2e.people import CHROMIUM, WITHIN_MS
-from tests.e2e.test_screens import AXE, Inspector
+from tests.e2e.people import WITHIN_MS
+from tests.e2e.test_screens import Inspector
 from tests.e2e.test_voice import WAIT_S, Speaker
 from tests.e2e.test_voice import rooms as rooms
 from tests.harness import PAUSE_S, Server
-
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
 LOUD = """() => {
   try {
@@ -143,7 +141,6 @@ REFUSES = """() => {
 """A microphone that cannot be opened, for the reason in `refusal`."""
 
 
-@pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup")
 @pytest.mark.slow
 async def test_an_unavailable_microphone_is_explained(
     server: Server, browser: Browser, rooms: tuple[str, str]
@@ -224,7 +221,6 @@ If all are blocked, long timeouts last a second.
 """
 
 
-@pytest.mark.skipif(not AXE.exists(), reason="axe is not installed: make setup")
 @pytest.mark.slow
 async def test_blocked_routes_are_avoided_or_explained(
     server: Server, browser: Browser, rooms: tuple[str, str]

@@ -10,14 +10,11 @@ import pytest
 from playwright.async_api import Browser, expect
 
 from tests.doors.test_workers import owner_of
-from tests.e2e.people import CHROMIUM, WITHIN_MS
+from tests.e2e.people import WITHIN_MS
 from tests.e2e.test_voice import Speaker
 from tests.harness import Client, Server
 
-pytestmark = [
-    pytest.mark.slow,
-    pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
-]
+pytestmark = pytest.mark.slow
 
 
 @pytest.fixture

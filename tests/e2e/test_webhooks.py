@@ -4,14 +4,11 @@ from collections.abc import Callable
 from typing import Any
 
 import aiohttp
-import pytest
 from playwright.async_api import Browser, expect
 
-from tests.e2e.people import CHROMIUM, Reader
+from tests.e2e.people import Reader
 from tests.harness import Client, Server
 from tests.pictures import still
-
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
 
 async def post(server: Server, address: str, **body: Any) -> int:

@@ -20,15 +20,12 @@ from tests.e2e import (
     test_undo,
     test_welcome,
 )
-from tests.e2e.people import CHROMIUM, Reader
+from tests.e2e.people import Reader
 from tests.e2e.test_screens import Inspector
 from tests.e2e.test_touch import Finger
 from tests.harness import Client, Server
 
-pytestmark = [
-    pytest.mark.slow,
-    pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}"),
-]
+pytestmark = pytest.mark.slow
 
 FURTHEST = 150
 """Maximum keys to reach an element."""

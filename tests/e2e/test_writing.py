@@ -7,12 +7,10 @@ import aiohttp
 import pytest
 from playwright.async_api import Browser, Route, expect
 
-from tests.e2e.people import CHROMIUM, Reader
+from tests.e2e.people import Reader
 from tests.e2e.test_screens import Inspector
 from tests.harness import Client, Server
 from tests.pictures import still
-
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
 
 
 async def test_keys_write_markdown(server: Server, browser: Browser) -> None:

@@ -1,7 +1,6 @@
 """Builds releases, and runs their programs in root directories that contain nothing else."""
 
 import os
-import shutil
 import subprocess
 import sys
 import weakref
@@ -13,6 +12,7 @@ import pytest
 
 from hearth import __version__
 from tests.harness import Server, _end_lost
+from tests.requirements import can_chown, probe, require_program
 
 ROOT = Path(__file__).parents[2]
 NATIVE = {"x86_64": "amd64", "aarch64": "arm64"}.get(os.uname().machine, "")
@@ -26,16 +26,10 @@ def output(*words: str | Path, **options: object) -> str:
     return done.stdout
 
 
-def lacking(reason: str) -> None:
-    """Skip a test that this machine cannot run. In CI, fail instead."""
-    (pytest.fail if os.environ.get("CI") == "true" else pytest.skip)(reason)
-
-
 def need(*programs: str) -> None:
     """Skip a test if a program is not installed."""
     for program in programs:
-        if shutil.which(program) is None:
-            lacking(f"{program} is not installed: packaging/test-deps.sh")
+        require_program(program)
 
 
 @dataclass(frozen=True)
@@ -51,7 +45,7 @@ class Release:
         """Build from the downloads of packaging/test-deps.sh, without a network."""
         need("gcc", "dpkg-deb", "minisign")
         if not NATIVE or not any(ROOT.glob(f".cache/release/{NATIVE}/wheels-*")):
-            lacking("the parts of a release are not downloaded: packaging/test-deps.sh")
+            pytest.skip("the parts of a release are not downloaded: packaging/test-deps.sh")
         said = output(
             *(sys.executable, "-m", "release", "build", "--offline", "--out", folder, *options),
             cwd=source,
@@ -83,27 +77,29 @@ class Root:
         self.user = ""
         self.variables: dict[str, str] = {}
         self._emulation = "" if architecture == NATIVE else _emulation(architecture)
-        self.has_users = not self._emulation and os.geteuid() == 0
+        self.has_users = not self._emulation and can_chown(65_532, 65_532)
         """Whether files and processes can belong to other users. Otherwise all is root's."""
         (folder / "dev").mkdir(parents=True)
         (folder / "dev/null").touch()
-        if subprocess.run([*self._unshare(), "true"], capture_output=True).returncode:
-            pytest.skip("this user cannot create namespaces")
+        # This runs all steps of `command`, but in a root that has the program `true`.
+        capability = "an emulator in a namespace" if self._emulation else "chroot in a namespace"
+        probe(capability, *self._enter(), require_program("chroot"), "/", "true")
 
     def command(self, *words: str) -> list[str]:
         """Return a command that runs `words` in this root. The process keeps its ID."""
-        chroot = [shutil.which("chroot") or "/usr/sbin/chroot"]
+        chroot = [require_program("chroot")]
         if self.user and self.has_users:
             chroot.append(f"--userspec={self.user}")
         return [
-            *("env", f"EMULATION={self._emulation}", *self._unshare()),
-            *("sh", "-ec", _ENTER, str(self.folder)),
+            *self._enter(),
             *(f"{name}={value}" for name, value in self.variables.items()),
             *(*chroot, str(self.folder), *words),
         ]
 
-    def _unshare(self) -> list[str]:
-        return ["unshare", "--mount", *([] if self.has_users else ["--map-root-user"])]
+    def _enter(self) -> list[str]:
+        unshare = ["unshare", "--mount", *([] if self.has_users else ["--map-root-user"])]
+        script = "sh", "-ec", _ENTER, str(self.folder)
+        return ["env", f"EMULATION={self._emulation}", *unshare, *script]
 
 
 def _emulation(architecture: str) -> str:
@@ -111,8 +107,6 @@ def _emulation(architecture: str) -> str:
     rule = Path(f"/usr/lib/binfmt.d/qemu-{machine}.conf")
     if not rule.exists():
         pytest.skip("qemu-user-static is not installed")
-    if tuple(map(int, os.uname().release.split(".")[:2])) < (6, 7):
-        pytest.skip("an emulator for one namespace needs Linux 6.7")
     return str(rule)
 
 

@@ -11,7 +11,8 @@ from pathlib import Path
 import pytest
 
 from hearth import __version__
-from tests.packages.roots import Release, Root, output
+from tests.packages.roots import Release, output
+from tests.requirements import probe
 
 VERSION = f"hearth, version {__version__}\n"
 
@@ -91,10 +92,10 @@ def test_a_damaged_download_leaves_nothing(release: Release, place: Path, damage
     ("option", "reason"), [("size=1m", "No space left on device. Free"), ("noexec", "with noexec")]
 )
 def test_an_unfit_disk_is_named(release: Release, place: Path, option: str, reason: str) -> None:
-    Root(place / "root")  # Skips the test without namespaces.
     script = f'mount -t tmpfs -o mode=700,{option} none "$0"; "$@" || {{ ls -A "$0"; exit 1; }}'
-    words = ("unshare", "--mount", "--map-root-user", "sh", "-ec", script, place, release.file())
-    assert reason in refusal(*words, HEARTH_UNPACKED=place, PATH=os.environ["PATH"])
+    words = ("unshare", "--mount", "--map-root-user", "sh", "-ec", script, place)
+    probe("mounts in a user namespace", *words, "true")
+    assert reason in refusal(*words, release.file(), HEARTH_UNPACKED=place, PATH=os.environ["PATH"])
 
 
 def test_starts_at_once_share_one_tree_and_remove_old_ones(

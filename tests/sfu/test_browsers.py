@@ -21,7 +21,10 @@ NEAR_HZ = 12.0
 AUDIBLE = 0.2
 """Half the volume of the sent tone."""
 
-pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason="chromium is not installed")
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.skipif(not CHROMIUM.exists(), reason="chromium is not installed"),
+]
 
 
 @pytest.fixture
@@ -132,7 +135,6 @@ async def test_two_browsers_hear_each_other(rig: Rig, chromium: Browser):
     assert {user for user, flags in rig.told.spoken if flags} == {11, 12}
 
 
-@pytest.mark.slow
 async def test_a_sixth_participant_is_heard_after_adding_a_slot(rig: Rig, chromium: Browser):
     tones = [300.0, 500.0, 700.0, 900.0, 1100.0]
     people = [
@@ -195,7 +197,6 @@ async def relay(rig: Rig) -> AsyncIterator[Relay]:
     made.close()
 
 
-@pytest.mark.slow
 async def test_audio_and_video_survive_packet_loss_and_outages(
     rig: Rig, chromium: Browser, relay: Relay
 ):

@@ -9,6 +9,8 @@ from tests.sfu.call import Call, virtual
 from tests.sfu.film import RATES
 from tests.sfu.peer import TestPeer
 
+pytestmark = pytest.mark.slow
+
 SETTLED_S = 12.0
 """Longer than one attempt at a higher bitrate and the pause after it, in seconds."""
 
@@ -64,7 +66,6 @@ async def test_ten_percent_loss_both_ways_is_hardly_visible(call: Call):
     assert watch.longest_gap(began) < 1.0
 
 
-@pytest.mark.slow
 @virtual
 async def test_five_percent_random_loss_keeps_the_video_quality(call: Call):
     """The same loss does not stop the quality from rising again when there is bandwidth."""
@@ -153,7 +154,6 @@ async def test_the_configured_bitrate_is_never_exceeded(call: Call):
         await call.until(lambda watch=watch: watch.layer == "f", 30)
 
 
-@pytest.mark.slow
 @virtual
 async def test_a_hundred_participants_hear_the_loudest_and_see_chosen_cameras(call: Call):
     loop = asyncio.get_running_loop()

@@ -1,7 +1,6 @@
 """A network and clocks that exist in a simulation only: datagrams are late, lost, or cut off."""
 
 import heapq
-import os
 import random
 from collections.abc import Callable
 from itertools import count
@@ -70,8 +69,3 @@ class Clock:
     def real(self, now: float) -> float:
         """Return when this machine sees the time `now`."""
         return (now - self._start) / self._speed
-
-
-def seeds(few: int, many: int) -> range:
-    """Return the seeds of a test: a few for each run, and many for `make soak`."""
-    return range(many if os.environ.get("HEARTH_SOAK") == "1" else few)

@@ -9,7 +9,8 @@ import pytest
 
 from hearth.core.cluster.gossip import Gossip
 from hearth.core.cluster.nodes import Address, Node, Packet, State
-from tests.sim.network import Clock, Network, seeds
+from tests.sim.network import Clock, Network
+from tests.sizes import seeds
 
 SETTLE_S = 10.0
 """Time after a change until every node must know it."""

@@ -6,7 +6,8 @@ import pytest
 
 from hearth.core.cluster.leases import Lease, Question, Vote, Voter, Voters, Wish, better
 from hearth.core.cluster.nodes import Address
-from tests.sim.network import Clock, Network, seeds
+from tests.sim.network import Clock, Network
+from tests.sizes import seeds
 
 SLOT = 7
 TEXT_S = 5.0

@@ -32,9 +32,11 @@ from tests import postgres
 from tests.contract.test_following import Nodes, put
 from tests.harness import until
 from tests.sim.machines import Loop, use_virtual_time
-from tests.sim.network import Network, seeds
+from tests.sim.network import Network
 from tests.sim.test_gossip import SETTLE_S
-from tests.sizes import size
+from tests.sizes import seeds, size
+
+pytestmark = pytest.mark.slow
 
 SLOT = 0
 ADDRESSES = [Address("127.0.0.1", number) for number in range(size(30, 100))]

@@ -5,12 +5,13 @@ traces the system calls of a process that saves messages.
 """
 
 import re
-import shutil
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
+
+from tests.requirements import require_strace
 
 COUNT = 20
 
@@ -105,13 +106,7 @@ def faults(trace: str) -> list[str]:
 @pytest.fixture(scope="module")
 def strace() -> str:
     """Return the path of strace, or skip the test if it cannot trace."""
-    found = shutil.which("strace")
-    if found is None:
-        pytest.skip("strace is not installed")
-    tried = subprocess.run([found, "-o", "/dev/null", "true"], capture_output=True, check=False)
-    if tried.returncode:
-        pytest.skip(f"strace may not trace: {tried.stderr.decode().strip()}")
-    return found
+    return require_strace()
 
 
 def trace(strace: str, folder: Path, sync: str) -> str:

@@ -1,12 +1,13 @@
 """The address of a machine that has no route to the internet, in a network of its own."""
 
-import shutil
+import os
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
-from tests import apart
+from tests.requirements import probe, require_program
 
 ASK = "from hearth.edge.addresses import own_ipv4; print(own_ipv4())"
 
@@ -26,8 +27,9 @@ ip address add "$2/24" dev "$1" && exec "$3" -c "$4"
     ],
 )
 def test_only_a_home_network_is_found(interface: str, address: str, found: str) -> None:
-    if shutil.which("ip") is None or not apart.is_possible():
-        pytest.skip("needs ip and network namespaces")
-    words = ["unshare", "-r", "-n", "sh", "-c", MACHINE, "sh", interface, address]
+    folder = Path(require_program("ip")).parent
+    path = f"PATH={os.environ['PATH']}:{folder}"
+    words = ["env", path, "unshare", "-r", "-n", "sh", "-c", MACHINE, "sh", interface, address]
+    probe("network namespaces", *words, "sh", "true")
     done = subprocess.run([*words, sys.executable, ASK], capture_output=True, text=True, check=True)
     assert done.stdout.strip() == found

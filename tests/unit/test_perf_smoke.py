@@ -15,6 +15,7 @@ from hearth.world.upkeep import check
 PERF = Path(__file__).resolve().parents[2] / "perf"
 
 pytestmark = [
+    pytest.mark.slow,
     pytest.mark.skipif(shutil.which("gcc") is None, reason="needs gcc"),
     pytest.mark.skipif(shutil.which("taskset") is None, reason="needs taskset"),
 ]
@@ -77,7 +78,6 @@ def test_generated_data_can_be_opened(tmp_path: Path) -> None:
 
 
 @pytest.mark.usefixtures("perf")
-@pytest.mark.slow
 def test_load_test_data_can_extend_a_year_of_use(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -64,6 +64,7 @@ def test_the_service_has_no_privilege_but_low_ports():
 @pytest.mark.skipif(
     shutil.which("systemd-analyze") is None, reason="systemd-analyze is not installed"
 )
+@pytest.mark.slow
 def test_systemd_accepts_the_units(tmp_path: Path):
     """Use a command that exists, because systemd-analyze checks its path."""
     true = shutil.which("true")

@@ -1,4 +1,4 @@
-"""The web client's sources: layers, forbidden functions, unit tests and size."""
+"""The web client's unit tests, lock file and size."""
 
 import gzip
 import json
@@ -13,62 +13,8 @@ from hearth.net.rest.static import VIEWS, policy_of
 from tests.conformance import web_vectors
 
 WEB = Path(__file__).resolve().parents[2] / "hearth" / "web"
-SOURCES = sorted(path for path in (WEB / "src").rglob("*") if path.suffix in (".ts", ".tsx"))
 DIST = WEB / "dist"
 BUDGET_BYTES = 115_000
-
-# Layers that each layer may import, besides itself and the catalogues of texts. `ui` knows nothing
-# of chat.
-LAYERS = {
-    "i18n": set[str](),
-    "core": set[str](),
-    "ui": {"core"},
-    "api": {"core"},
-    "gateway": {"core"},
-    "voice": {"core", "gateway"},
-    "worker": {"core"},
-    "store": {"core", "api", "gateway", "voice"},
-    "actions": {"core", "api", "gateway", "voice", "store"},
-    "parts": {"core", "store", "actions", "ui"},
-    "views": {"core", "store", "actions", "ui", "parts"},
-    "routes.ts": {"views"},
-    "main.tsx": {"core", "store", "actions", "ui", "parts", "views", "routes.ts"},
-}
-FORBIDDEN = re.compile(
-    r"innerHTML|outerHTML|insertAdjacentHTML|document\.write|dangerously|\beval\("
-)
-
-
-def _layer(path: Path) -> str:
-    return path.relative_to(WEB / "src").parts[0]
-
-
-def _imports(path: Path) -> set[str]:
-    found = re.findall(r"(?:from|import)\s*\(?\s*\"(\.[^\"]+)\"", path.read_text())
-    return {_layer((path.parent / each).resolve()) for each in found if not each.endswith(".css")}
-
-
-@pytest.mark.parametrize("path", SOURCES, ids=lambda path: path.relative_to(WEB).as_posix())
-def test_each_source_file_follows_the_rules(path: Path) -> None:
-    """Check imports, length and the opening comment, and that no text is used as HTML."""
-    text = path.read_text()
-    if path.name.endswith(".test.ts"):
-        return
-    layer = _layer(path)
-    assert _imports(path) <= LAYERS[layer] | {layer, "i18n"}
-    assert not FORBIDDEN.search(text)
-    assert text.startswith("// ")
-    if path.name != "emoji.ts":
-        assert len(text.splitlines()) <= 400
-    if layer not in ("api", "gateway", "voice", "worker"):
-        assert not re.search(r"\bfetch\(", text)
-        assert "new WebSocket" not in text
-    assert "export default" not in text or layer == "views" or "dialogs" in path.parts or lazy(path)
-
-
-def lazy(path: Path) -> bool:
-    """Return whether a component is loaded on demand, which needs a default export."""
-    return any(f'{path.name}")' in each.read_text() for each in SOURCES)
 
 
 def test_the_lock_file_contains_no_urls() -> None:

@@ -30,7 +30,7 @@ WITNESS = Witness("discord.js")
 def witness(request: pytest.FixtureRequest) -> Iterator[None]:
     """Check that discord.js called everything that clients.json lists."""
     if not INSTALLED:
-        pytest.skip("discord.js is not installed: packaging/test-deps.sh installs it from npm")
+        pytest.skip("discord.js is not installed")
     yield from WITNESS.watch(request, {*Path(__file__).parent.glob("test_*.py")})
 
 

@@ -19,11 +19,11 @@ from tests import apart
 from tests.conformance.discord_js.conftest import INSTALLED, JS, node_binary
 from tests.conformance.examples.members import PATIENCE_S, PAUSE_S, Json, Member
 from tests.harness import PASSWORD, Server, own_port
+from tests.requirements import CACHE, missing, slow_only, unsupported
 
 HERE = Path(__file__).parent
 GUIDE = HERE.parents[2] / "docs" / "bots.md"
-CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "hearth"
-EXAMPLES = Path(os.environ.get("HEARTH_EXAMPLES") or CACHE / "examples")
+EXAMPLES = CACHE / "examples"
 ADMINISTRATOR = 1 << 3
 CRASH = re.compile(r"Traceback|panic|Exception|DiscordAPIError|Error:|^E \d|\[ERROR\]")
 """Output with which the libraries report a fault and go on."""
@@ -40,8 +40,9 @@ _names = count()
 
 def installed(name: str) -> Path:
     """Return a folder of programs. Skips the test if the folder is missing."""
+    slow_only(name)
     if not (EXAMPLES / name).is_dir():
-        pytest.skip(f"{EXAMPLES / name} is missing: see tests/conformance/examples/README.md")
+        missing(name)
     return EXAMPLES / name
 
 
@@ -144,7 +145,7 @@ class Stage:
     def node(self, script: Path) -> Program:
         """Start a script for discord.js after the lines that set the addresses."""
         if not INSTALLED:
-            pytest.skip("discord.js is not installed: packaging/test-deps.sh installs it from npm")
+            pytest.skip("discord.js is not installed")
         if not (self.folder / "node_modules").exists():
             (self.folder / "node_modules").symlink_to(JS / "node_modules")
         (self.folder / "hearth.mjs").write_text(self.addresses("discord.js"))
@@ -187,7 +188,7 @@ class Stage:
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
     """A running server with high rate limits, which leaves slow machines time to answer."""
     if not apart.is_possible():
-        pytest.skip("this system does not allow network namespaces")
+        unsupported("network namespaces")
     running = Server(
         tmp_path_factory.mktemp("examples") / "data",
         HEARTH_INTERACTIONS_ANSWER_SECONDS="15",

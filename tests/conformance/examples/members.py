@@ -164,12 +164,6 @@ class Member:
         await self.say(content)
         return await self.reads(words)
 
-    async def react(self, message: Json, emoji: str) -> None:
-        """Add a reaction."""
-        self.look_away()
-        path = f"/channels/{message['channel_id']}/messages/{message['id']}"
-        await self.call("PUT", f"{path}/reactions/{emoji}/@me")
-
     async def run(self, line: str, options: Json | None = None, *, wait: bool = True) -> Json:
         """Run a slash command such as "tag show"; return the bot's message or modal."""
         return await self._interact(COMMAND, await self._invocation(line, options or {}), wait)

@@ -9,6 +9,7 @@ from tests.conformance.discord_js.conftest import INSTALLED, JS
 from tests.conformance.examples.conftest import HERE, Stage, installed
 from tests.conformance.examples.members import PATIENCE_S, is_private, text
 from tests.harness import PASSWORD, until_yes
+from tests.requirements import require_program
 
 BOTS = HERE / "bots"
 
@@ -67,6 +68,14 @@ async def test_hikari_by_http(stage: Stage) -> None:
 async def test_pycord(stage: Stage) -> None:
     python = installed("py-cord-2.8.0") / "bin" / "python"
     stage.python("Pycord", BOTS / "with_pycord.py", python=python)
+    await order(stage)
+
+
+@pytest.mark.slow
+async def test_jda(stage: Stage) -> None:
+    source = stage.fill(BOTS / "WithJda.java", {"// ADDRESSES": stage.addresses("JDA")})
+    jars = installed("jda-6.4.2") / "*"
+    stage.start(require_program("java"), "-XX:TieredStopAtLevel=1", "-cp", jars, source)
     await order(stage)
 
 

@@ -14,11 +14,12 @@ from pathlib import Path
 import pytest
 
 from tests import apart
-from tests.conformance.examples.conftest import HERE, Stage, installed
+from tests.conformance.examples.conftest import HERE, Program, Stage, installed
 from tests.conformance.examples.members import is_private, text
 from tests.harness import Server
+from tests.requirements import unsupported
 
-pytestmark = pytest.mark.soak
+pytestmark = pytest.mark.slow
 DURATION_S = 60 * float(os.environ.get("HEARTH_RED_MINUTES", "60"))
 REST_S = 15.0
 """Pause between two rounds, in seconds."""
@@ -28,7 +29,7 @@ REST_S = 15.0
 def server(tmp_path: Path) -> Iterator[Server]:
     """A running server with the normal rate limits, and 3 seconds for an answer."""
     if not apart.is_possible():
-        pytest.skip("this system does not allow network namespaces")
+        unsupported("network namespaces")
     running = Server(tmp_path / "server", scale=1, HEARTH_INTERACTIONS_ANSWER_SECONDS="3").start()
     yield running
     assert running.stop() == 0
@@ -62,7 +63,8 @@ async def use_everything(stage: Stage, number: int) -> None:
     assert member["nick"] == f"Bob {number}"
 
 
-async def test_red_works_for_an_hour(stage: Stage) -> None:
+async def start_red(stage: Stage) -> Program:
+    """Start Red, and load its commands."""
     programs = installed("red-3.5.24") / "bin"
     instance = "--no-prompt", "--instance-name", "red", "--data-path", stage.folder / "data"
     await stage.start(programs / "redbot-setup", *instance).ends()
@@ -78,7 +80,17 @@ async def test_red_works_for_an_hour(stage: Stage) -> None:
     await stage.ann.ask("!load workshop general mod", "Loaded")
     await stage.ann.ask("!slash enablecog workshop", "Enabled")
     await stage.ann.ask("!slash sync", "Synced 4 commands.")
+    return red
 
+
+async def test_red_works(stage: Stage) -> None:
+    await start_red(stage)
+    await use_everything(stage, 1)
+
+
+@pytest.mark.soak
+async def test_red_works_for_an_hour(stage: Stage) -> None:
+    red = await start_red(stage)
     started = time.monotonic()
     for number in count(1):
         await use_everything(stage, number)

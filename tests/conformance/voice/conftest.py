@@ -196,7 +196,7 @@ class Room:
 def secure(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Server, Path]]:
     """Start a server with TLS, which voice libraries require, and return it with its authority."""
     if not VOICE:
-        pytest.skip("@discordjs/voice is not installed: packaging/test-deps.sh installs it")
+        pytest.skip("@discordjs/voice is not installed")
     if shutil.which("openssl") is None:
         pytest.skip("the openssl command is missing")
     data = tmp_path_factory.mktemp("voice") / "data"

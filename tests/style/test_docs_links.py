@@ -6,8 +6,6 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-import pytest
-
 ROOT = Path(__file__).parents[2]
 DOCS = ROOT / "docs"
 PAGES = sorted([*ROOT.glob("*.md"), *DOCS.rglob("*.md")])
@@ -32,17 +30,19 @@ def anchors(page: Path) -> set[str]:
     return {re.sub(r"[\s]+", "-", heading) for heading in plain}
 
 
-@pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
-def test_link_targets_exist(page: Path) -> None:
-    for link in links(page):
-        path, _, anchor = link.partition("#")
-        target = (page.parent / path).resolve() if path else page
-        assert target.exists(), link
-        if DOCS in page.parents:
-            # The site contains only files below docs/.
-            assert DOCS in target.parents or target == ROOT / "COMPATIBILITY.md", link
-        if anchor:
-            assert anchor in anchors(target), link
+def resolves(page: Path, link: str) -> bool:
+    """Return whether a link leads to a page and a heading that exist."""
+    path, _, anchor = link.partition("#")
+    target = (page.parent / path).resolve() if path else page
+    is_on_site = DOCS in target.parents or target == ROOT / "COMPATIBILITY.md"
+    if not target.exists() or (DOCS in page.parents and not is_on_site):
+        return False
+    return not anchor or anchor in anchors(target)
+
+
+def test_link_targets_exist() -> None:
+    broken = [f"{page}: {to}" for page in PAGES for to in links(page) if not resolves(page, to)]
+    assert not broken, "\n".join(broken)
 
 
 def shown(nav: list[Any]) -> Iterator[str]:

@@ -51,23 +51,23 @@ def prose(page: str) -> str:
     return re.sub(r"^```.*?^```|`[^`\n]*`", "x", page, flags=re.DOTALL | re.MULTILINE)
 
 
-@pytest.mark.parametrize("path", PAGES, ids=lambda path: path.relative_to(ROOT).as_posix())
-def test_a_page_reads_forward(path: Path) -> None:
-    assert odd(prose(path.read_text())) == [], RULE
-
-
-@pytest.mark.parametrize("path", CODE, ids=lambda path: path.relative_to(ROOT).as_posix())
-def test_comments_read_forward(path: Path) -> None:
-    assert [each for text in written(path.read_text()) for each in odd(text)] == [], RULE
-
-
-@pytest.mark.parametrize("path", CLIENT, ids=lambda path: path.relative_to(ROOT).as_posix())
-def test_the_client_reads_forward(path: Path) -> None:
+def client_texts(path: Path) -> list[str]:
+    """Return the comments of a file of the web client, and its texts for screens."""
     source = path.read_text()
     comments = re.findall(r"(?:^\s*(?://|/?\*+).*\n)+", source, re.MULTILINE)
     plain = [re.sub(r"^\s*(?://|/?\*+/?) ?", "", text, flags=re.MULTILINE) for text in comments]
     catalogue = re.findall(r'"([^"\n]*)"', source) if "i18n" in path.parts else []
-    assert [each for text in (*plain, *catalogue) for each in odd(text)] == [], RULE
+    return [*plain, *catalogue]
+
+
+def test_sentences_read_forward() -> None:
+    texts = [
+        *((path, prose(path.read_text())) for path in PAGES),
+        *((path, text) for path in CODE for text in written(path.read_text())),
+        *((path, text) for path in CLIENT for text in client_texts(path)),
+    ]
+    found = [f"{path.relative_to(ROOT)}: {each}" for path, text in texts for each in odd(text)]
+    assert not found, "\n".join([RULE, *found])
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""Import directions between layers, rules for pure files, and the maximum file length."""
+"""Import directions between layers, and rules for pure files."""
 
 import ast
 import subprocess
@@ -127,9 +127,9 @@ def faults(source: str, path: str) -> list[str]:
     return said
 
 
-@pytest.mark.parametrize("path", FILES)
-def test_imports_follow_the_layers(path: str):
-    assert faults(FILES[path].read_text(encoding="utf-8"), path) == []
+def test_imports_follow_the_layers():
+    found = [each for path, file in FILES.items() for each in faults(file.read_text("utf-8"), path)]
+    assert not found, "\n".join(found)
 
 
 def circle(folder: str) -> list[str]:
@@ -154,13 +154,16 @@ def test_files_do_not_import_each_other_in_a_circle(folder: str):
     assert circle(folder) == []
 
 
-@pytest.mark.parametrize("path", [path for path in FILES if FILES[path].stat().st_size])
-def test_a_file_opens_with_one_sentence(path: str):
+def has_docstring(path: str) -> bool:
     with FILES[path].open(encoding="utf-8") as file:
         tokens = tokenize.generate_tokens(file.readline)
         first = next(each for each in tokens if each.type not in (tokenize.COMMENT, tokenize.NL))
-    said = first.type == tokenize.STRING and ast.get_docstring(ast.parse(first.string))
-    assert said, "say in one sentence what lives there"
+    return first.type == tokenize.STRING and bool(ast.get_docstring(ast.parse(first.string)))
+
+
+def test_each_file_opens_with_one_sentence():
+    bare = [path for path, file in FILES.items() if file.stat().st_size and not has_docstring(path)]
+    assert not bare, f"say in one sentence what these files do: {bare}"
 
 
 @pytest.mark.parametrize(
