@@ -123,6 +123,10 @@ NAMES = {
     "console.page": Name("console", "100,000 accounts", "first page", "ms"),
     "console.search": Name("console", "100,000 accounts", "search", "ms"),
     "console.pause": Name("console", "100,000 accounts", "longest pause of the server", "ms"),
+    "overfill.cpu": Name("limits", "every field overfilled", "CPU of the worst request", "ms"),
+    "overfill.memory": Name(
+        "limits", "every field overfilled", "memory of the worst request", "MB"
+    ),
     "rss": Name("memory", "nobody connected", "resident memory", "MB"),
     "voiceprocess.idle": Name(
         "memory", "nobody connected, voice in a process of its own", "resident memory", "MB"

@@ -32,6 +32,7 @@ import jobs
 import loading
 import media
 import notified
+import overfill
 import own_pauses
 import packaged
 import pauses
@@ -69,6 +70,7 @@ MODULES = (
     loading,
     media,
     notified,
+    overfill,
     own_pauses,
     packaged,
     pauses,

@@ -1,7 +1,6 @@
 """Recognises pictures by their first bytes, and reads data URIs."""
 
 import base64
-import binascii
 import re
 from typing import Literal
 
@@ -34,7 +33,7 @@ _BRANDS: dict[bytes, PictureType] = {
 }
 """Brands of ISO base media files (ISO 23008-12, AV1 Image File Format)."""
 
-_DATA_URI = re.compile(r"data:[a-zA-Z0-9.+/-]*;base64,([A-Za-z0-9+/_=-]*)\Z")
+_DATA_URI = re.compile(r"data:[a-zA-Z0-9.+/-]{0,255};base64,")
 
 
 def sniff(data: bytes) -> PictureType | None:
@@ -55,12 +54,20 @@ def sniff(data: bytes) -> PictureType | None:
     return None
 
 
+def data_uri_size(text: str) -> int:
+    """Return the size of the content of a base64 data URI without decoding it, or 0 for others."""
+    match = _DATA_URI.match(text)
+    return 0 if match is None else (len(text) - match.end() - text.count("=", -2)) * 3 // 4
+
+
 def parse_data_uri(text: str) -> bytes | None:
     """Return the content of a base64 data URI, or None if `text` is none."""
     match = _DATA_URI.match(text)
     if match is None:
         return None
     try:
-        return base64.b64decode(match[1].replace("-", "+").replace("_", "/"), validate=True)
-    except binascii.Error:
+        return base64.b64decode(
+            text[match.end() :].replace("-", "+").replace("_", "/"), validate=True
+        )
+    except ValueError:
         return None

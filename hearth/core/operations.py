@@ -4,7 +4,7 @@ import hashlib
 import inspect
 from collections.abc import Awaitable, Callable
 from types import NoneType
-from typing import Any, get_args, get_type_hints
+from typing import Any, get_args, get_origin, get_type_hints
 
 from msgspec import Struct
 
@@ -110,6 +110,7 @@ class Operation(Struct, frozen=True, kw_only=True):
     summary: str
     status: int
     verb: Verb
+    body_is_list: bool = False
     body_bytes: int = BODY_BYTES
     files: int = 0
     creates: bool = False
@@ -186,7 +187,8 @@ def operation(
             bucket=hashlib.sha256((bucket or name).encode()).hexdigest()[:16],
             commits=commits,
             parameters={p: hints[p] for p in parameters if p not in ("body", "query")},
-            body=hints.get("body"),
+            body=get_type_hints(verb, include_extras=True).get("body"),
+            body_is_list=get_origin(hints.get("body")) is list,
             query=hints.get("query"),
             returns=returns,
             summary=(verb.__doc__ or "").partition("\n")[0],

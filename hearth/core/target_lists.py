@@ -12,11 +12,18 @@ _ID = re.compile(r"""(?:="|'|<@!?)?([0-9]{1,19})(?:[.,]0+)?[">]?""")
 """An ID, also as a formula, as marked text, as a mention, or with zero decimals."""
 
 _ROUNDED = re.compile(r"[0-9][.,]?[0-9]{0,20}e\+?[0-9]+", re.IGNORECASE)
+_DECIMALS = re.compile(r",(?<=[0-9],)[0-9]{0,20}+[eE]\+?[0-9]+")
 _HEADINGS = ("userid", "userids", "id", "ids")
 """Names of the column with the IDs, in order of preference."""
 
 _SHOWN = 40
 """Maximum characters of a wrong value in its error."""
+
+MAX_LINES = 11_000
+"""Maximum lines that are not empty: the users of one invite, with room for titles and repeats."""
+
+MAX_CELLS = 150_000
+"""Maximum cells of a file, including empty ones."""
 
 AS_TEXT = "Format the column as text before you enter the IDs."
 
@@ -59,14 +66,23 @@ def _text(data: bytes) -> str:
     wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
     # IDs are ASCII, so names in an older encoding do no harm.
     text = data.decode("utf-16" if wide else "utf-8", "replace")
-    return unicodedata.normalize("NFKC", re.sub("[\x00\x1a\ufeff\u200b-\u200f]", "", text))
+    _check_size(text)
+    return unicodedata.normalize("NFKC", re.sub("[\x00\x1a\ufeff\u200b-\u200f]+", "", text))
+
+
+def _check_size(text: str) -> None:
+    breaks = max(map(text.count, "\r\n"))
+    if breaks > 3 * MAX_LINES or sum(map(bool, text.splitlines())) > MAX_LINES:
+        raise BadList(f"The file has more than {MAX_LINES:,} lines. Create several invites.")
+    if max(map(text.count, ";\t|,")) > MAX_CELLS:
+        raise BadList("The file has too many columns. Keep only the column with the IDs.")
 
 
 def _rows(text: str) -> list[Row]:
     """Return the lines that are neither empty nor comments."""
     lines = [f"{line}\n" for line in re.split("\r\n?|\n", text)]
     # The decimal comma of a rounded ID separates no columns.
-    bare = [_ROUNDED.sub("", line) for line in lines]
+    bare = [_DECIMALS.sub("", line) for line in lines]
     delimiter = max(";\t|,", key=lambda each: sum(each in line for line in bare))
     reader = csv.reader(lines, delimiter=delimiter, skipinitialspace=True)
     try:
@@ -98,7 +114,7 @@ def _column(rows: list[Row]) -> tuple[int, int]:
 
 
 def _heading(cell: str) -> str:
-    return re.sub("[^a-z]", "", cell.lower())
+    return re.sub("[^a-z]+", "", cell[:100].lower())
 
 
 def _is_number(cell: str) -> bool:

@@ -121,7 +121,7 @@ async def test_a_guild_avatar_is_deleted_with_its_member(house: House) -> None:
         (data_uri(b"<svg/>"), "IMAGE_INVALID"),
         (data_uri(still()[:60]), "IMAGE_INVALID"),
         (data_uri(still() + bytes(9 << 20)), "BINARY_TYPE_MAX_SIZE"),
-        (5, "STRING_TYPE_CONVERT"),
+        (5, "IMAGE_INVALID"),
     ],
     ids=["text", "svg", "broken", "large", "number"],
 )

@@ -12,6 +12,7 @@ from msgspec import UNSET
 from hearth.actions.all import MODULES
 from hearth.core.deferred import ROWS, refuse_deferred
 from hearth.core.errors import Refused
+from hearth.core.form_problems import ProblemSearch
 from hearth.core.models.channels import ChannelCreate, ChannelPatch, Overwrite, OverwritePut
 from hearth.core.models.embeds import Embed, embeds_json, url_problem
 from hearth.core.models.guilds import MyGuildsQuery
@@ -20,7 +21,7 @@ from hearth.core.models.messages import MessageCreate, MessageEdit, MessagesQuer
 from hearth.core.models.roles import RoleCreate, RolePatch
 from hearth.core.models.users import Login
 from hearth.core.operations import OPERATIONS
-from hearth.core.wire import Form, decode, decode_query, problems
+from hearth.core.wire import Form, decode, decode_query
 
 assert MODULES
 
@@ -63,7 +64,7 @@ REQUIRED, LENGTH, MAX = ["BASE_TYPE_REQUIRED"], ["BASE_TYPE_BAD_LENGTH"], ["BASE
 
 REFUSED: list[tuple[type[Any], dict[str, Any], dict[str, list[str]]]] = [
     (MessageCreate, {"content": "x" * 2001}, {"content": MAX}),
-    (MessageCreate, {"content": 5}, {"content": ["STRING_TYPE_CONVERT"]}),
+    (MessageCreate, {"content": []}, {"content": ["STRING_TYPE_CONVERT"]}),
     (MessageCreate, {"nonce": "x" * 26}, {"nonce": ["NONCE_TYPE_TOO_LONG"]}),
     (MessageCreate, {"tts": "maybe"}, {"tts": ["BOOLEAN_TYPE_CONVERT"]}),
     (MessageCreate, {"flags": -1}, {"flags": ["NUMBER_TYPE_MIN"]}),
@@ -263,7 +264,7 @@ EMBEDS: list[tuple[list[dict[str, Any]], dict[str, list[str]]]] = [
         },
     ),
     (
-        [{"fields": [{"name": " ", "value": ""}]}],
+        [{"fields": [{"name": None}]}],
         {"embeds.0.fields.0.name": REQUIRED, "embeds.0.fields.0.value": REQUIRED},
     ),
     ([{"title": "x", "color": 0x1000000}], {"embeds.0.color": ["NUMBER_TYPE_MAX"]}),
@@ -473,7 +474,7 @@ def test_the_walk_agrees_with_msgspec(form: type[Any], value: dict[str, Any]) ->
         taken = msgspec.convert(value, form, strict=False)
     except msgspec.ValidationError:
         taken = None
-    assert (taken is None) == bool(list(problems(form, value)))
+    assert (taken is None) == bool(list(ProblemSearch().problems(form, value)))
     if isinstance(taken, Form):
         list(taken.problems())
 

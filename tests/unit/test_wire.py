@@ -12,6 +12,7 @@ from hypothesis import strategies as st
 from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.errors import INVALID_FORM, INVALID_JSON, Refused
+from hearth.core.form_problems import ProblemSearch
 from hearth.core.wire import (
     BYTE_ORDER_MARK,
     MOST_PROBLEMS,
@@ -22,7 +23,6 @@ from hearth.core.wire import (
     decode_query,
     parse_timestamp,
     path_id,
-    problems,
     timestamp,
 )
 
@@ -84,7 +84,7 @@ WRONG = [
     ({"flag": 2}, leaf("BOOLEAN_TYPE_CONVERT", "Must be either true or false.")),
     ({"flag": None}, REQUIRED),
     ({"text": "123456"}, leaf("BASE_TYPE_MAX_LENGTH", "Must be 5 or fewer in length.")),
-    ({"text": 5}, leaf("STRING_TYPE_CONVERT", 'Could not interpret "5" as string.')),
+    ({"text": True}, leaf("STRING_TYPE_CONVERT", 'Could not interpret "True" as string.')),
     ({"text": []}, leaf("STRING_TYPE_CONVERT", 'Could not interpret "[]" as string.')),
     ({"name": "a"}, leaf("BASE_TYPE_MIN_LENGTH", "Must be 2 or more in length.")),
     ({"word": "A"}, leaf("STRING_TYPE_REGEX", "String value did not match validation regex.")),
@@ -122,7 +122,10 @@ WRONG = [
         {"0": leaf("LIST_ITEM_VALUE_REQUIRED", "List item values of SnowflakeType are required")},
     ),
     ({"ids": ["1", "-"]}, {"1": leaf(COERCE, 'Value "-" is not snowflake.')}),
-    ({"texts": ["a", 1]}, {"1": leaf("STRING_TYPE_CONVERT", 'Could not interpret "1" as string.')}),
+    (
+        {"texts": ["a", {}]},
+        {"1": leaf("STRING_TYPE_CONVERT", 'Could not interpret "{}" as string.')},
+    ),
     ({"table": []}, leaf("DICT_TYPE_CONVERT", "Only dictionaries may be used in a DictType")),
     ({"table": {"a": "x"}}, {"a": leaf(COERCE, 'Value "x" is not int.')}),
     ({"nonce": "1" * 26}, leaf("NONCE_TYPE_TOO_LONG", "Must be 25 or fewer characters long.")),
@@ -148,7 +151,7 @@ def test_each_kind_of_error_has_its_code(value: dict[str, Any], expected: dict[s
 
 
 def test_all_errors_of_a_form_are_listed_together() -> None:
-    found = errors_of(Sample, {"flag": "x", "leaf": {"id": "?", "name": 5}, "ids": [1, "?"]})
+    found = errors_of(Sample, {"flag": "x", "leaf": {"id": "?", "name": []}, "ids": [1, "?"]})
     assert found.keys() == {"number", "flag", "leaf", "ids"}
     assert found["leaf"].keys() == {"id", "name"}
     assert found["ids"].keys() == {"1"}
@@ -214,11 +217,11 @@ def test_a_byte_order_mark_is_ignored() -> None:
         b'{"number": 1, "unknown": "\xff"}',
         b'{"number": 1, "text": "\xff"}',
         b'{"number": 1, "text": "\\ud800"}',
-        b'{"number": 1, "unknown": ' + b"[" * 100_000 + b"]" * 100_000 + b"}",
-        b'{"number": 1, "anything": ' + b"[" * 100_000 + b"]" * 100_000 + b"}",
+        b'{"number": 1, "unknown": ' + b"[" * 50_000 + b"]" * 50_000 + b"}",
+        b'{"number": 1, "anything": ' + b"[" * 50_000 + b"]" * 50_000 + b"}",
         b'{"number": "x"',
         # This is too deep for our own validation, too.
-        b'{"number": "x", "leaf": ' + b"[" * 100_000 + b"]" * 100_000 + b"}",
+        b'{"number": "x", "leaf": ' + b"[" * 50_000 + b"]" * 50_000 + b"}",
     ],
 )
 def test_invalid_json_has_its_own_error(raw: bytes) -> None:
@@ -378,7 +381,7 @@ def agrees(form: type[Any], value: Any) -> None:
         taken = False
     else:
         taken = True
-    assert taken == (not list(problems(form, msgspec.json.decode(raw))))
+    assert taken == (not list(ProblemSearch().problems(form, msgspec.json.decode(raw))))
 
 
 @given(values | samples)

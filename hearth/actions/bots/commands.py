@@ -1,5 +1,6 @@
 """Registers the commands of applications, globally and in guilds."""
 
+import asyncio
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
@@ -213,6 +214,11 @@ async def _upsert(here: OfApplication, body: CommandCreate) -> CommandObject:
 
 
 async def _overwrite(here: OfApplication, forms: Sequence[CommandOfList]) -> list[CommandObject]:
+    _refuse(
+        ((at, *path), code, text)
+        for at, form in enumerate(forms)
+        for path, code, text in form.problems()
+    )
     stored = await _stored(here)
     by_key = {(each.type, each.name): each for each in stored}
     matches = [by_key.pop(form.key, None) for form in forms]
@@ -220,8 +226,16 @@ async def _overwrite(here: OfApplication, forms: Sequence[CommandOfList]) -> lis
     for at, form in enumerate(forms):
         if matches[at] is None and form.id in gone and gone[form.id].type == form.key[0]:
             matches[at] = gone.pop(form.id)
-    commands = [_built(here, form, before) for form, before in zip(forms, matches, strict=True)]
-    _refuse(_list_problems(commands))
+    commands: list[Command] = []
+    problems = list(_repeated_names(forms))
+    for at, (form, before) in enumerate(zip(forms, matches, strict=True)):
+        commands.append(_built(here, form, before))
+        problems += islice(command_problems(commands[-1], (at,)), MOST_PROBLEMS)
+        if len(problems) >= MOST_PROBLEMS:
+            break
+        # Commands in all languages take milliseconds each, so other requests get a turn.
+        await asyncio.sleep(0)
+    _refuse(problems)
     _check_room(here, commands, new=matches.count(None))
     changed = [each for each, before in zip(commands, matches, strict=True) if each != before]
     await _commit(here, changed, [*gone.values()])
@@ -259,13 +273,12 @@ def _versioned(here: OfApplication, command: Command, before: Command) -> Comman
     return before if command == before else replace(command, version=here.world.make_id())
 
 
-def _list_problems(commands: Sequence[Command]) -> Iterable[Problem]:
+def _repeated_names(forms: Sequence[CommandOfList]) -> Iterable[Problem]:
     seen: set[tuple[int, str]] = set()
-    for at, command in enumerate(commands):
-        yield from command_problems(command, (at,))
-        if (command.type, command.name) in seen:
+    for at, form in enumerate(forms):
+        if form.key in seen:
             yield _repeated((at,))
-        seen.add((command.type, command.name))
+        seen.add(form.key)
 
 
 def _repeated(path: Path) -> Problem:

@@ -1,9 +1,9 @@
 """The order of channels and roles (Discord reference, "Guild resource")."""
 
 from collections import Counter
-from typing import Any
+from typing import Annotated, Any
 
-from msgspec import UNSET
+from msgspec import UNSET, Meta
 from msgspec.structs import replace
 
 from hearth.actions.guilds.channels import (
@@ -34,9 +34,10 @@ from hearth.world.scopes import Audit, InGuild
 
 
 @operation("PATCH", "/guilds/{guild_id}/roles", needs=P.MANAGE_ROLES, commits=True)
-async def bulk_update_guild_roles(here: InGuild, body: list[RolePosition]) -> list[RoleObject]:
+async def bulk_update_guild_roles(
+    here: InGuild, body: Annotated[list[RolePosition], Meta(max_length=MOST_ROLES)]
+) -> list[RoleObject]:
     """Move roles below the caller's highest role, and return all roles."""
-    _must_be_few(len(body), MOST_ROLES)
     roles = here.snapshot.roles
     moved: dict[int, Role] = {}
     for index, each in enumerate(body):
@@ -80,9 +81,10 @@ async def guild_role_member_counts(here: InGuild) -> dict[str, int]:
 
 
 @operation("PATCH", "/guilds/{guild_id}/channels", needs=P.MANAGE_CHANNELS, commits=True)
-async def bulk_update_guild_channels(here: InGuild, body: list[ChannelPosition]) -> None:
+async def bulk_update_guild_channels(
+    here: InGuild, body: Annotated[list[ChannelPosition], Meta(max_length=MOST_CHANNELS)]
+) -> None:
     """Move channels within and between categories: all of them or none."""
-    _must_be_few(len(body), MOST_CHANNELS)
     channels = here.snapshot.channels
     moved: dict[int, Channel] = {}
     for index, each in enumerate(body):
@@ -120,13 +122,6 @@ async def bulk_update_guild_channels(here: InGuild, body: list[ChannelPosition])
             tell.append(ChannelUpdate(after))
     if save:
         await here.commit(save=save, audit=audit, tell=tell)
-
-
-def _must_be_few(count: int, most: int) -> None:
-    """Refuse more entries than a guild can have, because each one costs time."""
-    if count > most:
-        text = f"Must be {most} or fewer in length."
-        raise invalid_form(((), "BASE_TYPE_MAX_LENGTH", text))
 
 
 def _must_fit(here: InGuild, moved: dict[int, Channel]) -> None:

@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from hearth.core.commits import Noun
 from hearth.core.errors import invalid_form
-from hearth.core.images import parse_data_uri, sniff
+from hearth.core.images import data_uri_size, parse_data_uri, sniff
 from hearth.core.media import FileContent
 from hearth.core.models.assets import Asset
 from hearth.core.ports.blobs import Blob
@@ -39,13 +39,13 @@ async def picture(
     world: World, field: str, data_uri: str, most: int = MOST_PICTURE_BYTES
 ) -> tuple[Blob, FileContent]:
     """Store the picture of a data URI without its metadata; refuse other data, naming `field`."""
+    if data_uri_size(data_uri) > most:
+        text = f"File cannot be larger than {most / 1024:.1f} kb."
+        raise invalid_form(((field,), "BINARY_TYPE_MAX_SIZE", text))
     data = parse_data_uri(data_uri)
     if data is None or sniff(data) is None:
         text = "Expected a data URI of a PNG, JPEG, GIF, WebP or AVIF picture."
         raise invalid_form(((field,), "IMAGE_INVALID", text))
-    if len(data) > most:
-        text = f"File cannot be larger than {most / 1024:.1f} kb."
-        raise invalid_form(((field,), "BINARY_TYPE_MAX_SIZE", text))
     blob = await keep(world, data)
     try:
         return await world.pictures.clean(blob.hash)

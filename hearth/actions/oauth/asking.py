@@ -5,6 +5,7 @@ import re
 from msgspec import Struct
 
 from hearth.core.errors import UNKNOWN_APPLICATION, Refused, invalid_form
+from hearth.core.form_problems import MAX_ECHOED, Problem
 from hearth.core.models.integrations import BOT, COMMANDS
 from hearth.core.models.oauth import (
     INSTALLING,
@@ -15,7 +16,6 @@ from hearth.core.models.oauth import (
 )
 from hearth.core.models.users import Application
 from hearth.core.permissions import ALL
-from hearth.core.wire import MOST_ECHOED, Problem
 from hearth.world.bearers import is_active
 from hearth.world.world import World
 
@@ -72,7 +72,7 @@ async def check_request(world: World, query: AuthorizeQuery) -> Asked:
 def _scope_problems(scopes: tuple[str, ...]) -> list[Problem]:
     unknown = [scope for scope in scopes if scope not in SCOPES]
     if unknown:
-        text = f"This server does not have the scope {unknown[0][:MOST_ECHOED]}."
+        text = f"This server does not have the scope {unknown[0][:MAX_ECHOED]}."
     elif UPDATE_COMMANDS in scopes:
         text = f"The scope {UPDATE_COMMANDS} needs the grant client_credentials."
     elif not scopes:

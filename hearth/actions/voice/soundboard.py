@@ -17,7 +17,7 @@ from hearth.core.errors import (
     invalid_form,
 )
 from hearth.core.events.sounds import SoundCreated, SoundDeleted, SoundPlayed, SoundUpdated
-from hearth.core.images import parse_data_uri
+from hearth.core.images import data_uri_size, parse_data_uri
 from hearth.core.limits import Rate
 from hearth.core.media import HEAD_BYTES, sound_type
 from hearth.core.models.assets import Asset
@@ -164,13 +164,13 @@ async def _file(world: World, sound: Sound, data_uri: str) -> Asset:
     invalid = invalid_form(
         (("sound",), "SOUND_INVALID", "Expected a data URI of an MP3, Ogg or WAV file.")
     )
+    if data_uri_size(data_uri) > MOST_SOUND_BYTES:
+        text = f"File cannot be larger than {MOST_SOUND_BYTES / 1024:.1f} kb."
+        raise invalid_form((("sound",), "BINARY_TYPE_MAX_SIZE", text))
     data = parse_data_uri(data_uri)
     kind = None if data is None else sound_type(data[:HEAD_BYTES])
     if data is None or kind is None or kind not in SOUND_TYPES:
         raise invalid
-    if len(data) > MOST_SOUND_BYTES:
-        text = f"File cannot be larger than {MOST_SOUND_BYTES / 1024:.1f} kb."
-        raise invalid_form((("sound",), "BINARY_TYPE_MAX_SIZE", text))
     blob = await keep(world, data)
     content = await world.pictures.measure(blob.hash)
     if content is None or content.duration_ms is None:

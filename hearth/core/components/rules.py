@@ -1,6 +1,7 @@
 """Limits of components and modals that their types cannot express."""
 
 from collections.abc import Iterator, Sequence
+from itertools import islice
 
 from hearth.core.components.forms import (
     ENTITIES,
@@ -45,7 +46,7 @@ def component_problems(
     components: Sequence[Component], path: Path = ("components",)
 ) -> Iterator[Problem]:
     """Yield what is wrong in components of either version whose fields have the right types."""
-    found = list(walk(components, path))
+    found = list(islice(walk(components, path), MOST_COMPONENTS + 1))
     if len(found) > MOST_COMPONENTS:
         text = f"Total number of components cannot exceed {MOST_COMPONENTS}"
         yield path, "COMPONENT_MAX_TOTAL_COMPONENTS_EXCEEDED", text

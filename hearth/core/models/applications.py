@@ -135,7 +135,7 @@ class ClientSecretObject(Struct, gc=False):
 ApplicationName = Annotated[str, limits(2, 32)]
 Description = Annotated[str, Meta(max_length=400)]
 Address = Annotated[str, Meta(max_length=2048)]
-Tags = Annotated[list[Annotated[str, Meta(min_length=1, max_length=20)]], Meta(max_length=5)]
+Tags = Annotated[list[Annotated[str, Meta(max_length=20)]], Meta(max_length=5)]
 
 _RUNS_CODE = frozenset({"javascript", "vbscript", "data", "blob", "file", "about", "filesystem"})
 """Schemes that a browser would open in the name of Hearth's own pages."""
@@ -158,13 +158,15 @@ class Localized(Struct, kw_only=True):
     """A description in the form of Discord's API description. Libraries send a plain text."""
 
     default: Description
-    localizations: dict[str, Description] | None = None
+    localizations: Annotated[dict[str, Description], Meta(max_length=1521)] | None = None
 
 
 class InstallParams(Struct, kw_only=True):
     """The defaults of the link that adds a bot."""
 
-    scopes: list[Literal["applications.commands", "bot"]] | None = None
+    scopes: (
+        Annotated[list[Literal["applications.commands", "bot"]], Meta(max_length=100)] | None
+    ) = None
     permissions: Bits | None = None
 
 
@@ -192,7 +194,9 @@ class ApplicationPatch(Form, kw_only=True):
     interactions_endpoint_url: Address | UnsetType | None = UNSET
     custom_install_url: Address | UnsetType | None = UNSET
     install_params: InstallParams | UnsetType | None = UNSET
-    integration_types_config: dict[str, InstallConfig | None] | None = None
+    integration_types_config: (
+        Annotated[dict[str, InstallConfig | None], Meta(max_length=10)] | None
+    ) = None
     team_id: Snowflake | None = None
     type: int | None = None
     max_participants: int | None = None
@@ -200,7 +204,7 @@ class ApplicationPatch(Form, kw_only=True):
     role_connections_verification_url: Address | None = None
     event_webhooks_status: Literal[1, 2] | None = None
     event_webhooks_url: Address | None = None
-    event_webhooks_types: list[str] | None = None
+    event_webhooks_types: Annotated[list[str], Meta(max_length=100)] | None = None
 
     def problems(self) -> Iterator[Problem]:
         """Yield invalid addresses, and ways to install that Hearth lacks."""

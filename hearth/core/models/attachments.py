@@ -246,7 +246,7 @@ class UploadWish(Struct, kw_only=True):
 
     filename: Annotated[str, Meta(min_length=1, max_length=1024)]
     file_size: Annotated[int, Meta(ge=0, le=1 << 40)]
-    id: str | int | UnsetType | None = UNSET
+    id: Annotated[str, Meta(max_length=1024)] | int | UnsetType | None = UNSET
 
 
 class UploadsCreate(Struct, kw_only=True):

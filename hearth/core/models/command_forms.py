@@ -28,14 +28,20 @@ MOST_COMMANDS = {CommandType.SLASH: 100, CommandType.USER: 15, CommandType.MESSA
 MOST_CHARACTERS = 8000
 """Maximum characters of all names, descriptions and choices of one command."""
 
+_TOO_LARGE = "APPLICATION_COMMAND_TOO_LARGE", f"Command exceeds maximum size ({MOST_CHARACTERS})"
+
+_WITH_CHOICES = OptionType.STRING, OptionType.INTEGER, OptionType.NUMBER
+
 LOCALES: frozenset[str] = frozenset(get_args(Locale))
 
 Path = tuple[str | int, ...]
 
 Name = Annotated[str, Meta(min_length=1, max_length=32)]
 Description = Annotated[str, Meta(min_length=1, max_length=100)]
-Names = dict[str, Name | None]
-Descriptions = dict[str, Annotated[str, Meta(max_length=100)] | None]
+Names = Annotated[dict[str, Name | None], Meta(max_length=100)]
+Descriptions = Annotated[
+    dict[str, Annotated[str, Meta(max_length=100)] | None], Meta(max_length=100)
+]
 """Libraries send missing translations as null or as empty text."""
 
 Number = Annotated[int, Meta(ge=-(1 << 62), le=1 << 62)] | float
@@ -49,7 +55,7 @@ class ChoiceForm(Struct, kw_only=True):
 
     name: Description
     name_localizations: Descriptions | None = None
-    value: str | Number
+    value: Annotated[str, Meta(max_length=100)] | Number
 
 
 class OptionForm(Struct, kw_only=True):
@@ -92,7 +98,7 @@ Contexts = Annotated[list[Literal[0, 1, 2]], Meta(max_length=10)]
 IntegrationTypes = Annotated[list[Literal[0, 1]], Meta(max_length=10)]
 
 
-class CommandPatch(Struct, kw_only=True):
+class CommandPatch(Form, kw_only=True):
     """Body of update_application_command. Each field that is given replaces the stored one."""
 
     name: Name | UnsetType | None = UNSET
@@ -107,6 +113,17 @@ class CommandPatch(Struct, kw_only=True):
     contexts: Contexts | UnsetType | None = UNSET
     integration_types: IntegrationTypes | UnsetType | None = UNSET
     nsfw: bool | UnsetType | None = UNSET
+
+    def problems(self) -> Iterable[Problem]:
+        """Refuse options that are too large in any case, before they are converted and checked."""
+        size, pending = 0, list[OptionForm](self.options or ())
+        while pending and size <= MOST_CHARACTERS:
+            option = pending.pop()
+            pending += option.inner
+            size += len(option.name) + len(option.description)
+            if option.type in _WITH_CHOICES:
+                size += sum(len(choice.name) for choice in option.choices or ())
+        return [((), *_TOO_LARGE)] if size > MOST_CHARACTERS else []
 
 
 class CommandCreate(CommandPatch, kw_only=True):
@@ -213,7 +230,7 @@ def _option(form: OptionForm) -> Option:
         fields["options"] = tuple(map(_option, form.inner)) or None
     else:
         fields["required"] = form.required or None
-    if form.type in (OptionType.STRING, OptionType.INTEGER, OptionType.NUMBER):
+    if form.type in _WITH_CHOICES:
         fields["autocomplete"] = form.autocomplete or None
         fields["choices"] = tuple(_choice(form.type, each) for each in form.choices or ()) or None
     if form.type == OptionType.STRING:
@@ -279,8 +296,7 @@ def command_problems(command: Command, path: Path = ()) -> Iterator[Problem]:
         yield (*path, "options"), "APPLICATION_COMMAND_CONTEXT_MENU_OPTIONS_INVALID", text
     yield from _list_problems(command.options, None, (*path, "options"))
     if _characters(command) > MOST_CHARACTERS:
-        text = f"Command exceeds maximum size ({MOST_CHARACTERS})"
-        yield path, "APPLICATION_COMMAND_TOO_LARGE", text
+        yield path, *_TOO_LARGE
 
 
 def _is_word(name: str) -> bool:
@@ -354,11 +370,10 @@ def _value_problems(option: Option, path: Path) -> Iterator[Problem]:
     for at, choice in enumerate(option.choices or ()):
         here = (*path, "choices", at)
         yield from _locale_problems(choice.name_localizations, (*here, "name_localizations"))
-        if option.type != OptionType.STRING:
-            if problem := number_problem(option.type, choice.value):
-                yield (*here, "value"), *problem
-        elif len(str(choice.value)) > 100:
-            yield (*here, "value"), "BASE_TYPE_MAX_LENGTH", "Must be 100 or fewer in length."
+        if option.type != OptionType.STRING and (
+            problem := number_problem(option.type, choice.value)
+        ):
+            yield (*here, "value"), *problem
     for name in ("min_value", "max_value"):
         limit = getattr(option, name)
         if limit is not UNSET and (problem := number_problem(option.type, limit)):

@@ -188,9 +188,7 @@ def _problems(embed: Embed, path: Path) -> Iterator[Problem]:
     for keys, text, length in _texts(embed):
         if len(text) > length:
             yield (*path, *keys), "BASE_TYPE_MAX_LENGTH", f"Must be {length} or fewer in length."
-        elif not text and keys[0] == "fields":
-            yield (*path, *keys), *required
-    if embed.timestamp is not None and parse_timestamp(embed.timestamp) is None:
+    if embed.timestamp and parse_timestamp(embed.timestamp) is None:
         text = f"Could not parse {embed.timestamp[:100]}. Should be ISO8601."
         yield (*path, "timestamp"), "DATE_TIME_TYPE_PARSE", text
     for keys, url, schemes in _urls(embed):
@@ -230,6 +228,8 @@ _ADDRESS = re.compile(
 )
 """The scheme of a URL, and its host if the rest is complete (RFC 3986, section 3)."""
 
+_SPACE = re.compile(r"[\x00-\x20\s]")
+
 
 def url_problem(url: str, schemes: tuple[str, ...]) -> tuple[str, str] | None:
     """Return code and message unless `url` is complete and has one of these schemes."""
@@ -237,7 +237,7 @@ def url_problem(url: str, schemes: tuple[str, ...]) -> tuple[str, str] | None:
     if url.startswith(ATTACHMENT) and "attachment" in schemes:
         return None if url != ATTACHMENT else bad
     found = _ADDRESS.match(url)
-    if found is None or any(character <= " " or character.isspace() for character in url):
+    if found is None or _SPACE.search(url):
         return bad
     scheme = found["scheme"].lower()
     if scheme not in schemes:

@@ -63,12 +63,12 @@ class RecurrenceForm(Form, kw_only=True):
     start: Time
     frequency: Literal[0, 1, 2, 3]
     end: Time | None = None
-    interval: Literal[1, 2] | None = None
+    interval: Literal[0, 1, 2] | None = None
     by_weekday: Annotated[list[Weekday], Meta(max_length=7)] | None = None
     by_n_weekday: Annotated[list[NthWeekday], Meta(max_length=7)] | None = None
     by_month: Annotated[list[Month], Meta(max_length=12)] | None = None
     by_month_day: Annotated[list[MonthDay], Meta(max_length=33)] | None = None
-    by_year_day: list[int] | None = None
+    by_year_day: Annotated[list[int], Meta(max_length=367)] | None = None
     count: int | None = None
     time_zone: Annotated[str, Meta(max_length=64)] | None = None
     """Not a field of Discord's. The time of day stays the same in this zone, such as Asia/Tokyo."""

@@ -50,7 +50,7 @@ class GuildPatch(Form, kw_only=True):
 
     name: GuildName | UnsetType = UNSET
     description: Annotated[str, Meta(max_length=300)] | UnsetType | None = UNSET
-    region: str | UnsetType | None = UNSET
+    region: Annotated[str, Meta(max_length=100)] | UnsetType | None = UNSET
     verification_level: Level | UnsetType | None = UNSET
     default_message_notifications: Notifications | UnsetType | None = UNSET
     explicit_content_filter: Filter | UnsetType | None = UNSET
@@ -105,7 +105,7 @@ class GuildCreate(Form, kw_only=True):
 
     name: GuildName
     description: Annotated[str, Meta(max_length=300)] | None = None
-    region: str | None = None
+    region: Annotated[str, Meta(max_length=100)] | None = None
     verification_level: Level | None = None
     default_message_notifications: Notifications | None = None
     explicit_content_filter: Filter | None = None

@@ -40,7 +40,7 @@ from hearth.core.models.reactions import ReactionObject
 from hearth.core.models.stickers import StickerItem, StickerItemObject, sticker_item
 from hearth.core.models.threads import ThreadObject
 from hearth.core.models.users import User, UserObject, user_json, user_object
-from hearth.core.wire import Bits, Form, Nonce, Problem, Snowflake, raw, timestamp
+from hearth.core.wire import Bits, Form, Nonce, Problem, Snowflake, raw, skipping_null, timestamp
 
 
 class MessageType(IntEnum):
@@ -448,14 +448,14 @@ def in_event(shown: MessageObject, guild_id: int, member: Member | None) -> Mess
 
 Content = Annotated[str, Meta(max_length=2000)]
 Embeds = Annotated[list[Embed], Meta(max_length=MAX_EMBEDS)]
-Ids = Annotated[list[Snowflake], Meta(max_length=100)]
+Ids = Annotated[list[Snowflake], skipping_null(100)]
 Files = Annotated[list[AttachmentRequest], Meta(max_length=MOST_FILES)]
 
 
 class AllowedMentions(Struct, kw_only=True):
     """The mentions that a message may contain. Everything that is left out is forbidden."""
 
-    parse: list[Literal["users", "roles", "everyone"]] | None = None
+    parse: Annotated[list[Literal["users", "roles", "everyone"]], skipping_null(1521)] | None = None
     users: Ids | None = None
     roles: Ids | None = None
     replied_user: bool | None = None

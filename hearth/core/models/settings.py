@@ -257,7 +257,9 @@ class NotificationSettingsPatch(Form, kw_only=True):
     mute_scheduled_events: bool | UnsetType | None = UNSET
     notify_highlights: Annotated[int, Meta(ge=0, le=2)] | UnsetType | None = UNSET
     flags: Bits | UnsetType | None = UNSET
-    channel_overrides: dict[str, ChannelOverridePatch] | UnsetType | None = UNSET
+    channel_overrides: (
+        Annotated[dict[str, ChannelOverridePatch], Meta(max_length=5000)] | UnsetType | None
+    ) = UNSET
 
     def problems(self) -> Iterable[Problem]:
         """Check the times."""

@@ -15,6 +15,9 @@ from hearth.core.webhooks.fitting import address, cut, fitted
 MAX_BODY = 500
 """Maximum characters that are shown of a description or comment."""
 
+MAX_READ = 65_536
+"""Maximum characters that are read of such a text. GitHub has the same limit."""
+
 MAX_SUBJECT = 72
 """Maximum characters that are shown of the first line of a commit."""
 
@@ -137,7 +140,9 @@ def from_github(event: str, sent: GithubDelivery) -> WebhookExecute | None:
 
 def _body(text: str | None) -> str:
     """Return the beginning of a text, without the hidden notes of templates."""
-    return cut(re.sub(r"(?s)<!--.*?(?:-->|$)", "", text or "").replace("\r\n", "\n"), MAX_BODY)
+    return cut(
+        re.sub(r"(?s)<!--.*?(?:-->|$)", "", (text or "")[:MAX_READ]).replace("\r\n", "\n"), MAX_BODY
+    )
 
 
 def _literal(text: str) -> str:

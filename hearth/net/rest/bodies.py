@@ -2,7 +2,7 @@
 
 from collections.abc import AsyncIterator
 from functools import lru_cache
-from typing import Any, get_origin
+from typing import Any
 from urllib.parse import parse_qsl
 
 from aiohttp import BodyPartReader, web
@@ -13,12 +13,14 @@ from multidict import MultiDict
 
 from hearth.actions.messages.attachments import receive
 from hearth.core.errors import BODY_TOO_LARGE, Refused, invalid_form
+from hearth.core.json_limits import MAX_TEXT_BYTES, too_large
 from hearth.core.models.attachments import MOST_FILES, Upload
 from hearth.core.operations import Operation, RawBody
 from hearth.core.ports.blobs import PIECE_BYTES
 from hearth.core.wire import decode, decode_query
 from hearth.net.rest.ordinary import Ordinary
 from hearth.net.rest.replies import JSON
+from hearth.net.rest.urlencoded import parse_form
 from hearth.world.gate import Check
 from hearth.world.world import World
 
@@ -40,7 +42,7 @@ def read_json(request: Ordinary, operation: Operation) -> Any:
     form = operation.body
     if len(request.body) > operation.body_bytes:
         raise Refused(BODY_TOO_LARGE)
-    return decode(form, request.body or (b"[]" if get_origin(form) is list else b"{}"))
+    return decode(form, request.body or (b"[]" if operation.body_is_list else b"{}"))
 
 
 async def read_body(
@@ -59,7 +61,7 @@ async def read_body(
     """
     form, most = operation.body, operation.body_bytes
     kind = JSON if request.headers.get(CONTENT_TYPE) == JSON else request.content_type
-    if get_origin(form) is list:
+    if operation.body_is_list:
         return decode(form, await _whole(request, most) or b"[]"), ()
     if kind == "multipart/form-data":
         return await _read_multipart(world, sender, request, operation, check)
@@ -72,11 +74,9 @@ async def read_body(
     if kind == JSON or (operation.scope.token_in_path and raw.lstrip().startswith(b"{")):
         return decode(form, raw), ()
     if kind == "application/x-www-form-urlencoded":
-        try:
-            fields = MultiDict(parse_qsl(raw.decode(), keep_blank_values=True))
-        except UnicodeDecodeError:
-            raise _bad_type("form is not UTF-8") from None
-        return _from_fields(operation, fields), ()
+        if len(raw) <= MAX_TEXT_BYTES and not _is_utf8(raw):
+            raise _bad_type("form is not UTF-8")
+        return _from_fields(operation, parse_form(raw)), ()
     raise _bad_type("Expected \"Content-Type\" header to be one of {'application/json'}.")
 
 
@@ -107,6 +107,14 @@ async def _whole(request: web.BaseRequest, most: int) -> bytes:
     return bytes(body)
 
 
+def _is_utf8(raw: bytes) -> bool:
+    try:
+        raw.decode()
+    except UnicodeDecodeError:
+        return False
+    return True
+
+
 def _bad_type(message: str) -> Refused:
     return invalid_form(((), CONTENT_TYPE_INVALID, message))
 
@@ -126,7 +134,7 @@ async def _read_multipart(
     return _from_fields(operation, fields), files
 
 
-def _from_fields(operation: Operation, fields: MultiDict[str]) -> Struct:
+def _from_fields(operation: Operation, fields: MultiDict[bytes]) -> Struct:
     """Return a form from its fields, or from the JSON in one of them.
 
     GitHub and senders for Slack call that field `payload`.
@@ -135,8 +143,13 @@ def _from_fields(operation: Operation, fields: MultiDict[str]) -> Struct:
     if payload is None and operation.scope.token_in_path:
         payload = fields.get("payload")
     if payload is not None:
-        return decode(operation.body, payload.encode())
-    return decode_query(operation.body, fields)
+        if len(payload) <= MAX_TEXT_BYTES:
+            payload = payload.decode(errors="replace").encode()  # Old senders escape Latin-1.
+        return decode(operation.body, payload)
+    if sum(len(value) for value in fields.values() if not value.isascii()) > MAX_TEXT_BYTES:
+        raise too_large(f"more than {MAX_TEXT_BYTES:,} bytes of text")
+    texts = MultiDict((name, value.decode(errors="replace")) for name, value in fields.items())
+    return decode_query(operation.body, texts)
 
 
 async def _parts(
@@ -145,8 +158,8 @@ async def _parts(
     request: web.BaseRequest,
     operation: Operation,
     check: Check,
-) -> tuple[MultiDict[str], Files]:
-    fields: MultiDict[str] = MultiDict()
+) -> tuple[MultiDict[bytes], Files]:
+    fields: MultiDict[bytes] = MultiDict()
     files: list[Upload] = []
     # aiohttp limits each part. This limits all fields together.
     left = request.client_max_size
@@ -174,7 +187,7 @@ async def _parts(
             left -= len(text)
             if left < 0:
                 raise web.HTTPRequestEntityTooLarge(request.client_max_size)
-            fields.add(name, text)
+            fields.add(name, text.encode())
     return fields, tuple(files)
 
 
