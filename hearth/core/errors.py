@@ -372,7 +372,7 @@ WRONG_CHANNEL_TYPE = Error(
     "Use a channel of a type that the operation supports.",
 )
 INVALID_OAUTH2_TOKEN = Error(
-    50025, 401, "Invalid OAuth2 access token provided", "Request a new access token."
+    50025, 403, "Invalid OAuth2 access token provided", "Request a new access token."
 )
 MISSING_SCOPE = Error(
     50026, 403, "Missing required OAuth2 scope", "Request an access token with the missing scope."

@@ -20,6 +20,7 @@ from hearth.actions.all import MODULES
 from hearth.core.operations import OPERATIONS
 from hearth.core.permissions import P
 from hearth.net.cluster.admin import ON_DISK
+from hearth.net.rest.oauth import TOKEN_ROUTES
 from tests.conformance.facts import reply_faults
 from tests.harness import PASSWORD, Answer, Client, Gateway, Refusal, Server
 from tests.nodes import Node
@@ -884,8 +885,8 @@ REST: dict[str, Row] = {
     "answer_oauth2_request": Row(people(50035) | {"owner": 200, **NO_MANAGER}, prepare=an_answer),
     "create_oauth2_token": Row(dict.fromkeys(ROLES, 401), body={"client_id": "1"}),
     "revoke_oauth2_token": Row(dict.fromkeys(ROLES, 401), body={"client_id": "1"}),
-    "get_my_oauth2_authorization": Row(dict.fromkeys(ROLES, 401)),
-    "get_openid_connect_userinfo": Row(dict.fromkeys(ROLES, 401)),
+    "get_my_oauth2_authorization": Row(signed_in(50025)),
+    "get_openid_connect_userinfo": Row(signed_in(50025)),
     "get_public_keys": Row(dict.fromkeys(ROLES, 200)),
     "list_my_authorizations": Row(people(200)),
     "delete_my_authorization": Row(people(10002), prepare=a_link),
@@ -1394,6 +1395,8 @@ async def test_http_requests_of_each_role(house: House, name: str) -> None:
         more["params"] = fresh.get("query", row.query)
         answer = await house.people[role].call(operation.method, path, headers=headers, **more)
         got[role] = outcome(answer)
+        if answer.status == 401:  # Libraries discard their token then.
+            assert role == "anonymous" or operation.scope.token_in_path or name in TOKEN_ROUTES
         if answer.status in (200, 201) and answer.headers["Content-Type"] != "image/png":
             assert reply_faults(name, answer.body) == [], role
     assert got == row.codes

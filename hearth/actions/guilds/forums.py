@@ -59,12 +59,14 @@ def _tags(here: Scope, wanted: list[TagRequest], had: tuple[Tag, ...]) -> tuple[
     tags: dict[str, Tag] = {}
     for at, each in enumerate(wanted):
         path = ("available_tags", at)
-        if each.name.casefold() in tags:
+        # Tags without a name differ by their emoji.
+        key = each.name.casefold() or f" {each.emoji_id or each.emoji_name}"
+        if key in tags:
             problem = ((*path, "name"), "FORUM_TAG_DUPLICATE", "Another tag has this name.")
             raise Refused(TAG_NAMES_NOT_UNIQUE, {"errors": form_errors(problem)})
         old = unused.pop(each.id or 0, None)
         emoji_id, emoji_name = _emoji(here, each, None if old is None else old.emoji_id, path)
-        tags[each.name.casefold()] = Tag(
+        tags[key] = Tag(
             id=here.world.make_id() if old is None else old.id,
             name=each.name,
             moderated=bool(each.moderated),

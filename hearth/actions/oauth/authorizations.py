@@ -1,6 +1,6 @@
 """Shows and ends what people have granted to applications."""
 
-from hearth.core.errors import UNAUTHORIZED, UNKNOWN_APPLICATION, Refused
+from hearth.core.errors import INVALID_OAUTH2_TOKEN, UNAUTHORIZED, UNKNOWN_APPLICATION, Refused
 from hearth.core.models.oauth import AuthorizationObject, BearerObject, public_application_object
 from hearth.core.models.users import user_object
 from hearth.core.operations import ANY_SCOPE, Bearer, operation
@@ -16,7 +16,8 @@ class AsBearer(SignedIn):
 
     def admit(self) -> None:
         if self.who.bearer is None:
-            raise Refused(UNAUTHORIZED)
+            # On a 401, libraries discard the token of a bot.
+            raise Refused(INVALID_OAUTH2_TOKEN if self.who.token else UNAUTHORIZED)
         self.bearer = self.who.bearer
 
 

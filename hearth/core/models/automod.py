@@ -211,7 +211,7 @@ class DryRunObject(Struct, gc=False, kw_only=True):
 
 Keywords = Annotated[list[Annotated[str, Meta(min_length=1, max_length=60)]], Meta(max_length=1000)]
 Patterns = Annotated[list[Annotated[str, Meta(min_length=1, max_length=260)]], Meta(max_length=10)]
-RuleName = Annotated[str, limits(1, 100)]
+RuleName = Annotated[str, limits(0, 100)]
 
 
 class TriggerMetadata(Struct, kw_only=True):

@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 from msgspec import Meta, Struct
 
 from hearth.core.display_names import limits
-from hearth.core.wire import Snowflake
+from hearth.core.wire import Snowflake, skipping_null
 
 MOST_TAGS = 20
 """Maximum tags of a forum."""
@@ -76,11 +76,11 @@ class EmojiChoice(Struct, kw_only=True):
 class TagRequest(EmojiChoice, kw_only=True):
     """A tag in the body of a channel. Without the ID of an existing tag, it is a new tag."""
 
-    name: Annotated[str, limits(1, 50)]
+    name: Annotated[str, limits(0, 50)]
     id: Snowflake | None = None
     moderated: bool | None = None
 
 
-Tags = Annotated[list[TagRequest], Meta(max_length=MOST_TAGS)]
+Tags = Annotated[list[TagRequest], skipping_null(MOST_TAGS)]
 AppliedTags = Annotated[list[Snowflake], Meta(max_length=MOST_APPLIED_TAGS)]
 TagSetting = Literal["match_some", "match_all"]

@@ -12,7 +12,7 @@ from hearth.core.components.uses import Submitted, Values
 from hearth.core.models.command_forms import ChoiceForm
 from hearth.core.models.messages import Files
 from hearth.core.models.webhooks import WebhookEdit, WebhookExecute
-from hearth.core.wire import Bits, Form, Nonce, Problem, Snowflake
+from hearth.core.wire import Bits, Form, Nonce, Problem, Snowflake, skipping_null
 
 MOST_CHOICES = 25
 """Maximum choices in an answer to autocomplete."""
@@ -141,7 +141,7 @@ class UpdateAnswer(Answer, kw_only=True, tag=7):
 class Choices(Struct, kw_only=True):
     """The values that a bot suggests."""
 
-    choices: Annotated[list[ChoiceForm], Meta(max_length=MOST_CHOICES)] | None = None
+    choices: Annotated[list[ChoiceForm], skipping_null(MOST_CHOICES)] | None = None
 
 
 class ChoicesAnswer(Answer, kw_only=True, tag=8):

@@ -8,7 +8,16 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.display_names import limits
 from hearth.core.models.users import User, UserObject, user_json
-from hearth.core.wire import Bits, Form, Problem, Snowflake, parse_timestamp, raw, timestamp
+from hearth.core.wire import (
+    Bits,
+    Form,
+    Problem,
+    Snowflake,
+    parse_timestamp,
+    raw,
+    skipping_null,
+    timestamp,
+)
 
 MAX_TIMEOUT_MS = 28 * 24 * 3600 * 1000
 """Maximum length of a timeout in milliseconds."""
@@ -139,7 +148,7 @@ class MemberPatch(Form, kw_only=True):
     """Body of update_guild_member."""
 
     nick: Nick | UnsetType | None = UNSET
-    roles: Annotated[list[Snowflake], Meta(max_length=350)] | UnsetType | None = UNSET
+    roles: Annotated[list[Snowflake], skipping_null(350)] | UnsetType | None = UNSET
     mute: bool | UnsetType | None = UNSET
     deaf: bool | UnsetType | None = UNSET
     channel_id: Snowflake | UnsetType | None = UNSET

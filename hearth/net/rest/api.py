@@ -100,7 +100,9 @@ class Api:
         if matched is None:
             raise Refused(ROUTE_NOT_FOUND)
         version, path = matched.groups()
-        if version not in (None, "9", "10"):
+        # Many senders have a webhook URL with an old version, which Discord still takes.
+        is_old_webhook = version in ("6", "7", "8") and path.startswith("/webhooks/")
+        if version not in (None, "9", "10") and not is_old_webhook:
             raise Refused(INVALID_API_VERSION)
         operation, values = self._routes.find(method, path)
         params = None
