@@ -28,6 +28,8 @@ class Mailbox:
         self.recipients: list[str] = []
         self.port = 0
         self.answer = ""
+        self.data_answer = ""
+        """Replaces the answer after the text. The letter is kept all the same."""
         self.hangs = False
         self.password = ""
         self.tries = 0
@@ -53,7 +55,7 @@ class Mailbox:
             return "554 This server accepts no 8-bit text"
         self.letters.append(email.message_from_bytes(raw, policy=policy.default))
         self.recipients += envelope.rcpt_tos
-        return "250 OK"
+        return self.data_answer or "250 OK"
 
     def authenticate(self, server: Any, session: Any, envelope: Any, way: str, data: Any) -> Any:
         """Accept the right password."""

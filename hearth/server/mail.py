@@ -8,6 +8,7 @@ from hearth.actions.notifications.digests import run_digests
 from hearth.actions.people.letters import run_queue
 from hearth.config import Config
 from hearth.core.letters import one_line
+from hearth.server.service_alerts import reporter
 from hearth.server.stored_settings import LiveSettings
 from hearth.world.world import World
 
@@ -40,7 +41,12 @@ def mail_server(config: Config) -> "Smtp | None":
 
 def open_mail(config: Config, world: World) -> None:
     """Let this server send mail, if the operator has set a mail server."""
-    world.mail.mailer = mail_server(config)
+    server = world.mail.mailer = mail_server(config)
+    report = reporter(world, "mail")
+    if server is None:
+        report(None)
+    else:
+        server.health.connect(report)
     if world.mail.on and config.http.public_url is None:
         logger.warning("public_url is not set, so links in mails open on this machine only")
     world.mail.name = one_line(config.server.name)

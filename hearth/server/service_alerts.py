@@ -5,10 +5,15 @@ from contextlib import suppress
 
 from hearth.actions.operator.alerts import clear_alert, raise_alert
 from hearth.core.models.operators import Problem
+from hearth.core.push_providers import PROVIDERS
 from hearth.core.service_health import Report
 from hearth.world.world import World
 
-KEYS = frozenset({"bucket-read", "bucket-write", "bucket-list", "bucket-delete"})
+KEYS = frozenset(
+    ["mail"]
+    + [f"bucket-{each}" for each in ("read", "write", "list", "delete")]
+    + [f"push-{each}" for each in (*PROVIDERS, "firebase", "local")]
+)
 """The keys of these alerts."""
 
 

@@ -297,6 +297,18 @@ async def test_letters_wait_for_a_server_that_is_away(house: House, box: Mailbox
     assert await house.owner.directory.due_letters(1 << 60, 10) == []
 
 
+async def test_a_sending_limit_keeps_the_letter_and_its_id(house: House, box: Mailbox) -> None:
+    token = await join(house, "dan")
+    box.data_answer = "550 5.4.5 Daily limit"
+    await do(house, token, "update_my_user", {"email": ADDRESS, "password": PASSWORD})
+    assert await deliver(house.owner) == 0
+    box.data_answer = ""
+    house.clock.seconds += 30
+    assert await deliver(house.owner) == 1
+    first, second = box.letters
+    assert first["Message-ID"] == second["Message-ID"]
+
+
 async def test_refused_and_expired_letters_leave_the_queue(house: House, box: Mailbox) -> None:
     token = await join(house, "dan")
     for answer, wait_s in (("550 No such user", 0), ("451 Later", CONFIRM_HOURS * 3600)):

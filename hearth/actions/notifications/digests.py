@@ -11,6 +11,7 @@ from collections.abc import Iterable
 from functools import partial
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from hearth.actions.messages.consumers.follow import rest
 from hearth.actions.messages.reading import readable
@@ -179,7 +180,8 @@ class Digests:
             links={"origin": origin, "stop": unsubscribe_url(world, user_id)},
             text=wishes.show_text and world.mail.text_allowed,
         )
-        result = await world.mail.mailer.send(letter)
+        newest_id = max(post.id for post, _ in found.posts)
+        result = await world.mail.mailer.send(replace(letter, id=f"digest {user_id} {newest_id}"))
         if result.result == "later":
             missed.look_ms = world.wall_ms() + max(int(result.wait_s * 1000), OVERLAP_MS)
             return False

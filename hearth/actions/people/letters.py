@@ -132,7 +132,8 @@ async def _deliver(world: World, row: QueuedLetter) -> bool:
         logger.warning("letter expired id=%d tries=%d", row.id, row.tries)
         await world.write([], [row])
         return False
-    sent = await mailer.send(msgspec.json.decode(plain, type=Letter))
+    letter = msgspec.json.decode(plain, type=Letter)
+    sent = await mailer.send(replace(letter, id=str(row.id)))
     if sent.result == "later":
         delay_s = max(sent.wait_s, min(FIRST_DELAY_S * 2 ** min(row.tries, 10), LONGEST_DELAY_S))
         due = world.wall_ms() + int(delay_s * 1000)

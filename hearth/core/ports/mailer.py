@@ -16,6 +16,8 @@ class Letter(Struct, frozen=True, gc=False, kw_only=True):
     html: str = ""
     unsubscribe: str = ""
     """The URL that ends mails of this kind, for the header List-Unsubscribe."""
+    id: str = ""
+    """Is the same in each attempt. Mailboxes drop a second copy with the same Message-ID."""
 
 
 class Mailer(Protocol):

@@ -1,6 +1,7 @@
 """Sends letters through the operator's mail server, and explains failures in plain words."""
 
 import asyncio
+import hashlib
 import logging
 import re
 import socket
@@ -20,6 +21,7 @@ from aiosmtplib import (
     SMTPDataError,
     SMTPException,
     SMTPNotSupported,
+    SMTPRecipientRefused,
     SMTPRecipientsRefused,
     SMTPResponseException,
     SMTPSenderRefused,
@@ -27,16 +29,37 @@ from aiosmtplib import (
 from msgspec import Struct
 
 from hearth.core.letters import one_line
+from hearth.core.models.operators import Problem
 from hearth.core.ports.mailer import Letter
 from hearth.core.ports.ways import Sent
+from hearth.core.retry import Failure
+from hearth.core.service_health import ServiceHealth
+from hearth.net.outside.smtp_replies import LOGIN, QUOTA, classify
 
 logger = logging.getLogger(__name__)
 
-CONNECT_S = 10.0
-"""Time for the mail server to accept a connection, and to answer each command."""
+CHECK_S = 10.0
+"""Timeout for each step of the doctor's check."""
 
-WHOLE_S = 30.0
+CONNECT_S = 30.0
+"""Timeout for the connection, the greeting and the login."""
+
+REPLY_S = 600.0
+"""Timeout for each later reply. A shorter one causes duplicates (RFC 5321, 4.5.3.2.6)."""
+
+WHOLE_S = 900.0
 """Time for one letter, from the connection to the last answer."""
+
+DIGEST_PAUSE_S = 3600.0
+"""Time for which digests wait after a refusal of the account. Password resets need its quota."""
+
+MAX_REJECTED = 5
+"""If this many addresses in a row are rejected, the cause is probably not the addresses."""
+
+CLOSING = 421
+"""The reply of a server that ends the connection, at any step."""
+
+_TEST = "Fix the cause, then send a test: hearth doctor mail ADDRESS"
 
 FIRST_PAUSE_S, LONGEST_PAUSE_S = 15.0, 600.0
 """Pauses after the server cannot be used. Each failure doubles the pause."""
@@ -76,6 +99,9 @@ class Smtp:
         self._rests_until = 0.0
         self._pause_s = FIRST_PAUSE_S
         self._why = ""
+        self._digests_until = 0.0
+        self._rejected: set[str] = set()
+        self.health = ServiceHealth()
 
     @property
     def place(self) -> str:
@@ -89,7 +115,8 @@ class Smtp:
         After a failure of the server itself, letters wait without a new attempt until the pause is
         over. A server that hangs therefore delays one letter and not the whole queue.
         """
-        wait_s = self._rests_until - self._now()
+        until = max(self._rests_until, self._digests_until if letter.unsubscribe else 0.0)
+        wait_s = until - self._now()
         if wait_s > 0:
             return Sent(result="later", wait_s=wait_s, reason=self._why)
         try:
@@ -97,22 +124,26 @@ class Smtp:
             message = await asyncio.to_thread(self.message, letter)
         except ValueError:
             return Sent(result="refused", reason="The address is not a valid e-mail address.")
-        sent, broken = await self._try(letter.to, message)
-        if broken:
-            self._why = sent.reason
-            self._rests_until = self._now() + self._pause_s
-            sent = Sent(result="later", wait_s=self._pause_s, reason=sent.reason)
-            self._pause_s = min(self._pause_s * 2, LONGEST_PAUSE_S)
-            logger.warning("mail server not usable reason=%s", nameless(sent.reason))
-        else:
-            self._pause_s = FIRST_PAUSE_S
-        if sent.result == "refused":
-            logger.warning("letter refused reason=%s", nameless(sent.reason))
-        return sent
+        client = self._client(CONNECT_S)
+        try:
+            async with asyncio.timeout(WHOLE_S):
+                await client.connect()
+                await client.sendmail(self._settings.sender, [letter.to], message, timeout=REPLY_S)
+        except (SMTPException, OSError, ValueError) as error:
+            reply = error.recipients[0] if isinstance(error, SMTPRecipientsRefused) else error
+            if isinstance(reply, SMTPResponseException) and _is_about_letter(reply):
+                return self._refused(letter, reply)
+            return self._unusable(reply)
+        finally:
+            await _leave(client)
+        self._pause_s = FIRST_PAUSE_S
+        self._rejected.clear()
+        self.health.succeeded(self._now())
+        return Sent(result="sent")
 
     async def check(self) -> str:
         """Connect and log in without sending a letter. Return what is wrong, or an empty text."""
-        client = self._client()
+        client = self._client(CHECK_S)
         try:
             await client.connect()
         except (SMTPException, OSError, ValueError) as error:
@@ -129,7 +160,8 @@ class Smtp:
         message["To"] = _address(letter.to)
         message["Subject"] = one_line(letter.subject, 150)
         message["Date"] = formatdate()
-        message["Message-ID"] = make_msgid(domain=sender.rpartition("@")[2])
+        domain, name = sender.rpartition("@")[2], hashlib.sha256(letter.id.encode()).hexdigest()
+        message["Message-ID"] = f"<{name[:32]}@{domain}>" if letter.id else make_msgid(None, domain)
         message["Auto-Submitted"] = "auto-generated"
         if letter.unsubscribe:
             message["List-Unsubscribe"] = f"<{letter.unsubscribe}>"
@@ -139,20 +171,7 @@ class Smtp:
             message.add_alternative(letter.html, subtype="html")
         return message.as_bytes(policy=_HEADERS)
 
-    async def _try(self, to: str, message: bytes) -> tuple[Sent, bool]:
-        """Send a message. Return the result, and whether the server itself is the problem."""
-        client, sender = self._client(), self._settings.sender
-        try:
-            async with asyncio.timeout(WHOLE_S):
-                await client.connect()
-                await client.sendmail(sender, [to], message)
-        except (SMTPException, OSError, ValueError) as error:
-            return self._judged(error)
-        finally:
-            await _leave(client)
-        return Sent(result="sent"), False
-
-    def _client(self) -> SMTP:
+    def _client(self, timeout_s: float) -> SMTP:
         settings = self._settings
         sender = settings.sender
         return SMTP(
@@ -163,34 +182,65 @@ class Smtp:
             use_tls=settings.tls == "tls",
             start_tls=settings.tls == "starttls",
             tls_context=self._tls,
-            timeout=CONNECT_S,
+            timeout=timeout_s,
             # The default would ask a name server for this machine's name, and block.
             local_hostname=sender.rpartition("@")[2],
         )
 
-    def _judged(self, error: Exception) -> tuple[Sent, bool]:
-        """Return the result for an error, and whether all other letters would fail too."""
-        if isinstance(error, SMTPRecipientsRefused):
-            refusal = error.recipients[0]
-            reason = f"{self.place} does not accept the recipient: {_said(refusal.message)}"
-            code = refusal.code
-        elif isinstance(error, SMTPDataError):
-            reason = f"{self.place} does not accept the mail: {_said(error.message)}"
-            code = error.code
-        else:
-            return Sent(result="later", reason=self._explained(error)), True
-        return Sent(result="refused" if code >= 500 else "later", reason=reason), False
+    def _refused(self, letter: Letter, reply: SMTPResponseException) -> Sent:
+        """Handle the refusal of one letter. It must not block the others, so nothing pauses."""
+        at_recipient, now = isinstance(reply, SMTPRecipientRefused), self._now()
+        refusal = classify(reply.code, reply.message, at_recipient=at_recipient)
+        what = "recipient" if at_recipient else "mail"
+        reason = f"{self.place} does not accept the {what}: {_said(reply.message)}"
+        problem = Problem(f"Email is not delivered. {nameless(reason)}", refusal.remedy)
+        logger.warning("letter refused kind=%s reason=%s", refusal.kind, nameless(reason))
+        self._pause_s = FIRST_PAUSE_S
+        if refusal.kind is Failure.OPERATOR:
+            self.health.failed(refusal.kind, problem, now)
+            if refusal is QUOTA:
+                self._why, self._digests_until = reason, now + DIGEST_PAUSE_S
+            wait_s = DIGEST_PAUSE_S if letter.unsubscribe else 0.0
+            return Sent(result="later", wait_s=wait_s, reason=f"{reason} {refusal.remedy}")
+        self._rejected.add(letter.to)
+        widespread = len(self._rejected) >= MAX_REJECTED
+        if refusal.kind is Failure.ITEM:
+            self.health.failed(Failure.OPERATOR if widespread else Failure.ITEM, problem, now)
+            return Sent(result="refused", reason=reason)
+        if widespread or not at_recipient:  # One full mailbox is no outage.
+            self.health.failed(Failure.TEMPORARY, problem, now)
+        return Sent(result="later", reason=reason)
+
+    def _unusable(self, error: Exception) -> Sent:
+        """Handle a failure that all other letters would have too."""
+        now, wait_s = self._now(), self._pause_s
+        self._why, self._rests_until = self._explained(error), now + wait_s
+        self._pause_s = min(wait_s * 2, LONGEST_PAUSE_S)
+        logger.warning("mail server not usable reason=%s", nameless(self._why))
+        problem = Problem(f"Email is not delivered. {nameless(self._why)}", _TEST)
+        self.health.failed(_kind_of(error), problem, now)
+        return Sent(result="later", wait_s=wait_s, reason=self._why)
 
     def _explained(self, error: Exception) -> str:
         """Say in plain words why the mail server cannot be used, and what to do."""
         place, settings = self.place, self._settings
         causes = _causes(error)
+        if isinstance(error, SMTPResponseException) and 400 <= error.code < 500:
+            return f"{place} takes no mail for now: {_said(error.message)}"
         if isinstance(error, SMTPAuthenticationError):
+            if error.message.startswith(("5.7.139 ", "5.7.30 ")):
+                return (
+                    f"{place} rejects the login: {_said(error.message)} If Microsoft 365 has turned"
+                    " off passwords for SMTP, use an SMTP relay. Hearth does not support OAuth."
+                )
             return (
                 f"{place} rejects user and password: {_said(error.message)} Check both in [mail]."
                 " Some providers need a password of its own for programs."
             )
         if isinstance(error, SMTPSenderRefused):
+            refusal = classify(error.code, error.message, at_recipient=False)
+            if refusal in (QUOTA, LOGIN):
+                return f"{place} does not accept mail: {_said(error.message)} {refusal.remedy}"
             return (
                 f"{place} does not accept mail from {settings.sender}: {_said(error.message)}"
                 " Set sender in [mail] to the address of the user."
@@ -222,6 +272,23 @@ class Smtp:
         if isinstance(error, SMTPNotSupported) or "AUTH" in str(error):
             return f"{place} offers no log-in. Remove user and password from [mail], or check port."
         return f"The connection to {place} failed: {_said(str(error))}"
+
+
+def _is_about_letter(reply: SMTPResponseException) -> bool:
+    """Return whether another letter could get another reply."""
+    if isinstance(reply, SMTPSenderRefused):
+        return reply.code == 552  # MAIL announces the size.
+    return isinstance(reply, SMTPRecipientRefused | SMTPDataError) and reply.code != CLOSING
+
+
+def _kind_of(error: Exception) -> Failure:
+    """Classify a failure of the connection, the login or the sender."""
+    for each in _causes(error):
+        if isinstance(each, SMTPResponseException):
+            return Failure.OPERATOR if each.code >= 500 else Failure.TEMPORARY
+        if isinstance(each, ssl.SSLError) and not isinstance(each, ssl.SSLEOFError):
+            return Failure.OPERATOR
+    return Failure.TEMPORARY if isinstance(error, OSError) else Failure.OPERATOR
 
 
 def _address(text: str, name: str = "") -> Address:

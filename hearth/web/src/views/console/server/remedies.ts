@@ -12,6 +12,7 @@ const disk: Remedy[] = [
   { words: "limits", page: "settings/files" },
 ];
 const backups: Remedy = { words: "backups", page: "backups" };
+const mail: Remedy = { words: "mail", page: "mail" };
 const checks: Remedy = { words: "checks", page: "checks" };
 
 /** By the key of the alert. `tests/unit/test_remedies.py` demands a row for each key of the server. */
@@ -31,6 +32,13 @@ const OF_ALERT: Record<string, Remedy[]> = {
   "import": [{ words: "imports", page: "imports" }],
   "compaction": [checks],
   "file-move": [checks],
+  "mail": [mail],
+  "push-google": [mail, checks],
+  "push-mozilla": [mail, checks],
+  "push-apple": [mail, checks],
+  "push-microsoft": [mail, checks],
+  "push-firebase": [mail, checks],
+  "push-local": [mail, checks],
   "bucket-read": [checks],
   "bucket-write": [checks],
   "bucket-list": [checks],

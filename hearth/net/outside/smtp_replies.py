@@ -1,0 +1,78 @@
+"""Classifies a mail server's refusal of a recipient or a message (RFC 5321, RFC 3463).
+
+Providers report problems of the sending account at these steps too. Some send no enhanced status
+code, or one that also has another meaning, so the text of a reply counts as well.
+"""
+
+import re
+from typing import NamedTuple
+
+from hearth.core.retry import Failure
+
+
+class Refusal(NamedTuple):
+    """The meaning of a reply, and what the operator can do about it."""
+
+    kind: Failure
+    remedy: str = "Check the log of the mail server, or ask your provider."
+
+
+DEFERRED = Refusal(Failure.TEMPORARY)
+REJECTED = Refusal(Failure.ITEM)
+QUOTA = Refusal(
+    Failure.OPERATOR, "Raise the sending limit at your provider, or wait until it resets."
+)
+LOGIN = Refusal(
+    Failure.OPERATOR,
+    "Check user, password and tls in [mail], and that the mail server relays for this machine.",
+)
+SENDER = Refusal(
+    Failure.OPERATOR,
+    "Set sender in [mail] to an address that your provider has verified. Check SPF and DKIM of its"
+    " domain, and that the account is not blocked.",
+)
+POLICY = Refusal(Failure.OPERATOR)
+
+_ANY_CLASS = (
+    (
+        QUOTA,
+        r"^5\.4\.5\b|^5\.1\.90\b|^5\.7\.23[236]\b|submissionquota|credits exceeded"
+        r"|(daily|hourly|monthly|sending|sender|send) (\w+ ){0,2}(limit|quota)|per (hour|day)",
+    ),
+    (LOGIN, r"relay(ing)? (access )?(denied|not (permitted|allowed))|unable to relay"),
+)
+"""Amazon SES reports its daily quota with 454, and Postfix a refusal to relay."""
+
+_PERMANENT = (
+    (LOGIN, r"^5\.7\.(8|9|57|64|139)\b|authentication (is )?required|not authenticated|starttls"),
+    (
+        SENDER,
+        r"^5\.1\.[78]\b|^5\.7\.(2[0-7]|60|515)\b|sendasdenied|not verified|unverified"
+        r"|sender (address|identity|verify)|from address",
+    ),
+    (POLICY, r"outboundspam|client host|account (\w+ ){0,2}(suspended|paused)|sending suspended"),
+    (DEFERRED, r"try again later|rate limit"),
+    (
+        REJECTED,
+        r"^5\.[126]\.\d|^5\.3\.4\b|^5\.4\.[146]\b|user unknown|(no such|unknown) (user|recipient)"
+        r"|too (large|big)|spam|virus|illegal address|suppress",
+    ),
+    (POLICY, r"^5\.[37]\.\d"),
+)
+"""The first row that matches decides."""
+
+_ECHOED = re.compile(r"\S*(@|://)\S*")
+"""Addresses and links. A member's address must not decide what a reply means."""
+
+
+def classify(code: int, text: str, *, at_recipient: bool) -> Refusal:
+    """Return the meaning of a reply to RCPT, or otherwise to DATA."""
+    text = " ".join(_ECHOED.sub("", text[:2000]).lower().split())
+    for refusal, pattern in _ANY_CLASS + (_PERMANENT if code >= 500 else ()):
+        if re.search(pattern, text):
+            return refusal
+    if code < 500:
+        return DEFERRED
+    if code in (530, 534, 535, 538):
+        return LOGIN
+    return REJECTED if at_recipient or code == 552 else POLICY
