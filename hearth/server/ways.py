@@ -7,11 +7,14 @@ from msgspec import Struct
 
 from hearth.actions.notifications.devices import Results
 from hearth.config import Config
+from hearth.core.models.operators import Problem
 from hearth.core.ports.helpers import NoHelper
 from hearth.core.ports.ways import Device, Notice, Sent
 from hearth.net.outside.fcm import read_account
 from hearth.net.outside.orders import Begin
 from hearth.net.outside.sender import Sender
+from hearth.server.push_alerts import PushAlerts
+from hearth.server.service_alerts import reporter
 from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
@@ -20,7 +23,14 @@ logger = logging.getLogger(__name__)
 def open_ways(config: Config, world: World) -> Sender:
     """Fill `world.ways` with the push services. Close the returned sender at the end."""
     sender, names = open_sender(config, world)
-    world.ways |= dict.fromkeys(names, Results(world).of(_Shared(world, sender)))
+    way = PushAlerts(world, _Shared(world, sender), config.outside.allowed_hosts)
+    world.ways |= dict.fromkeys(names, Results(world).of(way))
+    if "gcm" not in names:
+        problem = Problem(
+            f"{config.push.fcm_account} is no readable service account for Firebase.",
+            "Check fcm_account in section [push], and restart the server.",
+        )
+        reporter(world, "push-firebase")(None if config.push.fcm_account is None else problem)
     return sender
 
 
@@ -32,6 +42,8 @@ class _Shared(Struct):
 
     async def send(self, device: Device, notice: Notice) -> Sent:
         """Send a notification to one device."""
+        if notice.dismiss:  # A node of an earlier version would refuse this field.
+            return await self.own.send(device, notice)
         try:
             return await self.world.helpers.send(device, notice)
         except NoHelper:

@@ -69,8 +69,9 @@ async def test_the_worker_shows_pushes(server: Server, browser: Browser) -> None
     ann = await _open(server, browser)
     bodies = [
         _push("one", "c2", "https://chat.example.org/channels/1/2/3"),
-        _push("two", "c2", "/channels/1/2/4"),
-        _push("gone", "c5", "/channels/1/5/6"),
+        _push("two", "c2", "/channels/1/2/4", timestamp=9),
+        _push("old", "c7", "/channels/1/7/8", timestamp=1),
+        _push("gone", "c5", "/channels/1/5/6", data={"dismiss": {"c2": 5, "c7": 5}}),
         _push("read", "c5", "/channels/1/5/6", data={"kind": "read"}),
         # Something is shown for an unreadable push too: browsers require it.
         {"nonsense": True},

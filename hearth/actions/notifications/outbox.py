@@ -10,16 +10,17 @@ from collections import Counter
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from typing import Literal
-from urllib.parse import urlsplit
 
 from msgspec import Struct, field
 
 from hearth.actions.notifications.devices import devices_of, forget_device
 from hearth.actions.notifications.shown import Draft
+from hearth.actions.notifications.trays import Trays
 from hearth.core.errors import Refused
 from hearth.core.notifying import Post, Verdict
 from hearth.core.ports.ways import Device, Notice, Sent
 from hearth.core.push_faults import FAULTS
+from hearth.core.push_providers import host_of
 from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
@@ -47,9 +48,6 @@ MOST_TRIES = 9
 
 MOST_POSTS = 20
 """Maximum messages of a notification whose outcome is kept. Older ones only count."""
-
-APPLE = "push.apple.com"
-"""Apple's push service takes the permission away if a push shows nothing."""
 
 Outcome = Literal["sent", "waiting", "failed", "no_device"]
 
@@ -118,6 +116,7 @@ class Outbox:
         self._told = told
         self._wanted = wanted
         self._renew = renew
+        self._trays = Trays()
         self._logged_out: set[int] = set()
         """People who logged out on some device since `idle` was set."""
         self._waiting: dict[tuple[int, str], Parcel] = {}
@@ -209,8 +208,6 @@ class Outbox:
         devices = await devices_of(self._world, parcel.user_id)
         if parcel.only is not None:
             devices = [each for each in devices if each.id in parcel.only]
-        if parcel.notice.kind == "read":
-            devices = [each for each in devices if APPLE not in _host(each)]
         parcel.open = len(devices)
         parcel.late = set()
         if not devices:
@@ -218,7 +215,7 @@ class Outbox:
             if not parcel.settled:
                 self._told(parcel, "no_device", "", "")
         for device in devices:
-            lane = self._lanes.setdefault((device.way, _host(device)), Lane({}))
+            lane = self._lanes.setdefault((device.way, host_of(device.address)), Lane({}))
             before = lane.waiting.pop((device.id, parcel.notice.tag), None)
             if before is not None:
                 _join(before[1], parcel)
@@ -265,7 +262,13 @@ class Outbox:
         except Exception:
             logger.exception("notification dropped user=%d", parcel.user_id)
             return _DROPPED
-        return await self._send(way, device, parcel.notice)
+        notice = self._trays.prepare(device, parcel.notice, self._world.wall_ms())
+        if notice is None:
+            return Sent(result="sent")
+        sent = await self._send(way, device, notice)
+        if sent.result == "sent":
+            self._trays.delivered(device, notice)
+        return sent
 
     async def _send(self, way: str, device: Device, notice: Notice) -> Sent:
         try:
@@ -343,8 +346,3 @@ def _join(old: Parcel, newer: Parcel) -> None:
     newer.posts = [*old.posts, *newer.posts][-MOST_POSTS:]
     newer.n = min((n for n in (old.n, newer.n) if n), default=0)
     old.settled = True
-
-
-def _host(device: Device) -> str:
-    """Return the host of a device's push service; nothing for services with one address."""
-    return urlsplit(device.address).hostname or "" if "://" in device.address else ""

@@ -5,7 +5,9 @@ from typing import Literal, Protocol
 from msgspec import Struct
 
 
-class Notice(Struct, frozen=True, gc=False, kw_only=True, forbid_unknown_fields=True):
+class Notice(
+    Struct, frozen=True, gc=False, kw_only=True, forbid_unknown_fields=True, omit_defaults=True
+):
     """One notification. On a device, it replaces the earlier one with the same `tag`."""
 
     tag: str
@@ -25,6 +27,8 @@ class Notice(Struct, frozen=True, gc=False, kw_only=True, forbid_unknown_fields=
     channel_id: int = 0
     message_id: int = 0
     language: str = "en"
+    dismiss: tuple[tuple[str, int], ...] = ()
+    """Other tags that were read elsewhere, and when. The device closes their notifications."""
 
     @property
     def urgent(self) -> bool:
@@ -57,6 +61,8 @@ class Sent(Struct, frozen=True, gc=False, kw_only=True):
     result: Literal["sent", "gone", "later", "refused"]
     wait_s: float = 0.0
     reason: str = ""
+    remedy: str = ""
+    """What the operator must do, if the service has refused the server and not the device."""
 
 
 class Way(Protocol):

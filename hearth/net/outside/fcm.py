@@ -35,6 +35,11 @@ DATA_BYTES = 4096
 QUOTA_WAIT_S = 60.0
 """Google's shortest wait after too many messages."""
 
+_CHECK_ACCOUNT = (
+    "Check fcm_account in section [push] and the clock. The project must have the Firebase Cloud"
+    " Messaging API turned on, and the account must be allowed to use it."
+)
+
 
 class Account(Struct, frozen=True, kw_only=True):
     """The parts of a service account's file that are needed."""
@@ -139,11 +144,13 @@ class Fcm:
             )
             if isinstance(answer, Sent):
                 return answer
+            if answer.throttled:
+                return _meaning(answer)
             try:
                 got = msgspec.json.decode(answer.body, type=_Token)
             except msgspec.DecodeError:
                 reason = FAULTS["account_refused"].format(detail=answer.status)
-                return Sent(result="refused", reason=reason)
+                return Sent(result="refused", reason=reason, remedy=_CHECK_ACCOUNT)
             self._token, self._until = got.access_token, wall + got.expires_in - EARLY_S
             return None
 
@@ -189,7 +196,10 @@ def _meaning(answer: Answer) -> Sent:
     if "SENDER_ID_MISMATCH" in codes:
         return Sent(result="refused", reason=FAULTS["other_project"])
     said = ", ".join(sorted(filter(None, {error.status, *codes, *fields}))) or answer.status
-    return Sent(result="refused", reason=FAULTS["google_refused"].format(detail=said))
+    remedy = _CHECK_ACCOUNT if answer.status in (401, 403, 404) else ""
+    return Sent(
+        result="refused", reason=FAULTS["google_refused"].format(detail=said), remedy=remedy
+    )
 
 
 def _signed(account: Account, wall: int) -> str:

@@ -37,6 +37,8 @@ def declared(notice: Notice, origin: str, most_bytes: int, *, text: bool = True)
         "timestamp": notice.at_ms,
         "data": {"kind": notice.kind},
     }
+    if notice.dismiss:
+        shown["data"]["dismiss"] = dict(notice.dismiss)
     if notice.icon and text:
         shown["icon"] = origin + notice.icon
     content = {"web_push": 8030, "notification": shown, "app_badge": notice.badge}
@@ -46,5 +48,7 @@ def declared(notice: Notice, origin: str, most_bytes: int, *, text: bool = True)
         surplus = (len(made) - most_bytes) / len(encode(body))
         body = body[: -int(len(body) * surplus) - 1]
         shown["body"] = f"{body.rstrip()}…" if body else ""
+        made = encode(content)
+    if len(made) > most_bytes and shown["data"].pop("dismiss", None):
         made = encode(content)
     return made.ljust(most_bytes)

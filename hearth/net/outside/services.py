@@ -7,9 +7,7 @@ is in doubt: it gets one request at a time, until one succeeds.
 
 import asyncio
 import logging
-import math
 from collections.abc import Callable, Mapping
-from email.utils import parsedate_to_datetime
 from typing import Protocol
 
 from aiohttp import (
@@ -27,6 +25,7 @@ from hearth.core.limits import Bucket, Rate
 from hearth.core.ports.clock import Clock
 from hearth.core.ports.ways import Device, Sent
 from hearth.core.push_faults import FAULTS
+from hearth.core.retry import parse_retry_after
 from hearth.net.outside.addresses import Outside, Refused
 from hearth.world.settings import Settings
 
@@ -62,6 +61,8 @@ KEPT = 1000
 ANSWER_BYTES = 8192
 """Maximum length of an answer that is read."""
 
+_WNS_HEADERS = ("X-WNS-Status", "X-WNS-NotificationStatus", "X-WNS-Error-Description")
+
 
 class Place(Protocol):
     """The parts of a world that the ways to push services need."""
@@ -83,6 +84,13 @@ class Answer(Struct, gc=False):
     status: int
     wait_s: float
     body: bytes
+    detail: str = ""
+    """The reason phrase, and the headers in which Microsoft's WNS explains a reply. Lowercase."""
+
+    @property
+    def throttled(self) -> bool:
+        """Whether the service asks for fewer requests. WNS says so with 406, or even with 200."""
+        return self.status in (406, 429) or "throttled" in self.detail
 
 
 class _Pause:
@@ -105,7 +113,7 @@ class _Pause:
 class _Service:
     """The state of one service."""
 
-    __slots__ = ("devices", "doubt", "failed", "free", "is_tried", "pause", "waiting")
+    __slots__ = ("devices", "doubt", "failed", "free", "is_tried", "pause", "throttled", "waiting")
 
     def __init__(self) -> None:
         self.free = asyncio.Semaphore(AT_ONCE)
@@ -118,6 +126,8 @@ class _Service:
         """Whether a request to a service in doubt runs."""
         self.devices: dict[int, _Pause] = {}
         """The pauses of devices whose last request failed."""
+        self.throttled: dict[str, float] = {}
+        """The end of Retry-After, by the address of a device."""
         self.failed: set[int] = set()
         """People whose devices failed since the last success."""
 
@@ -132,6 +142,7 @@ class _Service:
         if device is not None:
             own = self.devices.get(device.id)
             until = max(until, 0.0 if own is None else own.until)
+            until = max(until, self.throttled.get(device.address, 0.0))
             if device.user_id in self.failed:
                 until = max(until, self.doubt.until)
         if until <= now and self.is_tried:
@@ -145,6 +156,15 @@ class _Service:
         self.failed.clear()
         if device is not None:
             self.devices.pop(device.id, None)
+
+    def throttle(self, device: Device | None, answer: Answer, now: float) -> None:
+        """Let later notifications obey a Retry-After too."""
+        if device is None or "appthrottled" in answer.detail:
+            self.pause.until = max(self.pause.until, now + answer.wait_s)
+            return
+        if len(self.throttled) >= KEPT_DEVICES:
+            del self.throttled[next(iter(self.throttled))]
+        self.throttled[device.address] = now + answer.wait_s
 
     def fail(self, device: Device, began: float, now: float, least_s: float) -> None:
         """Pause a device whose request failed. After several people, doubt the service."""
@@ -228,8 +248,10 @@ class Services:
                     return _unreachable(FIRST_PAUSE_S)
                 # The service has closed an idle connection in the same moment.
                 answer = await self._ask(target, headers, body)
-            if answer.status < 500:
+            if answer.status < 500 and answer.status not in (408, 421, 425):
                 service.succeed(device)
+                if answer.throttled:
+                    service.throttle(device, answer, self._clock.now())
                 return answer
             problem, wait_s = f"status {answer.status}", answer.wait_s
         except Refused as error:
@@ -259,8 +281,9 @@ class Services:
             said = b""
             while len(said) < ANSWER_BYTES and not answer.content.at_eof():
                 said += await answer.content.read(ANSWER_BYTES - len(said))
-            wait_s = _wait(answer.headers.get("Retry-After"), self._clock.wall())
-            return Answer(answer.status, wait_s, said)
+            wait_s = parse_retry_after(answer.headers.get("Retry-After"), self._clock.wall())
+            notes = [answer.reason or "", *(answer.headers.get(name, "") for name in _WNS_HEADERS)]
+            return Answer(answer.status, wait_s, said, " ".join(notes).lower())
 
     def _service(self, origin: str, now: float) -> _Service:
         service = self._services.get(origin)
@@ -289,17 +312,3 @@ class Services:
 
 def _unreachable(wait_s: float) -> Sent:
     return Sent(result="later", wait_s=wait_s, reason=FAULTS["unreachable"])
-
-
-def _wait(text: str | None, wall: float) -> float:
-    """Return the seconds that a Retry-After header asks for: a number, or a date."""
-    if text is None:
-        return 0.0
-    try:
-        seconds = float(text)
-    except ValueError:
-        try:
-            seconds = parsedate_to_datetime(text).timestamp() - wall
-        except ValueError:
-            return 0.0
-    return min(max(seconds, 0.0), 86_400.0) if math.isfinite(seconds) else 0.0

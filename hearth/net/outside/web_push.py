@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import re
 from collections.abc import Mapping
 from importlib import import_module
 from typing import Any
@@ -11,6 +12,7 @@ from yarl import URL
 from hearth.actions.notifications.push_keys import private_key
 from hearth.core.ports.ways import Device, Notice, Sent
 from hearth.core.push_faults import FAULTS
+from hearth.core.push_providers import host_of, provider_of
 from hearth.core.seal import keyed
 from hearth.net.outside.encryption import encrypt
 from hearth.net.outside.notification_text import TextRule, declared
@@ -36,6 +38,21 @@ WARN_S = 3600
 NO_CONTACT = "mailto:nobody@localhost"
 """The contact of a server without one. Google and Mozilla accept it, and Apple does not."""
 
+_WNS_HEADERS = {
+    "Content-Type": "application/octet-stream",
+    "X-WNS-Type": "wns/raw",
+    "X-WNS-Cache-Policy": "cache",
+}
+"""Microsoft's service takes raw notifications in this type only. The policy must match the TTL."""
+
+_OTHER_KEY = re.compile(r"mismatch|not correspond|not match")
+"""The device has subscribed with another key of the server."""
+
+_BAD_SIGNATURE = re.compile(r'jwt|vapid|authorization ?header|"errno": ?109')
+"""The service refuses the server's signature, which all its devices share."""
+
+_CHECK_SIGNATURE = "Set contact in section [push] to a real email address, and check the clock."
+
 
 class WebPush:
     """Sends to the push service that a browser or an app has chosen."""
@@ -53,6 +70,8 @@ class WebPush:
 
     async def send(self, device: Device, notice: Notice) -> Sent:
         """Send a notification to one device."""
+        if host_of(device.address).endswith(".invalid"):  # Chromium's mark of a removed address.
+            return Sent(result="gone", reason=FAULTS["unsubscribed"])
         if self._signer is None:
             # Imported at the first use, and in a thread, because it takes a moment.
             vapid = await asyncio.to_thread(import_module, "py_vapid")
@@ -78,6 +97,8 @@ class WebPush:
                 "Content-Type": "application/notification+json",
                 **self._authorization(device.address),
             }
+            if provider_of(device.address) == "microsoft":
+                headers |= _WNS_HEADERS
             if device.key:
                 headers["Content-Encoding"] = "aes128gcm"
                 body = encrypt(body, device.key, device.auth)
@@ -120,17 +141,27 @@ class WebPush:
     def _meaning(self, device: Device, answer: Answer) -> Sent:
         """Return what the answer of a push service means for the device."""
         status = answer.status
-        if 200 <= status < 300:
-            return Sent(result="sent")
-        if status in (404, 410):
-            return Sent(result="gone", reason=FAULTS["unsubscribed"])
-        if status == 429:
+        said = f"{answer.detail} {answer.body.decode(errors='replace').lower()}"
+        if answer.throttled:
             return Sent(result="later", wait_s=answer.wait_s, reason=FAULTS["service_limit"])
-        self._warn(URL(device.address, encoded=True).host or "", status)
+        if 200 <= status < 300 and "dropped" not in answer.detail:
+            return Sent(result="sent")
+        if status == 410 and re.search("domain.*blocked", said):
+            reason = FAULTS["refused"].format(detail="domain blocked")
+            return Sent(result="gone", reason=reason, remedy="Ask Microsoft to lift the block.")
+        if status in (404, 410) or "baddevicetoken" in said:
+            return Sent(result="gone", reason=FAULTS["unsubscribed"])
+        if "idletimeout" in said:
+            return Sent(result="later", reason=FAULTS["no_answer"])
+        self._warn(host_of(device.address), status)
+        if _OTHER_KEY.search(said):
+            return Sent(result="refused", reason=FAULTS["key_refused"])
+        remedy = _CHECK_SIGNATURE if _BAD_SIGNATURE.search(said) else ""
         if status in (401, 403) and self._contact is None:
             reason = FAULTS["no_contact"]
-        elif status in (401, 403):
+        elif status in (401, 403) and not remedy:
             reason = FAULTS["key_refused"]
         else:
-            reason = FAULTS["refused"].format(detail=f"status {status}")
-        return Sent(result="refused", reason=reason)
+            detail = "dropped" if status < 300 else f"status {status}"
+            reason = FAULTS["refused"].format(detail=detail)
+        return Sent(result="refused", reason=reason, remedy=remedy)

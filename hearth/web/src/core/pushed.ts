@@ -17,8 +17,12 @@ export interface Pushed {
     icon?: string;
     silent?: boolean;
     timestamp?: number;
-    /** `read`: everything under this tag was read elsewhere, so the notification goes away. */
-    data?: { kind?: string };
+    data?: {
+      /** `read`: everything under this tag was read elsewhere, so the notification goes away. */
+      kind?: string;
+      /** Other tags that were read elsewhere, and when. */
+      dismiss?: Record<string, number>;
+    };
   };
   /** Unread mentions and DMs, for the badge of the installed app. */
   app_badge?: number;

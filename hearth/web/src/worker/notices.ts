@@ -8,8 +8,8 @@ const API = "/api/v10";
 /**
  * Show the notification of a push.
  *
- * Browsers take the permission away from a worker that shows nothing. A notification that only says that
- * everything was read is therefore shown too, without a sound, and closed at once.
+ * A push that only says that everything was read is shown without a sound, and closed at once. Browsers count it as a
+ * silent push all the same, so the server sends few of them, and names the other read tags in the next push.
  */
 export async function show(scope: Scope, text: string | undefined): Promise<void> {
   const person = await storedPerson();
@@ -28,7 +28,7 @@ export async function show(scope: Scope, text: string | undefined): Promise<void
     // Without this, a notification that replaces another one makes no sound. It needs a tag.
     renotify: !silent && Boolean(told.tag),
     timestamp: told.timestamp ?? Date.now(),
-    data: { path },
+    data: { path, at: told.timestamp ?? Date.now() },
   };
   if (person && messageOf(path) && !done) {
     const { reply, write, read: seen } = person.words;
@@ -40,6 +40,7 @@ export async function show(scope: Scope, text: string | undefined): Promise<void
   }
   await scope.registration.showNotification(told.title || (person?.words.app ?? new URL(here).host), options);
   if (done) await close(scope, options.tag as string);
+  for (const [tag, readAt] of Object.entries(told.data?.dismiss ?? {})) await close(scope, tag, readAt);
   await badge(pushed?.app_badge);
 }
 
@@ -53,8 +54,11 @@ function read(text: string | undefined): Pushed | null {
   }
 }
 
-async function close(scope: Scope, tag: string): Promise<void> {
-  for (const one of await scope.registration.getNotifications({ tag })) one.close();
+/** Close the notifications with a tag, except those of messages after the time `until`. */
+async function close(scope: Scope, tag: string, until = Infinity): Promise<void> {
+  for (const one of await scope.registration.getNotifications({ tag })) {
+    if (((one.data as { at?: number } | null)?.at ?? 0) <= until) one.close();
+  }
 }
 
 /** Set the badge of the installed app, where there is one. */

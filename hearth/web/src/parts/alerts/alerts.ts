@@ -177,7 +177,7 @@ const callTag = (channelId: Id) => `call${channelId}`;
 /**
  * Close notifications of messages that were read on another device.
  *
- * iPhones cannot be told in the background, so this happens when the app opens.
+ * Browsers allow few silent pushes or none, so this also happens when the app opens.
  */
 async function tidy(): Promise<void> {
   if (document.visibilityState !== "visible") return;
@@ -186,7 +186,8 @@ async function tidy(): Promise<void> {
     const address = (one.data as { path?: string } | null)?.path ?? (one as { navigate?: string }).navigate;
     const about = messageOf(pathOf(address, location.href));
     const channel = about && channels[about.channel];
-    if (one.tag === BURST || (channel && compare(about.message, lastRead(channel)) <= 0)) one.close();
+    const hasEnded = one.tag.startsWith(callTag("")) && !ringing().some((id) => callTag(id) === one.tag);
+    if (one.tag === BURST || hasEnded || (channel && compare(about.message, lastRead(channel)) <= 0)) one.close();
   }
 }
 
