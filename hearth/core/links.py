@@ -8,14 +8,10 @@ import re
 from collections.abc import Iterator
 from unicodedata import category
 
+from hearth.core.text.markdown import URL_ENDS
+
 MOST_LINKS = 5
 """Maximum links of one message that get a preview."""
-
-_ENDS = r"\s<\u201c\u201d\xab\xbb" + (
-    r"\u3001\u3002\u3008-\u3011\u3014-\u3017"
-    r"\uff01\uff08\uff09\uff0c\uff0e\uff1a\uff1b\uff1f\uff3b\uff3d\uff5b\uff5d\uff61-\uff64"
-)
-"""Characters that end a link: spaces, double quotes, and punctuation of East Asian texts."""
 
 _TOKEN = re.compile(
     rf"""
@@ -26,12 +22,12 @@ _TOKEN = re.compile(
     | \[(?:\\.|[^\[\]\\\n]){{1,500}}\]\(                 # [text](link)
         (?P<angled><?)
         (?P<masked>https?://[^\s()<>]*(?:\([^\s()<>]*\)[^\s()<>]*)*)>?\)
-    | (?<![^\W_])(?P<bare>https?://[^{_ENDS}]+)
+    | (?<![A-Za-z0-9])(?P<bare>https?://[^{URL_ENDS}]+)
     """,
     re.VERBOSE | re.DOTALL | re.IGNORECASE,
 )
 
-_BARE = re.compile(rf"https?://[^{_ENDS}>]+")
+_BARE = re.compile(rf"https?://[^{URL_ENDS}>]+")
 
 _STOPS = ".,:;!?\"'"
 """Punctuation that ends the sentence around a link, like all punctuation of other scripts."""

@@ -71,6 +71,12 @@ def allowed(asked: AllowedMentions | None) -> Allowed:
     )
 
 
+def mentioned(content: str) -> set[str]:
+    """Return the IDs, "everyone" and "here" that a text mentions, whether or not it may."""
+    tokens = _TOKEN.finditer(content) if "@" in content else ()
+    return {name for each in tokens if (name := each["user"] or each["role"] or each["everyone"])}
+
+
 def find(
     content: str,
     allow: Allowed,

@@ -1,7 +1,8 @@
 """Writes the texts of notifications. Everything that people wrote stays plain text."""
 
-import re
 from collections.abc import Callable, Sequence
+from datetime import UTC, datetime, tzinfo
+from itertools import islice
 from typing import Final, Literal
 
 from msgspec import Struct
@@ -13,6 +14,9 @@ from hearth.core.models.embeds import decode_embeds
 from hearth.core.models.messages import Message, MessageFlag
 from hearth.core.models.users import User
 from hearth.core.ports.ways import Notice
+from hearth.core.text.markdown import Token, outside_spoilers, parse
+from hearth.core.text.shortcodes import with_emoji
+from hearth.core.text.unicode import ellipsize, single_line
 
 MOST_TEXT: Final = 240
 """Maximum characters of a message in a notification."""
@@ -173,43 +177,62 @@ def icon_of(user: User) -> str:
 
 # Plain text
 
-_MARKUP: Final = re.compile(
-    r"<@!?(?P<user>\d{1,19})>|<@&(?P<role>\d{1,19})>|<#(?P<channel>\d{1,19})>"
-    r"|<a?:(?P<emoji>\w{1,32}):\d{1,19}>|\|\|(?P<spoiler>(?s:.+?))\|\|"
-    r"|<(?P<command>/[^\n<>:]{1,98}):\d{1,19}>|(?P<marks>```|\*\*|~~|__|`)"
-)
+_PREFIXES: Final = {"user": "@", "role": "@", "channel": "#"}
 
 
-def plain_text(message: Message, name: Callable[[str, int], str], words: Notices) -> str:
+def plain_text(
+    message: Message, name: Callable[[str, int], str], words: Notices, time_zone: tzinfo = UTC
+) -> str:
     """Return a message as one line of plain text; spoilers stay hidden.
 
     `name` gets "user", "role" or "channel" and an ID, and returns the name.
     """
+    fixed = {"spoiler": words.spoiler, "break": " ", "target": "", "language": ""}
 
-    def plain(found: re.Match[str]) -> str:
-        kind = found.lastgroup or ""
-        if kind in ("user", "role", "channel"):
-            return ("#" if kind == "channel" else "@") + name(kind, int(found[kind]))
-        if kind == "command":
-            return found[kind]
-        if kind == "emoji":
-            return f":{found[kind]}:"
-        return words.spoiler if kind == "spoiler" else ""
+    def plain(token: Token) -> str:
+        kind, text = token
+        if kind in _PREFIXES:
+            return _PREFIXES[kind] + name(kind, int(text))
+        if kind == "time":
+            return _time(text, words, time_zone)
+        if kind == "bullet" and text[0] in "-*":
+            return "• "
+        return with_emoji(text) if kind == "text" else fixed.get(kind, text)
 
-    text = " ".join(_MARKUP.sub(plain, message.text or _headline(message)).split())
-    if not text:
-        return _without_text(message, words)
-    return text if len(text) <= MOST_TEXT else f"{text[: MOST_TEXT - 1].rstrip()}…"
+    def line(source: str) -> str:
+        tokens = islice(outside_spoilers(parse(source)), 2 * MOST_TEXT)
+        return single_line("".join(map(plain, tokens)))
+
+    text = " · ".join(filter(None, map(line, (message.text, _headline(message)))))
+    return ellipsize(text, MOST_TEXT) or _without_text(message, words)
+
+
+def _time(written: str, words: Notices, time_zone: tzinfo) -> str:
+    """Return a timestamp in the reader's time zone. A relative one would go stale in an inbox."""
+    seconds, _, style = written.partition(":")
+    formats = {"t": words.time, "d": words.day}
+    try:
+        moment = datetime.fromtimestamp(int(seconds), time_zone)
+    except (OverflowError, OSError, ValueError):
+        return words.unknown
+    return moment.strftime(formats.get(style.lower(), f"{words.day}, {words.time}"))
 
 
 def _headline(message: Message) -> str:
-    """Return a question, or the first embed's title or text. Most webhooks send nothing else."""
+    """Return a question, or the first text of an embed. Most webhooks send little else."""
     if message.poll is not None:
         return message.poll.question
     if message.embeds is None or message.flags & MessageFlag.SUPPRESS_EMBEDS:
         return ""
-    first = decode_embeds(message.embeds)[0]
-    return first.title or first.description or ""
+    for embed in decode_embeds(message.embeds):
+        # A link preview could give away a spoiler.
+        if embed.type == "rich" or not message.text:
+            fields = (": ".join(filter(None, (f.name, f.value))) for f in embed.fields or ())
+            author, footer = embed.author and embed.author.name, embed.footer and embed.footer.text
+            for text in (embed.title, embed.description, *fields, author, footer):
+                if text:
+                    return text
+    return ""
 
 
 def _without_text(message: Message, words: Notices) -> str:
@@ -218,7 +241,7 @@ def _without_text(message: Message, words: Notices) -> str:
     if message.attachments:
         return _files(message.attachments, words)
     if message.stickers:
-        return words.sticker.format(name=message.stickers[0].name)
+        return words.sticker.format(name=_short(message.stickers[0].name))
     return words.hidden["message"]
 
 
@@ -233,5 +256,4 @@ def _files(files: Sequence[Attachment], words: Notices) -> str:
 
 def _short(name: str) -> str:
     """Return a name as one line of limited length."""
-    line = " ".join(name.split())
-    return line if len(line) <= MOST_NAME else f"{line[: MOST_NAME - 1].rstrip()}…"
+    return ellipsize(single_line(name), MOST_NAME)

@@ -8,17 +8,20 @@ apply in this order:
 3. do not disturb, quiet hours, presence and the delay: is this the moment?
 """
 
-import re
 from collections.abc import Iterable
 from datetime import UTC, datetime, time, timedelta
 from functools import lru_cache
 from typing import Final, Literal, NamedTuple
 
 from msgspec import Struct
+from msgspec.structs import replace
 
+from hearth.core.models.messages import Message, MessageFlag
 from hearth.core.models.notifying import STANDARD, Preferences, QuietHours, zone
 from hearth.core.models.settings import INHERIT, ChannelOverride, NotificationSettings
-from hearth.core.text.words import words
+from hearth.core.text.markdown import Token, parse, visible_text
+from hearth.core.text.parts import message_parts
+from hearth.core.text.words import GAP, findable_words, words
 
 ACTIVE_MS: Final = 5 * 60_000
 """Time after which a person who does nothing no longer counts as present."""
@@ -44,7 +47,7 @@ class Post(Struct, frozen=True, gc=False, kw_only=True):
     """A message as far as notifications depend on it. All its readers share this object.
 
     `guild_id` is 0 in private channels. `places` are the channel and, if it has one, its parent and
-    the parent's category. `text` comes from `folded`.
+    the parent's category. `text` comes from `keyword_text`.
     """
 
     id: int
@@ -184,19 +187,30 @@ def _override(overrides: Iterable[ChannelOverride], place: int) -> ChannelOverri
     return None
 
 
-_LINK: Final = re.compile(r"https?://\S+|<[@#:a][^>\s]*>")
+def keyword_text(message: Message) -> str:
+    """Return the words of a message in which keywords are looked for."""
+    if message.flags & MessageFlag.SUPPRESS_EMBEDS:
+        message = replace(message, embeds=None)
+    return GAP.join(folded(text) for kind, text in message_parts(message) if kind != "preview")
 
 
 def folded(text: str) -> str:
     """Return the words of a text between spaces, so that `in` finds whole words only.
 
-    Letter case and accents do not count. Links, mentions and custom emojis are left out.
+    Markup, letter case and accents do not count. URLs, mentions and custom emojis are left out.
     """
-    return f" {' '.join(words(_LINK.sub(' ', text)))} "
+    return f" {' '.join(findable_words(_prose(text)))} "
 
 
-# Keywords are few. Texts of messages must not stay in memory.
-_phrase: Final = lru_cache(4096)(folded)
+def _prose(text: str) -> str:
+    return visible_text(
+        Token("break") if each.kind in ("url", "emoji") else each for each in parse(text)
+    )
+
+
+@lru_cache(4096)  # Keywords are few. Texts of messages must not stay in memory.
+def _phrase(keyword: str) -> str:
+    return f" {' '.join(words(_prose(keyword)))} "
 
 
 def _has(text: str, keyword: str) -> bool:

@@ -9,17 +9,20 @@ import hashlib
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Protocol
+from unicodedata import normalize
 
 import msgspec
 from msgspec import Struct
 
-from hearth.core.components.stored import files_in
 from hearth.core.ids import MAX_ID
 from hearth.core.models.attachments import Attachment
-from hearth.core.models.messages import Message, MessageFlag
+from hearth.core.models.messages import Message
 from hearth.core.models.search import ChannelSearchQuery, Hits
-from hearth.core.previews import own_files
-from hearth.core.text.words import stands_alone, words
+from hearth.core.text.addresses import readable_url
+from hearth.core.text.markdown import URL_ENDS, parse, visible_text
+from hearth.core.text.parts import message_parts, shown_files
+from hearth.core.text.shortcodes import with_emoji
+from hearth.core.text.words import GAP, findable_words, stands_alone, with_extras, words
 
 MOST = 10_000
 """Maximum results that are counted, as `offset` and `limit` reach no further."""
@@ -30,12 +33,12 @@ MOST_PHRASES = 32
 PREFIX = 3
 """Minimum letters for the last word of a query to match the beginning of longer words."""
 
-_LINK = re.compile(r"https?://([^\s/?#<>\"')\]]+)", re.IGNORECASE)
-# With a mark at its start, the expression skips other text quickly.
-_MARKUP = re.compile(r"[*_~|`](?<=\w.)[*_~|`]*(?=\w)")
-"""Markdown inside a word: readers see `**B**erlin` as one word."""
-
+_LINK = re.compile(rf"https?://([^{URL_ENDS}/?#>\"')\]]+)", re.IGNORECASE)
+_HIDDEN_ID = re.compile(r"[@!&#:]([0-9]{1,20})>")
 _QUERY = re.compile(r'"([^"]*)"|([^\s"]+)')
+_QUOTES = re.compile("[“”„«»]")
+"""Phone keyboards type these in place of straight quotes."""
+_TAG = re.compile(r"<(?:[@#][!&]?|a?:\w{1,32}:)([0-9]{1,20})>")
 _EMBED_TYPES = {"gifv": "gif"}
 _FILES = {"image": "image", "video": "video", "audio": "sound"}
 
@@ -156,60 +159,47 @@ def document(
 ) -> Document:
     """Return what the index keeps of a message. `replied_to` is the author of the original."""
     embeds = [] if message.embeds is None else _decode(message.embeds)
-    texts = [message.text]
-    if message.poll is not None:
-        texts += message.poll.texts
-    if message.attachments:
-        texts += [file.title or file.filename for file in _shown_files(message)]
-    for embed in embeds:
-        texts += _embed_texts(embed)
     found = dict.fromkeys(_tags(message, home, author_type, embeds))
     if pinned:
         found["p"] = None
     if replied_to is not None:
         found[f"r{replied_to}"] = None
-    text = " ".join(texts)
-    kept = words(text)
-    if "*" in text or "_" in text or "~" in text or "|" in text or "`" in text:
-        kept += _joined(text)
-    return Document(message.id, message.channel_id, " ".join(found), " ".join(kept))
+    kept = f" {GAP} ".join([" ".join(_words_of(each.text)) for each in message_parts(message)])
+    return Document(message.id, message.channel_id, " ".join(found), kept)
 
 
-def _shown_files(message: Message) -> Sequence[Attachment]:
-    """Return the author's files that readers see. In version 2, a component must name them."""
-    if message.flags & MessageFlag.IS_COMPONENTS_V2:
-        return files_in(message.components, message.attachments)
-    return own_files(message)
+def _words_of(source: str) -> list[str]:
+    """Return the words that readers see, then those behind links and mentions."""
+    tokens = parse(source)
+    visible = visible_text(tokens)
+    found = findable_words(visible)
+    if visible == source and ":" not in source:
+        return found
+    extras = words(with_emoji(visible))
+    for kind, text in tokens:
+        if kind in ("text", "code"):  # Markup sets "pizza" apart in "**pizza**s".
+            extras += words(text)
+        elif kind == "target" or (kind == "url" and readable_url(text) != text):
+            found += [GAP, *words(readable_url(text))]
+    return with_extras(found, [*extras, *map(id_word, _HIDDEN_ID.findall(source))])
 
 
-def _joined(text: str) -> Iterator[str]:
-    """Yield the words that have Markdown inside, as readers see them."""
-    end = 0
-    while found := _MARKUP.search(text, end):
-        before = text[end : found.start()].rsplit(None, 1)[-1]
-        after = text[found.start() :].split(None, 1)[0]
-        end = found.start() + len(after)
-        yield from words(_MARKUP.sub("", before + after))
+def id_word(id: str) -> str:
+    """Return the word for an ID inside markup. Only the whole ID finds it, not its first digits."""
+    return GAP + id
 
 
 class _Named(Struct):
     name: str = ""
-    text: str = ""
-    value: str = ""
 
 
 class _Embed(Struct):
     """The parts of an embed that search uses."""
 
     type: str = "rich"
-    title: str = ""
-    description: str = ""
     url: str = ""
     image: _Named | None = None
     provider: _Named | None = None
-    author: _Named | None = None
-    footer: _Named | None = None
-    fields: list[_Named] = []
 
 
 _decode = msgspec.json.Decoder(list[_Embed]).decode
@@ -231,7 +221,7 @@ def _tags(message: Message, home: int, author_type: str, embeds: list[_Embed]) -
     yield from _link_tags(message.text)
     for embed in embeds:
         yield from _embed_tags(embed)
-    for file in _shown_files(message) if message.attachments else ():
+    for file in shown_files(message) if message.attachments else ():
         yield from _file_tags(file)
     if message.stickers:
         yield "hsticker"
@@ -245,21 +235,13 @@ def _link_tags(text: str) -> Iterator[str]:
     # Most texts have no link, and the expression is slow.
     for name in _LINK.findall(text) if "://" in text else ():
         yield "hlink"
-        host = name.rpartition("@")[2].partition(":")[0].lower().removeprefix("www.")
+        host = _host(name.rpartition("@")[2].partition(":")[0])
         if host:
             yield _hashed("l", host)
 
 
-def _embed_texts(embed: _Embed) -> Iterator[str]:
-    yield embed.title
-    yield embed.description
-    for field in embed.fields:
-        yield field.name
-        yield field.value
-    if embed.author is not None:
-        yield embed.author.name
-    if embed.footer is not None:
-        yield embed.footer.text
+def _host(name: str) -> str:
+    return readable_url(name).lower().removeprefix("www.").rstrip(".,;!*_~|")
 
 
 def _embed_tags(embed: _Embed) -> Iterator[str]:
@@ -291,7 +273,10 @@ def _file_tags(file: Attachment) -> Iterator[str]:
 
 def _hashed(kind: str, text: str) -> str:
     """Return a tag for any text."""
-    return kind + hashlib.blake2b(text.casefold().encode(), digest_size=8).hexdigest()
+    return (
+        kind
+        + hashlib.blake2b(normalize("NFC", text).casefold().encode(), digest_size=8).hexdigest()
+    )
 
 
 # Queries
@@ -314,7 +299,7 @@ def wanted(query: ChannelSearchQuery, home: int, channels: Sequence[int]) -> Wan
         none_of += [f"{kind}{name[1:]}" for name in names or () if name.startswith("-")]
         if some := [f"{kind}{name}" for name in names or () if not name.startswith("-")]:
             any_of.append(some)
-    hosts = [host.lower().removeprefix("www.") for host in query.link_hostname or ()]
+    hosts = [_host(host) for host in query.link_hostname or ()]
     extensions = [each.removeprefix(".") for each in query.attachment_extension or ()]
     for kind, texts in (
         ("l", hosts),
@@ -355,8 +340,9 @@ def phrases(content: str) -> list[Phrase]:
     """
     found: dict[Phrase, None] = {}
     last: Phrase | None = None
-    for quoted, bare in _QUERY.findall(content):
-        parts = tuple(words(quoted or bare))
+    for quoted, bare in _QUERY.findall(_QUOTES.sub('"', _TAG.sub(r" \1 ", content))):
+        text = quoted or bare
+        parts = tuple(words(readable_url(text) if "://" in text else text))
         if not parts or len(found) == MOST_PHRASES:
             continue
         last = Phrase(parts) if bare else None

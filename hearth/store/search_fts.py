@@ -15,7 +15,7 @@ import msgspec
 
 from hearth.core.models.search import Hits
 from hearth.core.ports.failures import Unusable
-from hearth.core.search import MOST, Document, Phrase, Progress, Wanted
+from hearth.core.search import MOST, Document, Phrase, Progress, Wanted, id_word
 from hearth.store import search_tables as tables
 from hearth.store.sql.database import Connection, Database
 from hearth.store.sql.sqlite import Sqlite, compact_sqlite
@@ -244,7 +244,9 @@ def _either(tags: Iterable[str]) -> str:
 
 
 def _phrase(phrase: Phrase) -> str:
-    return f'"{" ".join(phrase.words)}"' + (" *" if phrase.prefix else "")
+    text = " ".join(phrase.words)
+    quoted = f'"{text}"' + (" *" if phrase.prefix else "")
+    return f'({quoted} OR "{id_word(text)}")' if text.isdecimal() else quoted
 
 
 _decode_hits = msgspec.json.Decoder(list[tuple[int, int]]).decode

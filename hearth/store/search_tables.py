@@ -12,7 +12,7 @@ from msgspec import Struct
 from hearth.core.search import Document, Progress
 from hearth.store.sql.database import Connection
 
-FORMAT = 2
+FORMAT = 3
 """Version of the indexed words and tags. Raise it when `core.text` or `core.search` change them.
 
 At the next start, all messages are indexed again. Meanwhile the old words are searched.

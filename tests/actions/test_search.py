@@ -120,7 +120,7 @@ async def test_results_are_messages_without_reactions(house: House) -> None:
         ("我们明天去北京吃饭", "京北", False),
         ("がぎぐ", "か", False),
         ("ﾊﾝｶｸ", "ハンカク", True),
-        ("안녕하세요 여러분", "여러", False),
+        ("안녕하세요 여러분", "여러", True),
         ("안녕하세요 여러분", "안녕하세요", True),
         ("สวัสดีครับ", "ครับ", True),
         ("it burns 🔥🔥", "🔥", True),

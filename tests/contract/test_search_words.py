@@ -1,5 +1,7 @@
 """Search finds each visible word of a message, in every script, order and distance."""
 
+# ruff: noqa: RUF001 - letters of all scripts are the subject
+
 import asyncio
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -95,3 +97,45 @@ def test_search_works_while_an_upgrade_rebuilds_the_index(
 @pytest.mark.parametrize("text", ["hello " * 3, "a\u200bb", "Ünïcödé", "ﷺ ﬁ ①"])
 def test_splitting_words_again_changes_nothing(text: str) -> None:
     assert words(" ".join(words(text))) == words(text)
+
+
+@pytest.mark.parametrize(
+    ("text", "found", "missed"),
+    [
+        (
+            "오늘 주간회의에서 API를 정했습니다",
+            ["회의", "회의 오늘", '"api"', '"오늘 주간"'],
+            ["늘주"],
+        ),
+        ("病院は機能していない ﾃｽﾄ", ["病院", "テスト"], ["院機"]),
+        ("วันนี้ประชุมเรื่องน้ำ", ["ประชุม", "น้ำ"], ["ประชา"]),
+        ("IŞIK İzmir'de ılık", ["ışık", "izmir", "ILIK"], []),
+        ("Łódź Đà Nẵng cœur", ["lodz", "da nang", "coeur"], []),
+        (
+            "Große Bären in Mu\u0308nchen",
+            ["GROSSE", "muenchen", "„große Bären“"],
+            ["“Bären große”"],
+        ),
+        ("ΟΔΟΣ Αθηνάς", ["οδός", "αθηνα"], []),
+        ("ذهب أحمد للمدرسة وبالكتاب ٢٠٢٦", ["احمد", "مدرسه", "کتاب", "الكتاب", "2026"], ["تاب"]),
+        ("می\u200cخواهم", ["میخواهم", "می خواهم"], []),
+        ("נפגשים בירושלים, מה שלומך", ["ירושלים", "שלום"], ["שלים"]),
+        ("ज़रूर हूँ कमाल", ["जरूर", "हूं"], ["कम"]),
+        ("м\u02bcясо Hearth™ \U0001fae8", ["м'ясо", '"hearth"', "\U0001fae8"], []),
+        (
+            "<@158700000000000001> <t:1:F>",
+            ["158700000000000001", "<@158700000000000001>"],
+            ["1587", "f"],
+        ),
+        (
+            "new **B**erlin [wall](https://a.test/%E7%8C%AB) fell",
+            ['"new berlin wall fell"', "猫"],
+            [],
+        ),
+        (":warning: disk", ["warning", "⚠️"], []),
+    ],
+)
+def test_words_are_found_as_people_type_them(
+    finds: Callable[[str, str], bool], text: str, found: list[str], missed: list[str]
+) -> None:
+    assert [query for query in [*found, *missed] if finds(text, query)] == found

@@ -8,9 +8,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from hearth.core.automod.folding import forms
 from hearth.core.automod.patterns import BadPattern, compile_pattern
 from hearth.core.automod.spam import MOST_KEPT, RECENT_MS, Post, Recent
+from hearth.core.automod.texts import Submission
 from hearth.core.automod.words import Match, Words
 from hearth.core.ids import first_id
 from hearth.core.models.automod import AutomodRule
@@ -22,7 +22,7 @@ def find(text: str, **settings: Any) -> Match | None:
     rule = AutomodRule(
         id=1, guild_id=2, creator_id=3, editor_id=3, name="r", trigger_type=1, **settings
     )
-    return Words(rule).find(text, *forms(text))
+    return Words(rule).find(Submission.of(text))
 
 
 @pytest.mark.parametrize(
@@ -137,11 +137,17 @@ def test_any_pattern_is_refused_or_runs(pattern: str) -> None:
 
 def post(text: str, *, author: int = 1, channel: int = 1, at_ms: int = 0, **more: Any) -> Post:
     more = {"joined_at_ms": 0, **more}
-    return Post(text=text, author_id=author, channel_id=channel, wall_ms=NOW_MS + at_ms, **more)
+    return Post(
+        submission=Submission.of(text),
+        author_id=author,
+        channel_id=channel,
+        wall_ms=NOW_MS + at_ms,
+        **more,
+    )
 
 
 def signs(recent: Recent, one: Post) -> tuple[str, ...]:
-    return recent.spam(one, forms(one.text)[1])
+    return recent.spam(one)
 
 
 def test_repeated_texts_are_spam_for_half_a_minute() -> None:

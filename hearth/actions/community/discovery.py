@@ -21,7 +21,7 @@ from hearth.core.models.voice import stage_object
 from hearth.core.operations import operation
 from hearth.core.outsiders import open_to_all
 from hearth.core.permissions import P, resolve
-from hearth.core.text.words import words
+from hearth.core.text.words import search_terms, words
 from hearth.world.scopes import AsPerson, InGuild
 from hearth.world.world import World
 
@@ -81,7 +81,7 @@ async def list_discoverable_guilds(here: AsPerson, query: DiscoveryQuery) -> Lis
 
     Each word of `query` must be part of the name or the description. Matches by name come first.
     """
-    world, wanted = here.world, words(query.query)
+    world, wanted = here.world, search_terms(query.query)
     found: list[tuple[bool, int, ListedGuildObject]] = []
     for guild in await _listed(world):
         if _fits(wanted, f"{guild.name} {guild.description or ''}"):

@@ -43,6 +43,7 @@ from hearth.core.models.members import (
 from hearth.core.operations import operation
 from hearth.core.patch import Change, changes
 from hearth.core.permissions import P, outranks, resolve
+from hearth.core.text.words import fold
 from hearth.core.wire import timestamp
 from hearth.world.scopes import Audit, InGuild
 
@@ -259,13 +260,13 @@ async def members_named(here: InGuild, start: str, most: int) -> list[Member]:
 
     Other work runs in between, because a large guild takes tens of milliseconds.
     """
-    start = start.casefold()
+    start = fold(start)
     found: list[Member] = []
     # A copy, because members can join and leave meanwhile.
     for number, member in enumerate(list(here.snapshot.members.values()), 1):
         user = here.home.user(member.user_id)
         names = (user.username, user.global_name or "", member.nick or "")
-        if any(name.casefold().startswith(start) for name in names):
+        if any(fold(name).startswith(start) for name in names):
             found.append(member)
             if len(found) == most:
                 break

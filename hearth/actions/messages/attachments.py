@@ -185,11 +185,8 @@ def _type_of(filename: str, said: str | None) -> str | None:
 # Attaching
 
 
-async def attach(
-    here: InChannel, body: MessageFields, before: Sequence[Attachment] = ()
-) -> tuple[Attachment, ...]:
-    """Return the attachments for a message that had those `before`, and store the new ones."""
-    ready = await prepare(here, body, before)
+async def attach(here: InChannel, ready: PreparedFiles) -> tuple[Attachment, ...]:
+    """Store the new ones among prepared files, and return all attachments."""
     if ready.rows:
         await here.world.write(ready.rows, ready.used)
     return ready.files

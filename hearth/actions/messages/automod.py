@@ -9,7 +9,6 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from hearth.actions.messages.automod_actions import Place, act, report_fault
-from hearth.core.automod.folding import forms
 from hearth.core.automod.rules import (
     WITH_WORDS,
     Catch,
@@ -20,23 +19,28 @@ from hearth.core.automod.rules import (
     places_of,
 )
 from hearth.core.automod.spam import Post, invite_codes
+from hearth.core.automod.texts import Submission
 from hearth.core.automod.words import Match
 from hearth.core.errors import MESSAGE_BLOCKED, TITLE_BLOCKED, Error, Refused
 from hearth.core.models.automod import QUARANTINED, ActionType, AutomodRule, Trigger
 from hearth.core.models.channels import Channel, ChannelType
 from hearth.core.models.members import Hold, Member
+from hearth.core.models.messages import Message
+from hearth.core.text.parts import message_parts
 from hearth.world.scopes import InChannel, InGuild
 
 SLOW_S = 0.02
 """Seconds of matching from which a guild's texts are matched in a thread for a minute."""
 
 
-async def screen_message(here: InChannel, text: str, *, edit: bool = False) -> None:
-    """Refuse the text of a message with 200000 if a rule blocks it.
+async def screen_message(here: InChannel, message: Message, before: Message | None = None) -> None:
+    """Refuse a message with 200000 if a rule blocks it. Of an edit, the changed parts count.
 
     Other catches wait in `here.caught` until the message is stored: then call `flag_message`.
     """
-    here.caught = await _screen(here, here.channel, text, MESSAGE_BLOCKED, edit=edit)
+    old = set(message_parts(before)) if before else ()
+    submission = Submission(each for each in message_parts(message) if each not in old)
+    here.caught = await _screen(here, here.channel, submission, MESSAGE_BLOCKED, edit=bool(before))
 
 
 async def flag_message(here: InChannel, message_id: int) -> None:
@@ -47,18 +51,29 @@ async def flag_message(here: InChannel, message_id: int) -> None:
 
 async def screen_title(here: InChannel, thread: Channel) -> None:
     """Refuse the name of a new or renamed thread with 200001 if a rule blocks it."""
+    # A private thread is secret even before it exists.
+    channel = thread if thread.type == ChannelType.PRIVATE_THREAD else here.channel
+    await screen_texts(here, channel, thread.name)
+
+
+async def screen_texts(
+    here: InGuild, channel: Channel | None, *texts: object, old: Sequence[object] = ()
+) -> None:
+    """Refuse texts such as a status or an event with 200001 if a rule blocks one.
+
+    Values that are no strings, or are among the `old` ones, are skipped.
+    """
     if here.snapshot.automod_rules:
-        # A private thread is secret even before it exists.
-        channel = thread if thread.type == ChannelType.PRIVATE_THREAD else here.channel
-        caught = await _screen(here, channel, thread.name, TITLE_BLOCKED, edit=True)
+        new = (each for each in texts if isinstance(each, str) and each not in old)
+        caught = await _screen(here, channel, Submission.of(*new), TITLE_BLOCKED, edit=True)
         await act(here, here.who.user_id, caught, Place(channel))
 
 
 async def _screen(
-    here: InChannel, channel: Channel, text: str, error: Error, *, edit: bool
+    here: InGuild, channel: Channel | None, submission: Submission, error: Error, *, edit: bool
 ) -> Sequence[Catch]:
-    """Return the catches in a text. If one of them blocks, take all actions and refuse."""
-    caught = await _catches(here, text, edit=edit)
+    """Return the catches in a submission. If one of them blocks, take all actions and refuse."""
+    caught = await _catches(here, channel, submission, edit=edit)
     for catch in caught:
         if (block := catch.rule.action(ActionType.BLOCK_MESSAGE)) is not None:
             await act(here, here.who.user_id, caught, Place(channel, blocked=True))
@@ -73,78 +88,79 @@ async def _screen(
     return caught
 
 
-async def _catches(here: InChannel, text: str, *, edit: bool) -> list[Catch]:
+async def _catches(
+    here: InGuild, channel: Channel | None, submission: Submission, *, edit: bool
+) -> list[Catch]:
     member = here.member
-    if not text or member is None or here.who.kind != "user":
+    if not submission.parts or member is None or here.who.kind != "user":
         return []
-    both: tuple[str, str] | None = None
     caught: list[Catch] = []
     for rule in here.snapshot.automod_rules.values():
         if not rule.enabled or rule.trigger_type == Trigger.MEMBER_PROFILE:
             continue
         match = None
         try:
-            both = both or forms(text)
             if rule.trigger_type in WITH_WORDS:
                 # Nearly all texts are harmless, and then nobody needs to know about exemptions.
-                found = await _find_words(here, rule, text, both)
-                match = found if found is not None and _applies(here, member, rule) else None
-            elif _applies(here, member, rule):
-                match = await _find_spam(here, member, rule, text, both, edit=edit)
+                found = await _find_words(here, rule, submission)
+                match = (
+                    found if found is not None and _applies(here, channel, member, rule) else None
+                )
+            elif _applies(here, channel, member, rule):
+                match = await _find_spam(here, channel, member, rule, submission, edit=edit)
         except Exception as error:  # noqa: BLE001 - whatever fails, the text goes through
             await report_fault(here, rule, error)
         if match is not None:
-            caught.append(Catch(rule, match, text))
+            caught.append(Catch(rule, match, submission.text))
     return caught
 
 
-def _applies(here: InChannel, member: Member, rule: AutomodRule) -> bool:
+def _applies(here: InGuild, channel: Channel | None, member: Member, rule: AutomodRule) -> bool:
     snapshot, user = here.snapshot, here.home.user(member.user_id)
-    if is_exempt(rule, member, places_of(snapshot, here.channel)):
+    if is_exempt(rule, member, places_of(snapshot, channel) if channel else ()):
         return False
     return is_checked(snapshot, member, user, here.world.wall_ms())
 
 
 async def _find_spam(
-    here: InChannel,
+    here: InGuild,
+    channel: Channel | None,
     member: Member,
     rule: AutomodRule,
-    text: str,
-    both: tuple[str, str],
+    submission: Submission,
     *,
     edit: bool,
 ) -> Match | None:
     post = Post(
-        text=text,
+        submission=submission,
         author_id=member.user_id,
         joined_at_ms=member.joined_at_ms,
-        channel_id=here.channel.id,
+        channel_id=channel.id if channel else 0,
         wall_ms=here.world.wall_ms(),
         edit=edit,
-        invites_elsewhere=rule.trigger_type == Trigger.SPAM and await invites_elsewhere(here, text),
+        invites_elsewhere=rule.trigger_type == Trigger.SPAM
+        and await invites_elsewhere(here, submission),
     )
-    return match_post(rule, None, here.home.automod.recent, post, both)
+    return match_post(rule, None, here.home.automod.recent, post)
 
 
-async def _find_words(
-    here: InGuild, rule: AutomodRule, text: str, both: tuple[str, str]
-) -> Match | None:
+async def _find_words(here: InGuild, rule: AutomodRule, submission: Submission) -> Match | None:
     watch, clock = here.home.automod, here.world.clock
     words = await watch.words(rule)
     began = clock.now()
     if began < watch.slow_until:
-        match = await asyncio.to_thread(words.find, text, *both)
+        match = await asyncio.to_thread(words.find, submission)
     else:
-        match = words.find(text, *both)
+        match = words.find(submission)
     # Linear time can still be long, and one guild's patterns must not delay all others.
     if clock.now() - began > SLOW_S:
         watch.slow_until = began + 60
     return match
 
 
-async def invites_elsewhere(here: InGuild, text: str) -> bool:
+async def invites_elsewhere(here: InGuild, submission: Submission) -> bool:
     """Return whether a text has an invite link that does not lead into this guild."""
-    for code in invite_codes(text):
+    for code in invite_codes(submission):
         if code.lower() != here.guild.vanity_code:
             invite = await here.world.directory.invite(code)
             if invite is None or invite.guild_id != here.guild.id:

@@ -31,6 +31,7 @@ from hearth.core.patch import Change
 from hearth.core.permissions import P, has_message_access, resolve
 from hearth.core.ports.message_log import Entry, Kind
 from hearth.core.record import encode
+from hearth.core.text.unicode import truncate
 from hearth.core.wire import timestamp
 from hearth.world.gate import call
 from hearth.world.scopes import InGuild
@@ -51,14 +52,20 @@ _AUDITED = {
 class Place(Struct, frozen=True, gc=False):
     """The place of a caught text. Titles and blocked messages have no `message_id`."""
 
-    channel: Channel
+    channel: Channel | None
+    """None for a text of the whole guild, such as a bio."""
     message_id: int | None = None
     blocked: bool = False
 
     @property
+    def channel_id(self) -> int | None:
+        """The ID of the channel, if there is one."""
+        return self.channel and self.channel.id
+
+    @property
     def secret(self) -> bool:
         """Whether only the members of a private thread may know the place."""
-        return self.channel.type == ChannelType.PRIVATE_THREAD
+        return self.channel is not None and self.channel.type == ChannelType.PRIVATE_THREAD
 
 
 class Timeout(Struct):
@@ -87,8 +94,8 @@ async def _take(
         "auto_moderation_rule_name": rule.name,
         "auto_moderation_rule_trigger_type": str(rule.trigger_type),
     }
-    if place is not None and not place.secret:
-        options["channel_id"] = str(place.channel.id)
+    if place is not None and place.channel_id and not place.secret:
+        options["channel_id"] = str(place.channel_id)
     if action.type == ActionType.SEND_ALERT:
         alert_id = await _alert(here, user_id, catch, action, place)
     if action.type == ActionType.TIMEOUT:
@@ -102,16 +109,16 @@ async def _take(
         trigger_type=rule.trigger_type,
         action=action,
         user_id=user_id,
-        channel_id=None if place is None else place.channel.id,
+        channel_id=None if place is None else place.channel_id,
         message_id=None if place is None else place.message_id,
         alert_id=alert_id,
         content=catch.text,
         keyword=catch.match.keyword,
         matched_content=catch.match.content,
     )
-    if place is None:
+    if place is None or place.channel_id is None:
         here.tell([ProfileActionExecuted(done)])
-    elif not place.secret or here.snapshot.channel(place.channel.id) is not None:
+    elif not place.secret or here.snapshot.channel(place.channel_id) is not None:
         here.tell([ActionExecuted(done)])
 
 
@@ -156,7 +163,7 @@ async def _alert(
     }
     if quoted:
         fields |= {
-            "channel_id": place and place.channel.id,
+            "channel_id": place and place.channel_id,
             "flagged_message_id": place and place.message_id,
             "keyword": match.keyword,
             "keyword_matched_content": match.content,
@@ -166,7 +173,7 @@ async def _alert(
         }
     embed = {
         "type": "auto_moderation_message",
-        **({"description": catch.text[:4096]} if quoted else {}),
+        **({"description": truncate(catch.text, 4096)} if quoted else {}),
         "fields": [
             {"name": name, "value": str(value)[:1024], "inline": False}
             for name, value in fields.items()
@@ -191,6 +198,8 @@ def _may_quote(here: InGuild, rule: AutomodRule, place: Place) -> bool:
 
     A rule must not copy a channel for somebody who cannot read it, and never a private thread.
     """
+    if place.channel is None:
+        return True
     snapshot = here.snapshot
     anybody = Member(guild_id=rule.guild_id, user_id=0, joined_at_ms=0)
     editor = snapshot.members.get(rule.editor_id, anybody)

@@ -7,7 +7,6 @@ from hearth.actions.messages.attachments import require_allowed
 from hearth.actions.messages.automod import screen_message
 from hearth.actions.messages.copies import copy_files, with_content_of
 from hearth.actions.messages.reading import load_named, readable, reads_content
-from hearth.core.automod.texts import written_in
 from hearth.core.errors import (
     FORWARD_OF_UNREADABLE,
     FORWARD_WITH_MORE,
@@ -73,7 +72,7 @@ async def compose_forward(
     found: Source = (await call(world, OPERATIONS["read_to_forward"], here.who, params)).value
     source = await _permitted(here, found.message)
     if here.snapshot.automod_rules:
-        await screen_message(here, written_in(source))
+        await screen_message(here, source)
     await load_named(world, [source])
     files = await copy_files(world, source, here.channel.id, here.who.user_id)
     quiet = (body.flags or 0) & MessageFlag.SUPPRESS_NOTIFICATIONS

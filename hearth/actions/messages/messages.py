@@ -10,7 +10,7 @@ from typing import Any
 import msgspec
 from msgspec import UNSET, UnsetType
 
-from hearth.actions.messages.attachments import attach, delete_files
+from hearth.actions.messages.attachments import attach, delete_files, prepare
 from hearth.actions.messages.automod import flag_message, screen_message
 from hearth.actions.messages.components import require_bot
 from hearth.actions.messages.forwards import compose_forward
@@ -33,7 +33,6 @@ from hearth.actions.messages.reading import (
 )
 from hearth.actions.messages.stickers import stickers_of
 from hearth.actions.messages.voice_messages import refuse_edit, voice_message, with_waveform
-from hearth.core.automod.texts import asked_for, joined
 from hearth.core.components.messages import asked_text, with_components
 from hearth.core.errors import (
     EMPTY_MESSAGE,
@@ -199,11 +198,16 @@ async def _compose(
     if referenced is not None:
         await load_named(here.world, [referenced])
     stickers = await stickers_of(here, body.sticker_ids) if body.sticker_ids else ()
-    if here.snapshot.automod_rules:
-        described = (each.description for each in files)
-        await screen_message(here, joined(asked_for(body, content), *described))
     poll = await compose_poll(here, body.poll) if body.poll else None
-    attachments = await attach(here, body, files)
+    ready = await prepare(here, body, files)
+    if here.snapshot.automod_rules:
+        draft = Message(
+            id=0, channel_id=here.channel.id, author_id=here.who.user_id, type=MessageType.DEFAULT,
+            content=content, embeds=embeds_json(body.embeds or ()), attachments=ready.files,
+            stickers=stickers, poll=poll,
+        )  # fmt: skip
+        await screen_message(here, draft)
+    attachments = await attach(here, ready)
     if voice is not None:
         attachments = with_waveform(voice, attachments)
     message = Message(
@@ -360,12 +364,17 @@ async def compose_edit(
         values["mentions"] = mentions.users
         values["mention_roles"] = mentions.roles
         values["mention_everyone"] = mentions.everyone
-    if here.snapshot.automod_rules and (text := asked_for(body, content)) != before.text:
-        await screen_message(here, text, edit=True)
-    if body.attachments is not UNSET or here.uploads:
-        values["attachments"] = await attach(here, body, before.attachments)
     if body.sticker_ids is not UNSET:
         values["stickers"] = await stickers_of(here, body.sticker_ids or ())
+    ready = await prepare(here, body, before.attachments)
+    if edits and here.snapshot.automod_rules:
+        embeds = embeds_json(body.embeds) if body.embeds else before.embeds
+        draft = msgspec.structs.replace(
+            before, content=content, embeds=embeds, attachments=ready.files, **values
+        )
+        await screen_message(here, draft, before)
+    if body.attachments is not UNSET or here.uploads:
+        values["attachments"] = await attach(here, ready)
     # Read the message again, because another edit may have come in. Nothing awaits from here on.
     before = current()
     if body.flags is not UNSET:

@@ -7,7 +7,6 @@ from heapq import heapify, heappop, heappush
 from hearth.actions.messages.automod import invites_elsewhere
 from hearth.actions.messages.reading import all_readable, reads_content
 from hearth.actions.moderation.automod_rules import checked_words, new_rule
-from hearth.core.automod.folding import forms
 from hearth.core.automod.rules import (
     WITH_WORDS,
     Catch,
@@ -18,7 +17,7 @@ from hearth.core.automod.rules import (
     places_of,
 )
 from hearth.core.automod.spam import Post, Recent
-from hearth.core.automod.texts import written_in
+from hearth.core.automod.texts import Submission
 from hearth.core.automod.words import Words
 from hearth.core.errors import MISSING_ACCESS, Refused
 from hearth.core.ids import created_ms
@@ -36,6 +35,7 @@ from hearth.core.models.messages import WRITTEN, Message
 from hearth.core.models.users import User, user_object
 from hearth.core.operations import operation
 from hearth.core.permissions import P
+from hearth.core.text.parts import message_parts
 from hearth.world.scopes import InGuild
 
 MESSAGES = 1000
@@ -79,26 +79,27 @@ async def _over_messages(here: InGuild, rule: AutomodRule, words: Words | None) 
             continue
         if not is_checked(snapshot, member, here.home.user(member.user_id), wall_ms):
             continue
-        text = written_in(message)
-        if not text or is_exempt(rule, member, places_of(snapshot, channels[message.channel_id])):
+        submission = Submission(message_parts(message))
+        if is_exempt(rule, member, places_of(snapshot, channels[message.channel_id])):
             continue
         post = Post(
-            text=text,
+            submission=submission,
             author_id=member.user_id,
             joined_at_ms=member.joined_at_ms,
             channel_id=message.channel_id,
             wall_ms=created_ms(message.id),
             invites_elsewhere=rule.trigger_type == Trigger.SPAM
-            and await invites_elsewhere(here, text),
+            and await invites_elsewhere(here, submission),
         )
         posts.append((message, post))
+        await here.world.calls.share()
 
     def match_all() -> list[tuple[Message, Catch]]:
         recent = Recent()
         return [
-            (message, Catch(rule, match, post.text))
+            (message, Catch(rule, match, post.submission.text))
             for message, post in posts
-            if (match := match_post(rule, words, recent, post, forms(post.text))) is not None
+            if (match := match_post(rule, words, recent, post)) is not None
         ]
 
     caught = await asyncio.to_thread(match_all)

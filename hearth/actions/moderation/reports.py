@@ -3,7 +3,6 @@
 from msgspec.structs import asdict, replace
 
 from hearth.actions.messages.reading import all_readable, load_named, message_of
-from hearth.core.automod.texts import written_in
 from hearth.core.errors import CASE_DECIDED, UNKNOWN_CASE, USERS_ONLY, Refused, invalid_form
 from hearth.core.events.automod import CasesUpdate, ReportsUpdate
 from hearth.core.ids import MAX_ID
@@ -30,6 +29,7 @@ from hearth.core.operations import operation
 from hearth.core.patch import Change
 from hearth.core.permissions import P, resolve
 from hearth.core.report_access import ReportSubject
+from hearth.core.text.parts import written_in
 from hearth.world.scopes import Audit, InGuild, InMessages
 from hearth.world.world import World
 

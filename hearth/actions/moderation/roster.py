@@ -20,6 +20,7 @@ from hearth.core.models.desk import (
 from hearth.core.models.members import Member, member_object
 from hearth.core.models.users import User
 from hearth.core.operations import operation
+from hearth.core.text.words import fold
 from hearth.core.wire import parse_timestamp
 from hearth.world.scopes import InGuild
 
@@ -44,7 +45,7 @@ async def find_guild_members(here: AsModerator, query: RosterQuery) -> RosterObj
         filters.append(_opposite(await inactive_for(here, query.active_days)))
     if query.inactive_days is not None:
         filters.append(await inactive_for(here, query.inactive_days))
-    text = query.query.strip().removeprefix("@").casefold()
+    text = fold(query.query.strip().removeprefix("@"))
     if text:
         formerly, at_present = await asyncio.gather(
             here.world.directory.formerly_named(here.guild.id, text),
@@ -78,8 +79,7 @@ async def _users_named(users: Sequence[User], text: str) -> set[int]:
         found |= {
             each.id
             for each in users[at : at + SLICE]
-            # Usernames are lowercase already.
-            if text in each.username or (each.global_name and text in each.global_name.casefold())
+            if text in fold(each.username) or (each.global_name and text in fold(each.global_name))
         }
         await asyncio.sleep(0)
     return found
@@ -88,9 +88,7 @@ async def _users_named(users: Sequence[User], text: str) -> set[int]:
 def _named(text: str, also: set[int]) -> Filter:
     """Return the filter for members with `text` in their nickname, and for those in `also`."""
     return lambda some: [
-        each
-        for each in some
-        if each.user_id in also or (each.nick and text in each.nick.casefold())
+        each for each in some if each.user_id in also or (each.nick and text in fold(each.nick))
     ]
 
 

@@ -263,7 +263,8 @@ class Digests:
             return None
         await world.load_users([message.author_id])
         sees = partial(judge.may_read, home, user_id)
-        return post, verdict, told_of(home, message, sees, judge.readers.texts(user_id))
+        zone = judge.readers.wishes(user_id).preferences.time_zone
+        return post, verdict, told_of(home, message, sees, judge.readers.texts(user_id), zone)
 
 
 def _was_there(snapshot: Snapshot, user_id: int, message_id: int) -> bool:

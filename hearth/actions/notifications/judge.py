@@ -7,7 +7,7 @@ from hearth.actions.notifications.readers import Readers
 from hearth.core.ids import created_ms
 from hearth.core.models.guilds import Snapshot
 from hearth.core.models.messages import Message, MessageFlag, MessageType
-from hearth.core.notifying import Post, Verdict, decide, folded
+from hearth.core.notifying import Post, Verdict, decide, keyword_text
 from hearth.core.thread_access import may_read
 from hearth.core.visibility import Views, cohort_key, message_access, sight
 from hearth.world.home import Home
@@ -88,7 +88,7 @@ class Judge:
             roles=frozenset(message.mention_roles),
             everyone=message.mention_everyone,
             replied_to=self._replied_to(message),
-            text=folded(message.text),
+            text=keyword_text(message),
             silent=bool(message.flags & MessageFlag.SUPPRESS_NOTIFICATIONS),
         )
 

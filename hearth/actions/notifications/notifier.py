@@ -57,6 +57,7 @@ from hearth.core.notices import (
 from hearth.core.notifying import URGENT, Post, Verdict
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.ports.ways import Notice
+from hearth.core.text.unicode import truncate
 from hearth.core.visibility import Views
 from hearth.world.gate import call
 from hearth.world.home import Home
@@ -431,12 +432,15 @@ class Notifier:
         if message.edited_at_ms is None or not notice.body:
             return notice
         await self.world.load_users([message.author_id])
-        return replace(notice, body=self._tell(home, user_id, message).text[:SUMMARY])
+        return replace(notice, body=truncate(self._tell(home, user_id, message).text, SUMMARY))
 
     def _tell(self, home: Home, user_id: int, message: Message) -> Told:
         """Return a message as one person may see it."""
         texts = self.readers.texts(user_id)
-        return told_of(home, message, lambda id: self.judge.may_read(home, user_id, id), texts)
+        zone = self.readers.wishes(user_id).preferences.time_zone
+        return told_of(
+            home, message, lambda id: self.judge.may_read(home, user_id, id), texts, zone
+        )
 
     def _may_show_text(self, user_id: int) -> bool:
         """Return whether a person wants text in notifications. Ways apply the operator's rule."""

@@ -1,10 +1,12 @@
 """Finds the names that notifications show: of people, channels and communities."""
 
 from collections.abc import Callable
+from datetime import UTC
 
 from hearth.core.ids import created_ms
 from hearth.core.languages.texts import Texts
 from hearth.core.models.messages import Message, author_of
+from hearth.core.models.notifying import zone
 from hearth.core.notices import Place, Told, icon_of, plain_text
 from hearth.world.home import Home
 
@@ -34,7 +36,9 @@ def name_in(home: Home, user_id: int) -> str:
     return (member and member.nick) or user.global_name or user.imported_name or user.username
 
 
-def told_of(home: Home, message: Message, sees: Callable[[int], bool], texts: Texts) -> Told:
+def told_of(
+    home: Home, message: Message, sees: Callable[[int], bool], texts: Texts, time_zone: str = "UTC"
+) -> Told:
     """Return a message as notifications show it. Its author must be loaded.
 
     Channels that it names stay unknown unless the reader `sees` them.
@@ -54,6 +58,6 @@ def told_of(home: Home, message: Message, sees: Callable[[int], bool], texts: Te
         message_id=message.id,
         at_ms=created_ms(message.id),
         author=author.username if message.by_webhook else name_in(home, author.id),
-        text=plain_text(message, name, words),
+        text=plain_text(message, name, words, zone(time_zone) or UTC),
         icon=icon_of(author),
     )

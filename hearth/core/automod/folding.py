@@ -1,13 +1,15 @@
-"""Brings a text into the forms that rules are matched against.
+"""Normalizes text for keywords, and removes disguises from it.
 
-The plain form ignores only case. The folded form also undoes the usual disguises: letters of other
-scripts that look like Latin ones, styled letters, strokes over letters, and invisible characters.
-Accents stay, because they tell words apart: German "schön" is not "schon".
+Disguises are look-alike letters of other scripts, styled letters, strokes and invisible characters.
+Ordinary words keep their spelling, accents included: German "schön" is not "schon".
 """
 
 import re
-import unicodedata
-from functools import cache
+from collections.abc import Iterator, Mapping
+from unicodedata import normalize
+
+from hearth.core.emoji import spelled
+from hearth.core.text.unicode import ACCENTS, INVISIBLE, VOWEL_POINTS, unicode_pattern
 
 _ALIKE = {
     # Cyrillic, Greek, Armenian, Cherokee, and small capitals and other Latin variants.
@@ -19,7 +21,7 @@ _ALIKE = {
     "f": "\u03dc\ua730",
     "g": "\u0581\u13c0\u0262\u0261",
     "h": "\u04bb\u041d\u0397\u0570\u13bb\u029c",
-    "i": "\u0456\u0406\u03b9\u0399\u13a5\u026a\u0131\u0269",
+    "i": "\u0456\u0406\u03b9\u0399\u13a5\u026a\u0269",
     "j": "\u0458\u0408\u03f3\u13ab\u1d0a",
     "k": "\u043a\u041a\u03ba\u039a\u13e6\u1d0b",
     "l": "\u04cf\u13de\u029f\u01c0",
@@ -43,34 +45,115 @@ _ALIKE = {
 _ALPHABETS = (0x1F150, 0x1F170, 0x1F1E6)
 """The letter A of the alphabets in black circles, in black squares, and for flags."""
 
-_UNSEEN = (
-    (0x00AD, 0x00AD), (0x0300, 0x036F), (0x0488, 0x0489), (0x061C, 0x061C), (0x115F, 0x1160),
-    (0x17B4, 0x17B5), (0x180B, 0x180F), (0x1AB0, 0x1AFF), (0x1DC0, 0x1DFF), (0x200B, 0x200F),
-    (0x202A, 0x202E), (0x2060, 0x206F), (0x20D0, 0x20FF), (0xFE00, 0xFE0F), (0xFE20, 0xFE2F),
-    (0xFEFF, 0xFEFF), (0xE0000, 0xE01EF),
-)  # fmt: skip
-"""Ranges of invisible characters, and of marks that are drawn over a letter."""
+_TO_LATIN = {ord(each): letter for letter, alike in _ALIKE.items() for each in alike}
+_STYLED = {first + i: letter for first in _ALPHABETS for i, letter in enumerate(_ALIKE)}
+_TO_CYRILLIC = str.maketrans("aceikopxyABCEHIKMOPTXY", "асеікорхуАВСЕНІКМОРТХУ")
+_TO_GREEK = str.maketrans("aikopuvxABEHIKMNOPTXYZ", "αικορυνχΑΒΕΗΙΚΜΝΟΡΤΧΥΖ")
+
+_DISTINCT = frozenset("кмтЬεκτγχ")
+"""Look-alikes that pass for Latin only among Latin letters."""
+
+_EVERYDAY = re.compile("[\u0386-\u03ce\u0400-\u0454\u0456-\u045f\u0490-\u04ff\u0531-\u0586]+")
+"""Letters in common use in Greek, Cyrillic and Armenian."""
+
+_SAME_LETTER = {"ς": "σ", "\u2019": "'", "\u06cc": "\u064a", "\u06a9": "\u0643", "ş": "ș", "ţ": "ț"}  # noqa: RUF001
+"""Characters that differ only by position in a word, or by keyboard."""
+
+_HIDDEN = re.compile(f"[{INVISIBLE}\x00-\x08\x0e-\x1f\x7f-\x9f]")
+_POINTS = re.compile(f"[{VOWEL_POINTS}]")
+_MARKS = re.compile(f"[{ACCENTS}]")
+_STROKES = re.compile(f"(?!(?<=[ẹọịụẸỌỊỤɛɔƐƆ])[\u0300-\u0304])[{ACCENTS}]")
+"""Marks that form no letter, except the tones of West African languages."""
+_ZALGO = re.compile("[\u0305\u030d-\u0322\u0329-\u0330\u0339-\u036f]")
+_REVERSED = re.compile("\u202e([^\u202c\n]*)")
+_FLAGS = re.compile("[\U0001f1e6-\U0001f1ff]+")
+_BOXED = re.compile("[\U0001f150-\U0001f189]+")
+_WORD = re.compile(r"[^\W\d_]+")
+_LATIN = re.compile("[A-Za-z]")
+_LOOK_ALIKE = re.compile(f"[{''.join(_ALIKE.values())}]")
 
 
-@cache
-def _tables() -> tuple[dict[int, str | None], re.Pattern[str]]:
-    """Return the replacements, and a quick search for the characters that may have one."""
-    table: dict[int, str | None] = {
-        ord(each): letter for letter, alike in _ALIKE.items() for each in alike
-    }
-    table |= {first + i: letter for first in _ALPHABETS for i, letter in enumerate(_ALIKE)}
-    table |= {code: None for first, last in _UNSEEN for code in range(first, last + 1)}
-    near = "".join(chr(code) for code in table if code < 0x10000)
-    return table, re.compile(f"[{near}\U0001f150-\U0001f1ff\U000e0000-\U000e01ef]")
+def normalized(text: str) -> str:
+    """Return a text in NFC, with single spaces and without what readers cannot see."""
+    if not (text.isascii() and text.isprintable()):
+        text = normalize("NFC", _HIDDEN.sub(_hidden, text))
+    return " ".join(text.split())
 
 
-def forms(text: str) -> tuple[str, str]:
-    """Return the plain and the folded form of a text. Most texts have two equal forms."""
-    plain = text.lower()
+def _hidden(found: re.Match[str]) -> str:
+    """Return what an invisible character means to readers. Fillers are as wide as a space."""
+    before = found.string[found.start() - 1]
+    ends_word = "\u0e00" <= before <= "\u109f" or "\u1780" <= before <= "\u17ff"
+    return " " if found[0] in "\u3164\uffa0" or (found[0] == "\u200b" and ends_word) else ""
+
+
+def caseless(text: str) -> str:
+    """Return a text in lowercase, with the same length. Case folding would make "aß" an insult."""
     if text.isascii():
-        return plain, plain
-    table, disguise = _tables()
-    normal = unicodedata.normalize("NFKC", text)
-    if disguise.search(normal) is not None:
-        return plain, normal.translate(table).lower()
-    return plain, plain if normal == text else normal.lower()
+        return text.lower()
+    text = text.replace("İ", "i").lower()
+    for variant, letter in _SAME_LETTER.items():
+        text = text.replace(variant, letter)
+    return text
+
+
+def capitalized(keyword: str) -> set[str]:
+    """Return the spellings of a keyword with capitals, as German, Turkish and Greek have them."""
+    capitals = normalize("NFD", keyword.upper())
+    greek = normalize("NFC", re.sub("(?<=[\u0391-\u03a9])\u0301", "", capitals))
+    return {greek, keyword.replace("i", "İ").upper(), keyword.capitalize()}
+
+
+def undisguised(text: str) -> Iterator[str]:
+    """Yield the other texts that a text looks like. Most have none."""
+    if text.isascii() and not _HIDDEN.search(text):
+        return
+    bare = _undecorated(text)
+    views = _unmixed(bare) if _LOOK_ALIKE.search(bare) else []
+    yield from (each for each in dict.fromkeys([*views, bare]) if each != text)
+
+
+def _undecorated(text: str) -> str:
+    text = _REVERSED.sub(lambda found: found[1][::-1], text)
+    text = _BOXED.sub(lambda found: found[0].translate(_STYLED), _FLAGS.sub(_flag_letters, text))
+    # Each of these two ligatures would expand to a whole phrase.
+    text = re.sub("[\ufdfa\ufdfb]", " ", _HIDDEN.sub("", text))
+    # NFKC splits the vowel AM of Thai and Lao, which nobody types in two parts.
+    text = (
+        normalize("NFKC", text).replace("\u0e4d\u0e32", "\u0e33").replace("\u0ecd\u0eb2", "\u0eb3")
+    )
+    if _ZALGO.search(text):  # In a pile of marks, none is an accent.
+        text = normalize("NFC", _MARKS.sub("", normalize("NFD", text)))
+    text = _STROKES.sub("", _POINTS.sub("", text))
+    return unicode_pattern(r"(?<=[A-Za-z])\p{M}+").sub("", text) if _LATIN.search(text) else text
+
+
+def _flag_letters(found: re.Match[str]) -> str:
+    """Return regional indicators as letters, unless they are displayed as flags."""
+    run = found[0]
+    are_flags = len(run) % 2 == 0 and all(spelled(run[i : i + 2]) for i in range(0, len(run), 2))
+    return run if are_flags else run.translate(_STYLED)
+
+
+def _unmixed(text: str) -> list[str]:
+    """Return a text with its disguised words in Latin, in Cyrillic and in Greek letters.
+
+    A word is disguised if it mixes scripts or has rare letters. A word in one script is ordinary,
+    unless it looks exactly like Latin and the rest of the text is Latin.
+    """
+    words = {word for word in _WORD.findall(text) if not word.isascii()}
+    native = {word for word in words if _EVERYDAY.fullmatch(word)}
+    disguised = {word for word in words - native if _LOOK_ALIKE.search(word)}
+    if _LATIN.search(text) and all(map(_looks_latin, native)):
+        disguised |= {word for word in native if len(word) > 2}
+    if not disguised:
+        return []
+
+    def translated(table: Mapping[int, int | str]) -> str:
+        return _WORD.sub(lambda w: w[0].translate(table) if w[0] in disguised else w[0], text)
+
+    return [translated(table) for table in (_TO_LATIN, _TO_CYRILLIC, _TO_GREEK)]
+
+
+def _looks_latin(word: str) -> bool:
+    return _DISTINCT.isdisjoint(word) and word.translate(_TO_LATIN).isascii()

@@ -20,10 +20,30 @@ _SEXUAL_CONTENT = """
 """
 
 _SLURS = """
-    nigger niggers nigga niggas faggot faggots kike kikes wetback* spic spics gook gooks raghead*
-    towelhead* paki pakis beaner beaners tranny trannies shemale* retard retards retarded
-    neger kanake kanaken schwuchtel* judensau schlitzauge* kameltreiber untermensch* spast spasti
+    nigger niggers nigga niggas faggot faggots kikes wetback* spics gooks raghead*
+    towelhead* beaner beaners tranny trannies shemale* retarded
+    neger kanake kanaken schwuchtel* judensau schlitzauge* kameltreiber untermensch* spast
 """
 
-PRESETS: dict[int, str] = {1: _PROFANITY, 2: _SEXUAL_CONTENT, 3: _SLURS}
-"""The keywords of each preset, separated by white space."""
+_AMBIGUOUS_SLURS = [
+    f"{before} {word}"
+    for context, words in (
+        ("a you ur the that this stupid dumb dirty fucking", "retard kike paki gook spic"),
+        ("you are the these those stupid dumb dirty fucking", "retards pakis"),
+        ("du ein der dieser", "spasti"),
+    )
+    for before in context.split()
+    for word in words.split()
+    if (before, word) != ("a", "kike")  # Spanish: "to Kike"
+]
+"""Slurs that are everyday words or names elsewhere, as in French, Filipino, Spanish and Croatian.
+
+They count only after a word that shows the language.
+"""
+
+PRESETS: dict[int, list[str]] = {
+    1: _PROFANITY.split(),
+    2: _SEXUAL_CONTENT.split(),
+    3: [*_SLURS.split(), *_AMBIGUOUS_SLURS],
+}
+"""The keywords of each preset."""

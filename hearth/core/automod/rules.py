@@ -5,8 +5,8 @@ from collections.abc import Collection
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.core.automod.folding import forms
 from hearth.core.automod.spam import Post, Recent
+from hearth.core.automod.texts import Submission
 from hearth.core.automod.words import Match, Words
 from hearth.core.models.automod import AutomodRule, Trigger
 from hearth.core.models.channels import Channel
@@ -50,15 +50,13 @@ def is_exempt(rule: AutomodRule, member: Member, places: Collection[int] = ()) -
     return bool(channels) and any(each in channels for each in places)
 
 
-def match_post(
-    rule: AutomodRule, words: Words | None, recent: Recent, post: Post, both: tuple[str, str]
-) -> Match | None:
-    """Return why a rule catches a post, or None. `both` are the `forms` of its text."""
+def match_post(rule: AutomodRule, words: Words | None, recent: Recent, post: Post) -> Match | None:
+    """Return why a rule catches a post, or None."""
     if words is not None:
-        return words.find(post.text, *both)
+        return words.find(post.submission)
     signs: tuple[str, ...] = ()
     if rule.trigger_type == Trigger.SPAM:
-        signs = recent.spam(post, both[1])
+        signs = recent.spam(post)
     elif rule.trigger_type == Trigger.MENTION_SPAM:
         signs = recent.mentions(post, rule.mention_limit, raids=rule.mention_raids)
     return Match(signs=signs) if signs else None
@@ -70,6 +68,6 @@ def catch_profile(rule: AutomodRule, words: Words, member: Member, user: User) -
     A nickname hides the account's names, so that members can mend a catch in the guild itself.
     """
     for name in [member.nick] if member.nick else [user.global_name, user.username]:
-        if name and (match := words.find(name, *forms(name))) is not None:
+        if name and (match := words.find(Submission.of(name))) is not None:
             return Catch(rule, match, name)
     return None

@@ -6,7 +6,9 @@ from collections.abc import Iterable
 
 from msgspec import Struct
 
+from hearth.core.automod.texts import Submission
 from hearth.core.ids import created_ms
+from hearth.core.mentions import mentioned
 
 RECENT_MS = 30_000
 """Time in which earlier messages count as repetitions, or as part of a mention raid."""
@@ -29,14 +31,14 @@ POINTS = {"repeated": 100, "many_channels": 100, "new_link": 50, "invite": 50, "
 RAID_AUTHORS, RAID_MENTIONS = 3, 20
 """A mention raid: at least this many new members, who mention this many people and roles."""
 
-_MENTION = re.compile(r"<@[!&]?([0-9]{1,19})>")
-_INVITE = re.compile(r"(?:/invite|discord\.gg)/([A-Za-z0-9-]{2,40})")
+_EVERYONE = frozenset(("everyone", "here"))
+_INVITE = re.compile(r"(?:/invite|discord\.gg)/([A-Za-z0-9-]{2,40})", re.IGNORECASE)
 
 
 class Post(Struct, frozen=True, gc=False, kw_only=True):
     """A text that a member writes. An `edit` repeats nothing."""
 
-    text: str
+    submission: Submission
     author_id: int
     joined_at_ms: int
     channel_id: int
@@ -45,9 +47,14 @@ class Post(Struct, frozen=True, gc=False, kw_only=True):
     invites_elsewhere: bool = False
 
 
-def invite_codes(text: str) -> list[str]:
-    """Return the codes of the first invite links in a text."""
-    return _INVITE.findall(text)[:3] if "/" in text else []
+def invite_codes(submission: Submission) -> list[str]:
+    """Return the codes of the first different invite links."""
+    texts = (each.text for each in submission.readings if not each.source and "/" in each.text)
+    return [*dict.fromkeys(code for text in texts for code in _INVITE.findall(text))][:3]
+
+
+def _mentioned(post: Post) -> set[str]:
+    return {each for part in post.submission.parts for each in mentioned(part.text)}
 
 
 def score(signs: Iterable[str]) -> int:
@@ -66,16 +73,17 @@ class Recent:
         self._mentions: deque[tuple[int, int, int]] = deque(maxlen=100)
         """Time, author and number of mentions, for messages of new members."""
 
-    def spam(self, post: Post, folded: str) -> tuple[str, ...]:
+    def spam(self, post: Post) -> tuple[str, ...]:
         """Remember a post; return its signs of spam if they reach the threshold."""
-        channels = deque[int]() if post.edit else self._note(post, folded)
+        folded = post.submission.prose
+        channels = deque[int]() if post.edit or not folded else self._note(post, folded)
         linked = "http://" in folded or "https://" in folded
         signs = {
             "repeated": len(channels) >= 5,
             "many_channels": len(folded) > SHORT and len(set(channels)) >= 3,
             "new_link": linked and post.wall_ms - created_ms(post.author_id) < NEW_MS,
             "invite": post.invites_elsewhere,
-            "everyone": "@" in folded and ("@everyone" in folded or "@here" in folded),
+            "everyone": not _EVERYONE.isdisjoint(_mentioned(post)),
         }
         found = tuple(name for name, present in signs.items() if present)
         return found if score(found) >= THRESHOLD else ()
@@ -96,7 +104,7 @@ class Recent:
 
     def mentions(self, post: Post, limit: int, *, raids: bool) -> tuple[str, ...]:
         """Remember a post; return a sign if it has too many mentions or is part of a raid."""
-        count = len(set(_MENTION.findall(post.text))) if "<@" in post.text else 0
+        count = len(_mentioned(post) - _EVERYONE)
         if count > limit:
             return ("mentions",)
         if not (count and raids) or post.wall_ms - post.joined_at_ms >= NEW_MS:

@@ -1,43 +1,91 @@
-"""Collects everything that people read in a message, as one text."""
+"""Prepares what a member wrote for the rules: each way in which readers can see it."""
 
-from collections.abc import Iterator
-from typing import Any
+import re
+from collections.abc import Iterable, Iterator
+from functools import cached_property
+from typing import NamedTuple
 
-import msgspec
+from hearth.core.automod.folding import caseless, normalized, undisguised
+from hearth.core.text.addresses import readable_url
+from hearth.core.text.markdown import Token, parse, visible_text
+from hearth.core.text.parts import Part
+from hearth.core.text.shortcodes import with_emoji
 
-from hearth.core.models.embeds import embeds_json
-from hearth.core.models.messages import FieldsWithPoll, Message, MessageFields
-
-
-def asked_for(body: MessageFields, content: str) -> str:
-    """Return the text of a request with this content: also polls, embeds, descriptions of files."""
-    if isinstance(body, FieldsWithPoll) and (poll := body.poll) is not None:
-        answers = (each.poll_media.text for each in poll.answers)
-        content = joined(content, poll.question.text, *answers)
-    if not body.embeds and not body.attachments:
-        return content
-    described = (each.description for each in body.attachments or ())
-    return joined(content, *_in_embeds(embeds_json(body.embeds or ())), *described)
+_NAME_NOISE = re.compile(r"[0-9][0-9._ -]{2,}[0-9]|[._]")
+"""Counters, dates and separators. Rules against phone numbers or domains must not block photos."""
 
 
-def written_in(message: Message) -> str:
-    """Return the text of a stored message, like `asked_for`. Link previews are left out."""
-    described = (each.description for each in message.attachments)
-    asked = () if message.poll is None else message.poll.texts
-    return joined(message.text, *asked, *_in_embeds(message.embeds), *described)
+class Reading(NamedTuple):
+    """One way to see a part. Patterns get `text`, and keywords get `key`."""
+
+    text: str
+    spaced: str
+    """The text normalized, with single spaces."""
+    key: str
+    """`spaced` in lowercase, with the same length."""
+    folded: bool = False
+    """Whether a disguise was removed."""
+    source: bool = False
+    """Whether this is the raw Markdown, which only rules about markup may match."""
 
 
-def joined(*parts: object) -> str:
-    """Return the texts among `parts`, each on a line of its own."""
-    return "\n".join(each for each in parts if each and isinstance(each, str))
+class Submission:
+    """The texts of one message, title or name. Link previews are not the author's, and stay out."""
+
+    def __init__(self, parts: Iterable[Part]) -> None:
+        self.parts = [each for each in parts if each.kind != "preview"]
+
+    @classmethod
+    def of(cls, *texts: str) -> "Submission":
+        """Return the submission of some texts outside a message."""
+        return cls(Part("text", text) for text in texts if text)
+
+    @property
+    def text(self) -> str:
+        """Everything as it was written, for alerts."""
+        return "\n".join(each.text for each in self.parts)
+
+    @cached_property
+    def readings(self) -> list[Reading]:
+        """The readings of all parts."""
+        return [reading for part in dict.fromkeys(self.parts) for reading in _readings(part)]
+
+    @cached_property
+    def prose(self) -> str:
+        """The text without markup and disguises, equal for repeats that only look different."""
+        pieces: list[str] = []
+        for kind, text in self.parts:
+            if kind != "name":  # Pasted screenshots all have the same name.
+                pieces += [*(each.text for each in parse(text)), " "]
+        joined = "".join(pieces)
+        return caseless(normalized(next(undisguised(joined), joined)))
 
 
-def _in_embeds(stored: bytes | None) -> Iterator[object]:
-    embeds: list[dict[str, Any]] = msgspec.json.decode(stored or b"[]")
-    for embed in embeds:
-        if embed.get("type", "rich") == "rich":
-            yield from (embed.get("title"), embed.get("description"), embed.get("url"))
-            author, footer = embed.get("author", {}), embed.get("footer", {})
-            yield from (author.get("name"), author.get("url"), footer.get("text"))
-            for field in embed.get("fields", ()):
-                yield from (field["name"], field["value"])
+def _readings(part: Part) -> Iterator[Reading]:
+    source = _NAME_NOISE.sub(" ", part.text) if part.kind == "name" else part.text
+    views = dict.fromkeys(_views(source))
+    for view in filter(None, views):
+        yield _reading(view)
+        for text in undisguised(view):
+            yield _reading(text, folded=True)
+    if source not in views:
+        yield _reading(source, source=True)
+
+
+def _views(source: str) -> Iterator[str]:
+    tokens = parse(source)
+    yield (visible := visible_text(tokens))
+    yield with_emoji(visible)
+    if "||" in source:  # The edge of a spoiler sets a word apart.
+        edges = "spoiler", "spoiler_end"
+        yield visible_text(Token("text", " ") if each.kind in edges else each for each in tokens)
+    for kind, text in tokens:
+        if kind in ("target", "language"):
+            yield text
+        if kind in ("target", "url") and (url := readable_url(text)) != text:
+            yield url
+
+
+def _reading(text: str, *, folded: bool = False, source: bool = False) -> Reading:
+    spaced = normalized(text)
+    return Reading(text, spaced, caseless(spaced), folded, source)

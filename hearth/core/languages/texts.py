@@ -56,6 +56,9 @@ class Notices(Struct, frozen=True, gc=False, kw_only=True):
     call: str
     unknown: str
     spoiler: str
+    day: str
+    time: str
+    """The formats of a timestamp in a message, for `strftime`."""
     voice_message: str
     sticker: str
     pictures: Forms

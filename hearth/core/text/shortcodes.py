@@ -35,3 +35,17 @@ def by_rule(name: str) -> str | None:
         return spelled(unicodedata.lookup(name.replace("_", " ")))
     except KeyError:
         return None
+
+
+_SHORTCODE = re.compile(r"(?<![0-9]):(?=([\w+-]{1,64}(?:::skin-tone-[2-6])?):)", re.ASCII)
+"""The start of a name. After a digit it is a ratio or a time, such as `1:100:2`."""
+
+
+def with_emoji(text: str) -> str:
+    """Replace names such as `:warning:` in a text that has no code and no URLs."""
+    pieces, end = list[str](), 0
+    for found in _SHORTCODE.finditer(text) if ":" in text else ():
+        if found.start() >= end and (emoji := emoji_named(found[1].lower())):
+            pieces += text[end : found.start()], emoji
+            end = found.end(1) + 1
+    return "".join(pieces) + text[end:]

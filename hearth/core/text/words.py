@@ -4,27 +4,53 @@
 - Characters that nobody sees do not count: soft hyphens, joiners, emoji variation selectors.
 - Scripts without spaces between words (such as Chinese, Japanese and Thai) are split into single
   characters, and so are symbols such as emoji. A query then looks for them side by side.
+- So is Korean, which attaches particles to words. Its spaces count.
 """
 
 import re
+from collections.abc import Sequence
 from unicodedata import category, normalize
 
-_IGNORED = re.compile(
-    "["
-    # Invisible: soft hyphen, fillers, joiners, marks of direction, variation selectors, tags.
-    "\u00ad\u034f\u061c\u115f\u1160\u17b4\u17b5\u180b-\u180f\u200b-\u200f\u202a-\u202e"
-    "\u2060-\u206f\u3164\ufe00-\ufe0f\ufeff\uffa0\ufff9-\ufffb\U000e0000-\U000e0fff"
-    # Accents of Latin, Greek and Cyrillic letters, and marks around symbols.
-    "\u0300-\u036f\u0483-\u0489\u1ab0-\u1aff\u1dc0-\u1dff\u20d0-\u20ff\ufe20-\ufe2f"
-    # Points of Hebrew, vowel marks of Arabic and Syriac, and the Arabic stretching line.
-    "\u0591-\u05bd\u05bf\u05c1\u05c2\u05c4\u05c5\u05c7\u0610-\u061a\u0640\u064b-\u065f\u0670"
-    "\u06d6-\u06dc\u06df-\u06e4\u06e7\u06e8\u06ea-\u06ed\u0711\u0730-\u074a\u08ca-\u08e1\u08e3-\u08ff"
-    "]+"
+from hearth.core.text.unicode import ACCENTS, INVISIBLE, VOWEL_POINTS
+
+GAP = "¶"
+"""A word that no text has. It keeps its neighbors from matching as one phrase."""
+
+_NUKTAS = "\u093c\u09bc\u0a3c\u0abc\u0b3c"
+_IGNORED = re.compile(f"[{INVISIBLE}{ACCENTS}{VOWEL_POINTS}{_NUKTAS}]+")
+
+VARIANTS = {
+    # Latin letters whose accent Unicode does not separate.
+    "\u0131": "i", "ł": "l", "ø": "o", "đ": "d", "ħ": "h", "æ": "ae", "œ": "oe",
+    # Apostrophes.
+    "\u2019": "'", "\u02bb": "'", "\u02bc": "'",
+    # Arabic and Persian: alef wasla, teh marbuta, alef maksura, Farsi yeh, keheh.
+    "\u0671": "\u0627", "\u0629": "\u0647", "\u0649": "\u064a", "\u06cc": "\u064a",
+    "\u06a9": "\u0643",
+    # Final letters of Hebrew.
+    "\u05da": "\u05db", "\u05dd": "\u05de", "\u05df": "\u05e0", "\u05e3": "\u05e4",
+    "\u05e5": "\u05e6",
+    # Hindi's chandrabindu, and the chillu letters of Malayalam.
+    "\u0901": "\u0902", "ൺ": "ണ്", "ൻ": "ന്", "ർ": "ര്", "ൽ": "ല്", "ൾ": "ള്",
+}  # fmt: skip
+"""Letters that people type in several ways, with the one that stands for all."""
+
+_VARIANT = re.compile(rf"[{''.join(VARIANTS)}]|[^\D0-9]")
+_BETWEEN_KOREAN = re.compile(r"(?<=[가-힣])(?=[\W_]++[가-힣])")
+_PROCLITICS = re.compile(
+    # Arabic: a conjunction, a preposition, the article.
+    "([\u0648\u0641]?)([\u0628\u0643\u0644]?)(\u0627\u0644|(?<=\u0644)\u0644)?(?=[\u0621-\u064a]{2})"
+    # Hebrew: "and", "that" or "when", a preposition, the article.
+    "|(\u05d5?)(\u05db?\u05e9)?([\u05d1\u05db\u05dc\u05de]?)(\u05d4?)(?=[\u05d0-\u05ea]{2})"
 )
+_SEMITIC = re.compile("[\u05d0-\u064a]")
+_RESPELLED = {"ä": "ae", "ö": "oe", "ü": "ue", "\u200c": " ", "\u200b": " ", "™": " "}
+_RESPELLABLE = re.compile(f"[{''.join(_RESPELLED)}]")
 
 _WITHOUT_SPACES = (
     (0x0E00, 0x0EFF),  # Thai, Lao
     (0x1000, 0x109F),  # Burmese
+    (0x1100, 0x11FF),  # Korean letters
     (0x1780, 0x17FF),  # Khmer
     (0x1950, 0x19DF),  # Tai Le, New Tai Lue
     (0x1A20, 0x1AAF),  # Tai Tham
@@ -35,6 +61,7 @@ _WITHOUT_SPACES = (
     (0x4E00, 0xA4CF),  # ideographs, Yi
     (0xA9E0, 0xA9FF),  # more Burmese
     (0xAA60, 0xAA7F),
+    (0xAC00, 0xD7A3),  # Korean syllables
     (0xF900, 0xFAFF),
     (0x16FE0, 0x18DFF),  # Tangut
     (0x1B000, 0x1B2FF),  # more Kana, Nushu
@@ -43,12 +70,13 @@ _WITHOUT_SPACES = (
 
 
 class _Table(dict[int, str]):
-    """Translates characters. Rare ones are not remembered, as there are too many."""
+    """Translates characters. It remembers a limited number, as there are too many."""
 
     def __missing__(self, code: int) -> str:
         found = _translated(code)
-        if code < 0x3000:
-            self[code] = found
+        if len(self) > 8192:
+            self.clear()
+        self[code] = found
         return found
 
 
@@ -56,7 +84,8 @@ def _translated(code: int) -> str:
     """Return what a character becomes: itself, a word of its own, or a space between words."""
     character, kind = chr(code), category(chr(code))
     is_symbol = kind in ("So", "Sc", "Sm") and code > 0x7F
-    if is_symbol or (kind[0] in "LMN" and stands_alone(character)):
+    is_new_emoji = kind == "Cn" and 0x1F300 <= code <= 0x1FAFF
+    if is_symbol or is_new_emoji or (kind[0] in "LMNC" and stands_alone(character)):
         return f" {character} "
     return character if kind[0] in "LMN" else " "
 
@@ -80,5 +109,51 @@ def words(text: str) -> list[str]:
     """
     if text.isascii():
         return text.encode().translate(_ASCII).decode().split()
+    first, *others = _BETWEEN_KOREAN.split(fold(text))
+    found = first.translate(_TABLE).split()
+    for each in others:
+        found += [GAP, *each.translate(_TABLE).split()]
+    return found
+
+
+def fold(text: str) -> str:
+    """Return a text in the form in which every search compares it."""
+    if text.isascii():
+        return text.lower()
     bare = _IGNORED.sub("", normalize("NFKD", text)).casefold()
-    return normalize("NFC", _IGNORED.sub("", normalize("NFKD", bare))).translate(_TABLE).split()
+    bare = normalize("NFC", _IGNORED.sub("", normalize("NFKD", bare)))
+    return _VARIANT.sub(lambda found: VARIANTS.get(found[0]) or str(int(found[0])), bare)
+
+
+def findable_words(text: str) -> list[str]:
+    """Return the words of a text, followed by other spellings that should find it.
+
+    These are Arabic and Hebrew words without their prefixes, the halves of Persian compounds,
+    and German words with "ue" for "ü".
+    """
+    found = words(text)
+    if text.isascii():
+        return found
+    others: list[str] = []
+    respelled, count = _RESPELLABLE.subn(
+        lambda each: _RESPELLED[each[0]], normalize("NFC", text).lower()
+    )
+    if count:
+        others += words(respelled)
+    for word in found if _SEMITIC.search(text) else ():
+        if prefixes := _PROCLITICS.match(word):
+            others += [word[end:] for _, end in prefixes.regs if end > 0]
+    return with_extras(found, others)
+
+
+def with_extras(found: list[str], extras: Sequence[str]) -> list[str]:
+    """Return words followed by those of `extras` that are not among them."""
+    known = set(found) if extras else ()
+    new = dict.fromkeys(each for each in extras if each not in known)
+    return [*found, GAP, *new] if new else found
+
+
+def search_terms(query: str) -> list[str]:
+    """Return the terms of a search among names. Each must be part of a name's `words`."""
+    parts = re.split(r"[\s!-/:-@\[-`{-~\u2010-\u2027\u3001\u3002]", fold(query))
+    return [term for each in parts if (term := " ".join(words(each)))]

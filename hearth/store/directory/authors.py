@@ -17,7 +17,7 @@ from hearth.core.models.authors import (
     Objection,
     Origin,
 )
-from hearth.store.directory.desk import LIKE, containing
+from hearth.store.directory.name_search import name_condition
 from hearth.store.directory.queries import Queries
 from hearth.store.directory.tables import Table
 from hearth.store.sql.database import Connection, Value
@@ -75,11 +75,18 @@ class AuthorQueries(Queries):
     async def authors_after(
         self, guild_id: int, after: int, limit: int, folded: str = "", claimed: bool | None = None
     ) -> list[ImportedAuthor]:
-        where = f"guild_id = ? AND id > ? AND state = {PRESENT} AND {LIKE}"
+        scope = f"guild_id = ? AND id > ? AND state = {PRESENT}"
+        source = f"FROM {AUTHORS.name} WHERE {scope}"
+        named, values = await self._database.read(
+            lambda c: name_condition(
+                c, [folded], "folded", id="id", source=source, parameters=(guild_id, after)
+            )
+        )
+        where = f"{scope} AND {named}"
         if claimed is not None:
             where += f" AND {_CLAIMED}" if claimed else f" AND NOT {_CLAIMED}"
         rest = f"WHERE {where} ORDER BY id LIMIT ?"
-        return await self._many(AUTHORS, rest, guild_id, after, containing(folded), limit)
+        return await self._many(AUTHORS, rest, guild_id, after, *values, limit)
 
     async def author_counts(self, guild_id: int) -> tuple[int, int]:
         statement = (

@@ -5,8 +5,8 @@ from hearth.core.models.operators import OperatorEntry
 from hearth.core.ports.console import AccountSearch, FoundAccount, NamedInvite
 from hearth.core.ports.overview import GuildLine
 from hearth.store.directory.channels import hidden
-from hearth.store.directory.desk import containing
 from hearth.store.directory.invites import INVITES
+from hearth.store.directory.name_search import containing, name_condition
 from hearth.store.directory.overview import FILE_BYTES, GUILD_LINE, OPERATOR_LOG
 from hearth.store.directory.queries import Queries
 from hearth.store.sql.database import Value
@@ -30,24 +30,19 @@ _ACCOUNT = [
 ]
 
 
-def _has(text: str, *columns: str) -> tuple[str, list[Value]]:
-    """Return the condition that one of the columns contains a text, and its parameters.
-
-    SQL folds the case of ASCII only. For other letters, the usual spellings of names are tried.
-    """
-    if not text:
-        return "1 = 1", []
-    text = text.replace("\0", " ")
-    forms = {each.encode().lower().decode() for each in (text, text.lower(), text.title())}
-    tests = [(f"lower({c}) LIKE ? ESCAPE '!'", containing(f)) for c in columns for f in forms]
-    return f"({' OR '.join(test for test, _ in tests)})", [value for _, value in tests]
-
-
 class ConsoleQueries(Queries):
     """Reads for the console."""
 
+    async def _has(self, text: str, table: str, *columns: str) -> tuple[str, list[Value]]:
+        """Return the condition that one of the columns contains a text, and its parameters."""
+        id, source = f"{table.split()[-1]}.id", f"FROM {table} WHERE 1 = 1"
+        tests = await self._database.read(
+            lambda c: [name_condition(c, [text], each, id=id, source=source) for each in columns]
+        )
+        return f"({' OR '.join(test for test, _ in tests)})", [v for _, some in tests for v in some]
+
     async def find_accounts(self, search: AccountSearch, limit: int) -> list[FoundAccount]:
-        named, values = _has(search.text, "u.username", "u.global_name")
+        named, values = await self._has(search.text, "users u", "u.username", "u.global_name")
         if search.id is not None:
             named, values = "u.id = ?", [search.id]
         source = (
@@ -60,7 +55,7 @@ class ConsoleQueries(Queries):
         return [FoundAccount(*row) for row in rows]
 
     async def find_guilds(self, text: str, skip: int, limit: int, by_size: bool) -> list[GuildLine]:
-        named, values = _has(text, "g.name", "CAST(g.id AS TEXT)")
+        named, values = await self._has(text, "guilds g", "g.name", "CAST(g.id AS TEXT)")
         order = f"ORDER BY {FILE_BYTES} DESC, g.id DESC" if by_size else "ORDER BY g.id DESC"
         # The inner query picks the page, so that members are counted for its guilds only.
         page = f"SELECT g.id FROM guilds g WHERE {named} {order} LIMIT ? OFFSET ?"  # noqa: S608
@@ -74,7 +69,9 @@ class ConsoleQueries(Queries):
     async def find_invites(
         self, text: str, guild_id: int | None, skip: int, limit: int, now_ms: int
     ) -> list[NamedInvite]:
-        named, values = _has(text, "i.code", "g.name")
+        named, values = await self._has(text, "guilds g", "g.name")
+        named = f"({named} OR lower(i.code) LIKE ? ESCAPE '!')"
+        values.append(containing(text.lower().replace("\0", " ")))
         if guild_id is not None:
             named, values = f"{named} AND g.id = ?", [*values, guild_id]
         columns = [*(f"i.{each}" for each in INVITES.columns), "g.name", "c.name"]
@@ -93,7 +90,9 @@ class ConsoleQueries(Queries):
     async def find_operator_entries(
         self, text: str, user_id: int | None, before: int, limit: int
     ) -> list[OperatorEntry]:
-        found, values = _has(text, "summary", "action", "CAST(target_id AS TEXT)")
+        found, values = await self._has(
+            text, OPERATOR_LOG.name, "summary", "action", "CAST(target_id AS TEXT)"
+        )
         if user_id is not None:
             found = f"({found} OR ? IN (person_id, target_id) OR summary LIKE ?)"
             values += [user_id, f"%<@{user_id}>%"]

@@ -3,6 +3,8 @@
 from collections.abc import Iterable
 
 from hearth.core.models.desk import Arrival, FormerName, MemberFlag, ModeratorNote, Visit
+from hearth.core.text.words import fold
+from hearth.store.directory.name_search import name_condition
 from hearth.store.directory.queries import Queries
 from hearth.store.directory.tables import Table
 from hearth.store.sql.database import Connection, Value
@@ -18,12 +20,12 @@ DESK_TABLES = (ARRIVALS, FORMER_NAMES, MEMBER_FLAGS, MODERATOR_NOTES, VISITS)
 _PAGE = 10_000
 """IDs decoded at a time. They take about a millisecond, in which the event loop cannot run."""
 
-LIKE = "folded LIKE ? ESCAPE '!'"
 
-
-def containing(text: str) -> str:
-    """Return the pattern for `LIKE` that finds `text` anywhere."""
-    return f"%{text.replace('!', '!!').replace('%', '!%').replace('_', '!_')}%"
+def _formerly_named(connection: Connection, guild_id: int, text: str) -> tuple[str, list[Value]]:
+    source = "FROM former_names WHERE guild_id = ?"
+    return name_condition(
+        connection, [text], "folded", id="user_id", source=source, parameters=[guild_id]
+    )
 
 
 class DeskQueries(Queries):
@@ -43,8 +45,9 @@ class DeskQueries(Queries):
         return await self._many(FORMER_NAMES, rest, guild_id, user_id)
 
     async def formerly_named(self, guild_id: int, folded: str) -> set[int]:
-        source = f"FROM former_names m WHERE m.guild_id = ? AND {LIKE}"
-        return await self._people(source, guild_id, containing(folded))
+        named, values = await self._database.read(lambda c: _formerly_named(c, guild_id, folded))
+        source = f"FROM former_names m WHERE m.guild_id = ? AND {named}"
+        return await self._people(source, guild_id, *values)
 
     async def former_names_like(
         self, guild_id: int, user_ids: Iterable[int], folded: str
@@ -53,9 +56,9 @@ class DeskQueries(Queries):
 
         def read(connection: Connection) -> dict[int, str]:
             among, ids = connection.among("user_id", wanted)
-            rest = f"WHERE guild_id = ? AND {among} AND {LIKE} ORDER BY until_ms"
-            found = FORMER_NAMES.many(connection, rest, (guild_id, ids, containing(folded)))
-            return {each.user_id: each.name for each in found}
+            rest = f"WHERE guild_id = ? AND {among} ORDER BY until_ms"
+            found = FORMER_NAMES.many(connection, rest, (guild_id, ids))
+            return {each.user_id: each.name for each in found if fold(folded) in fold(each.name)}
 
         return await self._database.read(read)
 

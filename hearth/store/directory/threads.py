@@ -5,8 +5,9 @@ from collections.abc import Iterable, Sequence
 from hearth.core.ids import EPOCH_MS
 from hearth.core.models.channels import Channel
 from hearth.core.models.threads import PINNED, Thread, ThreadCount, ThreadFilter, ThreadMember
-from hearth.core.text.words import words
+from hearth.core.text.words import GAP, fold, search_terms
 from hearth.store.directory.channels import CHANNELS, IS_DELETED, IS_THREAD, hidden
+from hearth.store.directory.name_search import name_condition
 from hearth.store.directory.queries import Queries
 from hearth.store.directory.tables import Table
 from hearth.store.sql.database import Connection, Value
@@ -42,7 +43,7 @@ def with_parts(connection: Connection, channels: Sequence[Channel]) -> list[Thre
     return list(threads.values())
 
 
-def _where(wanted: ThreadFilter) -> tuple[str, list[Value]]:
+def _where(connection: Connection, wanted: ThreadFilter) -> tuple[str, list[Value]]:
     """Return the condition for a filter, and its parameters."""
     conditions: list[str] = [IS_THREAD, f"NOT {IS_DELETED}"]
     parameters: list[Value] = []
@@ -56,7 +57,6 @@ def _where(wanted: ThreadFilter) -> tuple[str, list[Value]]:
         ("archive_changed_ms < ?", wanted.archived_before_ms),
         ("id < ?", wanted.before),
         ("id > ?", wanted.after),
-        *(("name_words LIKE ?", f"%{word}%") for word in words(wanted.name)),
     ]
     for condition, value in given:
         if value is not None:
@@ -67,7 +67,17 @@ def _where(wanted: ThreadFilter) -> tuple[str, list[Value]]:
         joined = (" AND " if wanted.all_tags else " OR ").join([has] * len(wanted.tags))
         conditions.append(f"({joined})")
         parameters += [f"%,{tag_id},%" for tag_id in wanted.tags]
-    return f"WHERE {' AND '.join(conditions)}", parameters
+    where = f"WHERE {' AND '.join(conditions)}"
+    named, values = name_condition(
+        connection, search_terms(wanted.name), "name_words", id="id",
+        source=f"FROM channels {where}", parameters=parameters, key=_unspaced,
+    )  # fmt: skip
+    return f"{where} AND {named}", [*parameters, *values]
+
+
+def _unspaced(name_words: str) -> str:
+    """Return folded words without their separators, which earlier versions placed differently."""
+    return fold(name_words).replace(" ", "").replace("'", "").replace(GAP, "")
 
 
 class ThreadQueries(Queries):
@@ -88,22 +98,25 @@ class ThreadQueries(Queries):
         return await self._database.read(read, one_moment=True)
 
     async def find_threads(self, wanted: ThreadFilter, limit: int, offset: int = 0) -> list[Thread]:
-        where, parameters = _where(wanted)
         way = "ASC" if wanted.ascending else "DESC"
         columns = [_ORDERS[wanted.sort_by], "id"] if wanted.sort_by != "id" else ["id"]
         order = [f"flags & {PINNED} DESC"] if wanted.pinned_first else []
         order += [f"{each} {way}" for each in columns]
-        rest = f"{where} ORDER BY {', '.join(order)} LIMIT ? OFFSET ?"
+        rest = f"ORDER BY {', '.join(order)} LIMIT ? OFFSET ?"
 
         def read(connection: Connection) -> list[Thread]:
-            rows = CHANNELS.few(connection, rest, (*parameters, limit, offset))
+            where, parameters = _where(connection, wanted)
+            rows = CHANNELS.few(connection, f"{where} {rest}", (*parameters, limit, offset))
             return with_parts(connection, rows)
 
         return await self._database.read(read, one_moment=True)
 
     async def count_threads(self, wanted: ThreadFilter) -> int:
-        where, parameters = _where(wanted)
-        return await self._value(f"SELECT count(*) FROM channels {where}", *parameters) or 0  # noqa: S608
+        def read(connection: Connection) -> int:
+            where, parameters = _where(connection, wanted)
+            return connection.all(f"SELECT count(*) FROM channels {where}", parameters)[0][0]  # noqa: S608
+
+        return await self._database.read(read)
 
     async def thread_ids(
         self, guild_id: int, parent_id: int | None = None, *, sent_after: int | None = None

@@ -75,6 +75,10 @@ class Connection(Protocol):
         """Return a subquery with these columns of equal length, and its parameters."""
         ...
 
+    def non_ascii(self, column: str) -> str:
+        """Return the condition that a text has characters outside ASCII."""
+        ...
+
     def in_hex(self, column: str) -> str:
         """Return the expression for a column of bytes as hexadecimal text."""
         ...

@@ -82,6 +82,10 @@ class PostgresConnection:
         chosen = ", ".join(f"unnest(?::bigint[]) AS {name}" for name in columns)
         return f"(SELECT {chosen})", [_array(each) for each in columns.values()]
 
+    def non_ascii(self, column: str) -> str:
+        """Return the condition that a text has characters outside ASCII."""
+        return f"octet_length({column}) > length({column})"
+
     def in_hex(self, column: str) -> str:
         """Return the expression for a column of bytes as hexadecimal text."""
         return f"upper(encode({column}, 'hex'))"

@@ -100,6 +100,10 @@ class SqliteConnection:
         # Without a limit, SQLite would parse the JSON again for each row that is joined to it.
         return f"(SELECT {', '.join(chosen)} FROM json_each(?) LIMIT -1)", [rows]  # noqa: S608
 
+    def non_ascii(self, column: str) -> str:
+        """Return the condition that a text has characters outside ASCII."""
+        return f"length(CAST({column} AS BLOB)) > length({column})"
+
     def in_hex(self, column: str) -> str:
         """Return the expression for a column of bytes as hexadecimal text."""
         return f"hex({column})"

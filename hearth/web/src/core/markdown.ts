@@ -1,5 +1,5 @@
 // Discord's dialect of Markdown, from text to a tree. parts/Markdown.tsx shows the tree; nothing here makes HTML.
-import { Marks } from "./marks.ts";
+import { IN_WORD, Marks } from "./marks.ts";
 
 export type Node =
   | { type: "text"; text: string }
@@ -321,7 +321,7 @@ function paired(source: string, at: number, marks: Marks) {
   for (const [mark, type] of PAIRS) {
     if (!source.startsWith(mark, at)) continue;
     const single = mark.length === 1;
-    if (mark === "_" && /\w/.test(source[at - 1] ?? "")) continue;
+    if (mark === "_" && IN_WORD.test(source[at - 1] ?? "")) continue;
     if (single && /\s/.test(source[at + 1] ?? " ")) continue;
     const close = marks.closing(at + mark.length, mark);
     if (close < 0) continue;

@@ -1,5 +1,8 @@
 // Where Markdown's marks close. A text is searched once per kind of mark, so parsing takes linear time.
 
+/** Characters beside which an underscore is no mark. */
+export const IN_WORD = /[\p{L}\p{M}\p{N}_]/u;
+
 /** Code spans and paired marks of one text. */
 export class Marks {
   private readonly source: string;
@@ -74,7 +77,7 @@ export class Marks {
         if (source[at + 2] !== mark) return { at: at + 1, closes: false };
         at += 2;
       }
-      const inWord = mark === "_" && /\w/.test(source[at + 1] ?? "");
+      const inWord = mark === "_" && IN_WORD.test(source[at + 1] ?? "");
       if (inWord || /\s/.test(source[at - 1] as string)) return { at, closes: false };
     } else if (mark !== "||") {
       // Of "***" the last two close.

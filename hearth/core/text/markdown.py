@@ -1,0 +1,312 @@
+"""Reads Discord's Markdown as the web client displays it, in linear time.
+
+The result is flat, because the server needs the text and not its style. The grammar is that of
+`web/src/core/markdown.ts`, and a test compares the two parsers on generated texts.
+"""
+
+import re
+from bisect import bisect_left
+from collections.abc import Iterable, Iterator
+from functools import cached_property, lru_cache
+from typing import Literal, NamedTuple, cast
+from unicodedata import category
+
+Kind = Literal[
+    "text", "code", "url", "target", "language", "bullet", "break", "spoiler", "spoiler_end",
+    "user", "role", "channel", "time", "emoji", "command",
+]  # fmt: skip
+
+
+class Token(NamedTuple):
+    """A piece of a text. A `target` is the URL behind a link's label, and a `break` ends a block.
+
+    `text` is an ID for mentions, seconds and style for a time, and otherwise what is written.
+    """
+
+    kind: Kind
+    text: str = ""
+
+
+MAX_DEPTH = 16
+"""Maximum nesting of markup. Deeper marks stay text."""
+
+URL_ENDS = (
+    r"\s<\u201c\u201d\xab\xbb\u3001\u3002\u3008-\u3011\u3014-\u3017"
+    r"\uff01\uff08\uff09\uff0c\uff0e\uff1a\uff1b\uff1f\uff3b\uff3d\uff5b\uff5d\uff61-\uff64"
+)
+"""Characters that end a bare URL: spaces, double quotes, and East Asian punctuation."""
+
+_MAX_TRIMMED = 16
+"""Maximum punctuation marks that are removed from the end of a bare URL."""
+
+_BREAK = Token("break")
+_PAIRS = {"|": ("||",), "*": ("**", "*"), "_": ("__", "_"), "~": ("~~",)}
+
+_SPECIAL = re.compile(r"[\\`<\[|*_~/\n]")
+_BLOCK_STOP = re.compile(r"\\.|`|\n", re.DOTALL)
+_LINE = re.compile(r"(?:#{1,3}|-#|(?P<bullet>[-*]|[0-9]{1,9}\.)) ++(?P<text>\S.*)\n?")
+_INDENT = re.compile(r" ++(?=(?:[-*]|[0-9]{1,9}\.) ++\S)")
+_LANGUAGE = re.compile(r"([\w+#.-]{0,24})\n", re.ASCII)
+_INLINE_STOP = re.compile(r"\\[!-/:-@\[-`{-~]|[`<\[*_]|\|\||~~|https?://")
+_MARK_STOPS = {each: re.compile(rf"[\\`{each}]") for each in _PAIRS}
+_RUN = re.compile(r"\*+|_+|~+")
+_TAG = re.compile(
+    r"""<(?: @!?(?P<user>[0-9]{1,20}) | @&(?P<role>[0-9]{1,20}) | \#(?P<channel>[0-9]{1,20})
+    | a?(?P<emoji>:[A-Za-z0-9_]{1,32}:)[0-9]{1,20} | t:(?P<time>-?[0-9]{1,13}(?::[tTdDfFR])?)
+    | (?P<command>/[^\s<>:]{1,64}(?:\ [^\s<>:]{1,64}){0,2}):[0-9]{1,20} )>""",
+    re.VERBOSE,
+)
+_ANGLED = re.compile(r"<((?:https?://|mailto:)[^\s<>]{1,2000}+)>")
+_BARE = re.compile(rf"(?<![A-Za-z0-9_])https?://[^{URL_ENDS}]{{1,2000}}")
+_MASKED = re.compile(
+    r"\[((?:\\.|[^\[\]\\\n]){1,500}+)\]"
+    r"\(<?((?:https?://|mailto:)[^\s()<>]*+(?:\([^\s()<>]*+\)[^\s()<>]*+)*+)>?\)"
+)
+_VALID_URL = re.compile(
+    r"mailto:|https?://[/\\]*+(?:[^/\\?#@]*+@)*+"
+    r"(?:\[[0-9a-fA-F:.]+\]|(?:[^\x00- #%/:<>?@\[\\\]^|]|%[0-9a-fA-F]{2})++)"
+    r"(?::[0-9]{0,5})?(?:[/\\?#]|$)"
+)
+
+
+def parse(source: str) -> tuple[Token, ...]:
+    """Return the tokens of a text."""
+    if source[:1] not in "#->0123456789" and not _SPECIAL.search(source):
+        return (Token("text", source),)
+    return _parse(source)
+
+
+@lru_cache(4)  # A notification reads the same message once for each recipient.
+def _parse(source: str) -> tuple[Token, ...]:
+    tokens: list[Token] = []
+    _Parser(source, tokens, 0).blocks(quoted=False)
+    return tuple(tokens)
+
+
+_PLACEHOLDERS = {
+    **dict.fromkeys(("user", "role", "channel", "time"), "<>"),
+    "target": "",
+    "language": "",
+}
+
+
+def visible_text(tokens: Iterable[Token]) -> str:
+    """Return what readers see of the author's words, with spoilers open.
+
+    Mentions and times become `<>`, because the author did not write what they display.
+    """
+    pieces: list[str] = []
+    for kind, text in tokens:
+        if kind == "break" and pieces and not pieces[-1].endswith("\n"):
+            pieces.append("\n")
+        elif shown := _PLACEHOLDERS.get(kind, text):
+            pieces.append(shown)
+    return "".join(pieces).strip()
+
+
+def outside_spoilers(tokens: Iterable[Token]) -> Iterator[Token]:
+    """Yield the tokens without the contents of spoilers. The opening token of each one stays."""
+    depth = 0
+    for token in tokens:
+        if not depth:
+            yield token
+        depth += (token.kind == "spoiler") - (token.kind == "spoiler_end")
+
+
+class _Parser:
+    """Appends the tokens of one nesting level to `out`."""
+
+    def __init__(self, source: str, out: list[Token], depth: int) -> None:
+        self._source, self._out, self._depth = source, out, depth
+        self._dead_ends: dict[str, set[int]] = {}
+        """For each mark, the positions from which it never closes. They keep parsing linear."""
+
+    def _nested(self, source: str, deeper: int = 1) -> "_Parser":
+        return _Parser(source, self._out, self._depth + deeper)
+
+    def blocks(self, *, quoted: bool) -> None:
+        source, start, at = self._source, 0, 0
+        while at < len(source):
+            block: list[Token] = []
+            if end := self._fence(at, block) or self._block(at, block, quoted=quoted):
+                self._nested(source[start:at], 0).inline()
+                self._out += [_BREAK, *block, _BREAK]
+                start = at = end
+            elif source[at] == "`":
+                code = None if source.startswith("```", at) else self._code(at)
+                at = code[1] if code else at + 1
+            elif stop := _BLOCK_STOP.search(source, at):
+                at = stop.start() if stop[0] == "`" else stop.end()
+            else:
+                break
+        self._nested(source[start:], 0).inline()
+
+    def _fence(self, at: int, out: list[Token]) -> int:
+        """Read a code block; return its end, or 0 if none starts here."""
+        source = self._source
+        close = source.find("```", at + 3) if source.startswith("```", at) else -1
+        if close < 0 or not (code := source[at + 3 : close]).strip():
+            return 0
+        if language := _LANGUAGE.match(code):
+            out.append(Token("language", language[1]))
+            code = code[language.end() :]
+        out.append(Token("code", code))
+        return close + 3 + source.startswith("\n", close + 3)
+
+    def _block(self, at: int, out: list[Token], *, quoted: bool) -> int:
+        """Read a quote, heading or list item; return its end, or 0 if none starts here."""
+        source, depth = self._source, self._depth + 1
+        if depth > MAX_DEPTH or (at and source[at - 1] != "\n"):
+            return 0
+        if not quoted and source.startswith((">>> ", "> "), at):
+            inner, end = self._prefixed_lines(at, "> ")
+            if end == at:
+                inner, end = source[at + 4 :], len(source)
+            _Parser(inner, out, depth).blocks(quoted=True)
+            return end
+        if (line := _LINE.match(source, at)) is None:
+            return 0
+        if line["bullet"]:
+            out.append(Token("bullet", f"{line['bullet']} "))
+        _Parser(line["text"], out, depth).inline()
+        end = line.end()
+        while line["bullet"] and (indent := _INDENT.match(source, end)):
+            inner, end = self._prefixed_lines(end, indent[0])
+            _Parser(inner, out, depth).blocks(quoted=quoted)
+        return end
+
+    def _prefixed_lines(self, at: int, prefix: str) -> tuple[str, int]:
+        """Return the next lines that start with `prefix`, without it, and their end."""
+        source, lines = self._source, list[str]()
+        while source.startswith(prefix, at):
+            end = source.find("\n", at) + 1 or len(source)
+            lines.append(source[at + len(prefix) : end].removesuffix("\n"))
+            at = end
+        return "\n".join(lines), at
+
+    def inline(self, *, linked: bool = False) -> None:
+        source, out, start, at = self._source, self._out, 0, 0
+        while stop := _INLINE_STOP.search(source, at):
+            at, index = stop.start(), len(out)
+            if end := self._element(at, linked=linked):
+                if start < at:
+                    out.insert(index, Token("text", source[start:at]))
+                start = end
+            at = end or at + 1
+        if start < len(source):
+            out.append(Token("text", source[start:]))
+
+    def _element(self, at: int, *, linked: bool) -> int:
+        """Read an inline element; return its end, or 0 if none starts here."""
+        source, out = self._source, self._out
+        first = source[at]
+        if first in _PAIRS:
+            return self._pair(at, linked=linked) if self._depth < MAX_DEPTH else 0
+        if first == "\\":
+            out.append(Token("text", source[at + 1]))
+            return at + 2
+        if first == "`" and (code := self._code(at)):
+            out.append(Token("code", re.sub(r"^ (?=`)|(?<=`) \Z", "", source[code[0]])))
+            return code[1]
+        if tag := _TAG.match(source, at):
+            kind = cast("Kind", tag.lastgroup)
+            out.append(Token(kind, tag[kind]))
+            return tag.end()
+        return 0 if linked else self._link(at)
+
+    def _link(self, at: int) -> int:
+        source, out = self._source, self._out
+        if (masked := _MASKED.match(source, at)) and _VALID_URL.match(masked[2]):
+            self._nested(masked[1]).inline(linked=True)
+            out.append(Token("target", masked[2]))
+            return masked.end()
+        if (angled := _ANGLED.match(source, at)) and _VALID_URL.match(angled[1]):
+            out.append(Token("url", angled[1]))
+            return angled.end()
+        if (bare := _BARE.match(source, at)) and _VALID_URL.match(url := _trim_url(bare[0])):
+            out.append(Token("url", url))
+            return at + len(url)
+        return 0
+
+    def _pair(self, at: int, *, linked: bool) -> int:
+        source = self._source
+        for mark in _PAIRS[source[at]]:
+            start = at + len(mark)
+            if not source.startswith(mark, at) or (mark == "_" and _in_word(source[at - 1 : at])):
+                continue
+            if len(mark) == 1 and not source[start : start + 1].strip():
+                continue
+            close = self._closing(start, mark)
+            inner = source[start:close]
+            if close and mark == "||":
+                self._out.append(Token("spoiler"))
+                self._nested(inner).inline(linked=linked)
+                self._out.append(Token("spoiler_end"))
+                return close + 2
+            if inner.strip():
+                self._nested(inner).inline(linked=linked)
+                return close + len(mark)
+        return 0
+
+    def _closing(self, start: int, mark: str) -> int:
+        """Return where a mark closes that opened right before `start`, or 0."""
+        source, passed = self._source, list[int]()
+        dead_ends, search = self._dead_ends.setdefault(mark, set()), _MARK_STOPS[mark[0]].search
+        at = start + source.startswith(mark, start)
+        while (stop := search(source, at)) and (at := stop.start()) not in dead_ends:
+            passed.append(at)
+            if stop[0] == "\\":
+                at += 1
+            elif stop[0] == "`":
+                at = code[1] - 1 if (code := self._code(at)) else at
+            elif len(mark) == 2:
+                if source.startswith(mark, at):  # Of `***`, the last two close.
+                    return run.end() - 2 if (run := _RUN.match(source, at)) else at
+            elif source.startswith(mark * 2, at) and not source.startswith(mark * 3, at):
+                at += 1  # Two belong to another mark, and three close both.
+            else:
+                at += 2 * source.startswith(mark * 3, at)
+                in_word = mark == "_" and _in_word(source[at + 1 : at + 2])
+                if not in_word and not source[at - 1].isspace():
+                    return at
+            at += 1
+        dead_ends.update(passed)
+        return 0
+
+    def _code(self, at: int) -> tuple[slice, int] | None:
+        """Return the content and the end of the code span that opens at a backtick."""
+        ends, starts_by_length = self._backticks
+        start = ends[bisect_left(ends, at + 1)]
+        starts = starts_by_length.get(start - at, ())
+        index = bisect_left(starts, start)
+        if index == len(starts):
+            return None
+        return slice(start, starts[index]), starts[index] + start - at
+
+    @cached_property
+    def _backticks(self) -> tuple[list[int], dict[int, list[int]]]:
+        """The ends of all runs of backticks, and their starts by length."""
+        ends, starts = list[int](), dict[int, list[int]]()
+        for run in re.finditer("`+", self._source):
+            ends.append(run.end())
+            starts.setdefault(len(run[0]), []).append(run.start())
+        return ends, starts
+
+
+def _in_word(character: str) -> bool:
+    # The client looks at one UTF-16 unit.
+    return character == "_" or ("" < character <= "\uffff" and category(character)[0] in "LMN")
+
+
+def _trim_url(url: str) -> str:
+    """Return a bare URL without the punctuation of the sentence around it."""
+    unopened = url.count(")") - url.count("(")
+    # Browsers refuse some URLs, and each one that starts inside those trims the same tail again.
+    for _ in range(_MAX_TRIMMED):
+        last = url[-1]
+        if last == ")" and unopened > 0:
+            unopened -= 1
+        elif last not in ".,:;!?\"'" and (last.isascii() or category(last)[0] != "P"):
+            break
+        url = url[:-1]
+    return url
