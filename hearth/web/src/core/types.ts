@@ -276,6 +276,7 @@ export interface Embed {
   footer?: { text: string } & EmbedIcon;
   image?: EmbedPicture;
   thumbnail?: EmbedPicture;
+  video?: EmbedPicture;
   fields?: { name: string; value: string; inline?: boolean }[];
 }
 

@@ -22,7 +22,7 @@ export function Embeds(props: { list: Embed[] | undefined; guildId?: string; tex
     <For each={props.list}>
       {(embed) => (
         <Spoiler hidden={hidden().some((url) => url === safeUrl(embed.url ?? ""))}>
-          <Show when={embed.type !== "image"} fallback={<Picture picture={embed.thumbnail} most={IMAGE} class={`${styles.image} ${styles.alone}`} />}>
+          <Show when={embed.type !== "image"} fallback={<Media embed={embed} most={IMAGE} class={`${styles.image} ${styles.alone}`} />}>
             <Card embed={embed} guildId={props.guildId} />
           </Show>
         </Spoiler>
@@ -105,7 +105,7 @@ function Card(props: { embed: Embed; guildId?: string }): JSX.Element {
           </dl>
         </Show>
       </div>
-      <Picture picture={embed.thumbnail} most={large ? IMAGE : THUMBNAIL} class={large ? styles.image : styles.thumbnail} title={embed.title} />
+      <Media embed={embed} most={large ? IMAGE : THUMBNAIL} class={large ? styles.image : styles.thumbnail} />
       <Picture picture={embed.image} most={IMAGE} class={styles.image} title={embed.title} />
       <Show when={embed.footer?.text || !Number.isNaN(time)}>
         <p class={styles.footer}>
@@ -136,6 +136,35 @@ function ownPicture(url: string | undefined): string | undefined {
 
 function SmallIcon(props: { url?: string }): JSX.Element {
   return <Show when={ownPicture(props.url)}>{(src) => <img class={styles.icon} src={src()} alt="" width="20" height="20" loading="lazy" />}</Show>;
+}
+
+/** The thumbnail of an embed, or its video if this server has it. Discord's GIFs are silent videos. */
+function Media(props: { embed: Embed; most: { width: number; height: number }; class?: string }): JSX.Element {
+  const { video, thumbnail, title, type } = props.embed;
+  const [failed, setFailed] = createSignal(false);
+  const gif = type === "image";
+  const size = video?.width && video.height ? fit(video.width, video.height, IMAGE) : undefined;
+  return (
+    <Show when={!failed() && ownPicture(video?.url)} fallback={<Picture picture={thumbnail} most={props.most} class={props.class} title={title} />}>
+      {(src) => (
+        <video
+          ref={(element) => (element.muted = gif)}
+          class={styles.video}
+          src={src()}
+          poster={ownPicture(thumbnail?.proxy_url)}
+          width={size?.width}
+          height={size?.height}
+          aria-label={title ?? words.embed}
+          autoplay={gif && !matchMedia("(prefers-reduced-motion: reduce)").matches}
+          loop={gif}
+          preload="metadata"
+          controls
+          playsinline
+          onError={() => setFailed(Boolean(thumbnail))}
+        />
+      )}
+    </Show>
+  );
 }
 
 function Picture(props: { picture?: EmbedPicture; most: { width: number; height: number }; class?: string; title?: string }): JSX.Element {

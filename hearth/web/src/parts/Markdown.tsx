@@ -181,7 +181,8 @@ function Mention(props: { node: Extract<Node, { id: string }>; guildId?: string 
 
 /** Return the path of a link to a place that this account knows here; undefined for all other links. */
 function pathHere(url: string): string | undefined {
-  const to = linkedPlace(url, location.origin);
+  // A community keeps its IDs when it moves, so links with its former address lead here too.
+  const to = URL.canParse(url) && linkedPlace(url, new URL(url).origin);
   if (!to) return undefined;
   const own = new URL(url).origin === location.origin;
   const known = to.channel ? (channels[to.channel]?.guild_id ?? "@me") === to.guild && channels[to.channel] : guilds[to.guild];
