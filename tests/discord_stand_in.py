@@ -79,7 +79,7 @@ class StandIn:
         self.faults: Iterator[str | None] = iter(())
         """The faults of the next requests, for files too. None lets one pass."""
         self.before: Callable[[str, web.Request], None] = lambda operation, request: None
-        """Called before each request to the API, with the name of its operation."""
+        """Called before each request to the API, with its operation. It can raise a `Refusal`."""
         self.refused: set[int] = set()
         """Channels that answer with 403, whatever their overwrites say."""
         self.no_direct: set[int] = set()
@@ -159,7 +159,7 @@ class StandIn:
     def applications(self) -> tuple[web.Application, web.Application]:
         """Return the API and the file host."""
         api, files = web.Application(), web.Application()
-        for name, facts in FACTS["operations"].items():
+        for name, facts in sorted(FACTS["operations"].items(), key=lambda each: each[1]["path"]):
             if hasattr(self, name):
                 path = f"/api/v10{facts['path']}"
                 api.router.add_route(facts["method"], path, partial(self._serve, name))
@@ -170,10 +170,10 @@ class StandIn:
 
     async def _serve(self, name: str, request: web.Request) -> web.StreamResponse:
         self.requests[name] += 1
-        self.before(name, request)
         headers: dict[str, str] = {}
-        fault = next(self.faults, None)
         try:
+            self.before(name, request)
+            fault = next(self.faults, None)
             shown = request.headers.get("Authorization", "")
             if name == "get_my_user" and shown in self._bearers:
                 return web.json_response(self._own(self._bearers[shown]))
@@ -371,6 +371,16 @@ class StandIn:
             start = bisect_right(history, after, key=_id)
             page = history[start : start + limit]
         return [self._message(channel_id, each) for each in reversed(page)]
+
+    def list_pins(self, channel_id: str, before: str = "9", limit: int = 50) -> Object:
+        self._channel(channel_id, "history")
+        pinned = [each for each in self.community.messages[channel_id] if each.get("pinned")]
+        items = [
+            {"pinned_at": time_of(each["id"], 1000), "message": self._message(channel_id, each)}
+            for each in reversed(pinned)
+        ]
+        items = [each for each in items if each["pinned_at"] < before]
+        return {"items": items[:limit], "has_more": len(items) > limit}
 
     def get_message(self, channel_id: str, message_id: str) -> Object:
         self._channel(channel_id, "history")

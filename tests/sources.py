@@ -49,7 +49,8 @@ async def read_all(source: Source) -> Read:
             whole = read.messages[channel.id] = await _messages(source, channel.id, 0)
             ids = [each.id for each in whole]
             assert ids == sorted(set(ids))
-            assert len(ids) == read.survey.messages.get(channel.id, 0)
+            counted = [each for each in read.messages[channel.id] if not each.synthetic]
+            assert len(counted) == read.survey.messages.get(channel.id, 0)
             if half := len(ids) // 2:
                 assert await _messages(source, channel.id, ids[half - 1]) == whole[half:]
     finally:

@@ -49,6 +49,7 @@ class OldCommunity:
         ]
         self.said: dict[int, list[ForeignMessage]] = {}
         self.files: dict[str, bytes] = {}
+        self.roles_of_eve: list[int] = []
         self.foreseen: list[Loss] = []
         self.token, self._given = "first", ""
         self.open_count = 0
@@ -91,7 +92,7 @@ class OldCommunity:
         yield self.side
 
     async def members(self) -> AsyncIterator[list[ForeignMember]]:
-        yield [ForeignMember(user=ForeignUser(id=EVE, username="eve"))]
+        yield [ForeignMember(user=ForeignUser(id=EVE, username="eve"), roles=self.roles_of_eve)]
 
     async def bans(self) -> AsyncIterator[list[ForeignBan]]:
         yield []

@@ -16,12 +16,20 @@ from yarl import URL
 from hearth.core.imports.foreign import ForeignChannel, ForeignGuild, ForeignMessage
 from hearth.core.imports.reasons import REASONS
 from hearth.core.ports.imports import FileLost, Source, SourceFailed
+from hearth.net.outside.discord import failures
 from hearth.net.outside.discord.api import REPLY_BYTES, Patience
 from hearth.net.outside.discord.limits import INVALID_REQUESTS, Limits
 from hearth.net.outside.discord.service import DiscordService
 from tests.conformance.facts import reply_faults
 from tests.discord_sample import FACTS, bits, sample, time_of
-from tests.discord_stand_in import CONTENT_INTENT, FAULTS, MEMBERS_INTENT, StandIn, stand_in
+from tests.discord_stand_in import (
+    CONTENT_INTENT,
+    FAULTS,
+    MEMBERS_INTENT,
+    Refusal,
+    StandIn,
+    stand_in,
+)
 
 QUICK = Patience(30.0, (0.001,) * 4, 5.0)
 
@@ -187,6 +195,12 @@ async def test_archived_threads_of_the_same_moment_span_pages() -> None:
         community.joined[id] = []
     async with stand_in(community) as discord, opened(discord) as source:
         assert sorted(str(t.id) for t in await listed(source.threads())) == sorted(community.joined)
+        # A further round lists them all again until their messages were read.
+        threads = await listed(source.threads())
+        assert len(threads) == len(community.joined)
+        for thread in threads:
+            await listed(source.messages(thread.id, 1 << 62))
+        assert len(await listed(source.threads())) < 120
 
 
 async def test_buckets_are_kept_by_all_users_of_a_token(discord: StandIn) -> None:
@@ -433,3 +447,64 @@ async def test_a_login_names_its_person_once(discord: StandIn) -> None:
     assert await failure(service.identify(id, "wrong", back, code)) == "application_refused"
     assert (await service.identify(id, secret, back, code)).id == discord.community.id("bob")
     assert await failure(service.identify(id, secret, back, code)) == "login_refused"
+
+
+def refuse(discord: StandIn, operation: str, status: int, code: int, times: int = 99) -> None:
+    left = [Refusal(status, code, "Refused")] * times
+
+    def before(name: str, request: web.Request) -> None:
+        if name == operation and left:
+            raise left.pop()
+
+    discord.before = before
+
+
+async def test_one_block_on_any_route_loses_nothing(discord: StandIn, source: Source) -> None:
+    def block_the_first(name: str, request: web.Request) -> None:
+        if discord.requests[name] == 1:
+            raise Refusal(403, 40333, "internal network error")
+
+    discord.before = block_the_first
+    assert_whole(await read_all(source), discord)
+    assert losses(source) == set()
+
+
+async def test_errors_that_blame_no_item_never_leave_a_gap(
+    discord: StandIn, source: Source
+) -> None:
+    retried = [(400, *each) for each in failures.TEMPORARY.items()] + [(403, 0, "source_strange")]
+    retried += [(status, 0, "source_unreachable") for status in (408, 500, 502, 503, 504, 520)]
+    final = [(403, *each) for each in failures.OPERATOR.items()]
+    final += [(*each, "source_strange") for each in ((404, 0), (405, 0), (403, 999), (400, 50035))]
+    for status, code, reason in retried + final:
+        refuse(discord, "list_messages", status, code)
+        discord.requests.clear()
+        assert await failure(general(discord, source)) == reason
+        assert (discord.requests["list_messages"] > 1) == ((status, code, reason) in retried)
+    assert losses(source) == set()
+
+
+async def test_lost_access_holds_back_a_page_with_its_reactions(
+    discord: StandIn, source: Source
+) -> None:
+    refuse(discord, "list_message_reactions_by_emoji", 403, 50001, times=1)
+    assert await general(discord, source) == []
+    assert losses(source) == {("channel_unreadable", "general")}
+    assert (await general(discord, source))[0].reactions[0].users
+    refuse(discord, "list_guild_bans", 403, 60003)
+    assert (await listed(source.bans()), losses(source)) == ([], {("two_factor_required", "")})
+
+
+async def test_pins_have_their_times(discord: StandIn, source: Source) -> None:
+    for message in discord.community.history("general")[:60]:
+        message["pinned"] = True
+    pinned = (await general(discord, source))[:60]
+    assert [each.pinned_at for each in pinned] == [time_of(str(each.id), 1000) for each in pinned]
+
+
+async def test_reactions_are_priced_by_their_own_limit(discord: StandIn, source: Source) -> None:
+    def slow_reactions(name: str, request: web.Request) -> None:
+        discord.window_s = 1000.0 * discord.limit if "reactions" in name else 0.005
+
+    discord.before = slow_reactions
+    assert (await source.survey()).waiting_s > 1000

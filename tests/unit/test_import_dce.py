@@ -186,7 +186,7 @@ async def test_threads_get_their_channels_also_without_a_file(tmp_path: Path) ->
         write_channel(tmp_path / f"{name}.json", channel(id_at(minute), name, type, parent), said)
     found = await read(tmp_path)
     assert [found.channel(name).type for name in ("questions", "staff", "secret")] == [15, 0, 12]
-    assert (found.texts("aside"), found.texts("post")) == (["2"], ["3", "4"])
+    assert (found.texts("aside"), found.texts("post")) == (["", "2"], ["3", "4"])
     assert found.channel("secret").member_ids == [user_id(2)]
     assert found.named("dce_channel_missing") == ["staff"]
 
@@ -245,3 +245,30 @@ async def test_a_large_channel_needs_little_memory(tmp_path: Path) -> None:
         assert tracemalloc.get_traced_memory()[1] < 8 << 20
     finally:
         tracemalloc.stop()
+
+
+async def test_previews_and_old_replies_get_their_types(tmp_path: Path) -> None:
+    url = "https://example.org/a"
+    wide = {"url": url, "width": 800, "height": 400}
+    embeds = {
+        "image": {"thumbnail": wide},
+        "gifv": {"thumbnail": wide, "video": wide},
+        "video": {"title": "A", "video": wide},
+        "article": {"title": "A", "thumbnail": wide},
+        "link": {"title": "A"},
+        None: {"title": "A", "footer": {"text": "B"}},
+    }
+    more = {"embeds": [each | {"url": url} for each in embeds.values()]}
+    said = message(id_at(2), ANN, url, reference={"messageId": str(id_at(1))}, **more)
+    write_channel(tmp_path / "general.json", GENERAL, [said])
+    [found] = (await read(tmp_path)).of("general")
+    assert (found.type, [each.get("type") for each in found.embeds]) == (19, [*embeds])
+
+
+async def test_a_start_that_only_its_thread_has_goes_to_the_channel(tmp_path: Path) -> None:
+    write_channel(tmp_path / "general.json", GENERAL, numbered(5))
+    thread = channel(id_at(1), "aside", "GuildPublicThread", (GENERAL_ID, "general"))
+    write_channel(tmp_path / "aside.json", thread, numbered(1, 2))
+    found = await read(tmp_path)
+    assert found.texts("general") == ["1", "5"]
+    assert [each.type for each in found.of("aside")] == [21, 0]

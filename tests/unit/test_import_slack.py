@@ -146,10 +146,20 @@ class Host:
         self.paths: list[str] = []
         self.url = ""
 
-    async def answer(self, request: web.BaseRequest) -> web.Response:
+    async def answer(self, request: web.BaseRequest) -> web.StreamResponse:
         self.paths.append(request.path_qs)
         if len(self.paths) == 1 or request.path == "/down":
             return web.Response(status=429, headers={"Retry-After": "0"})
+        if request.path in ("/broken", "/login.png"):
+            return web.Response(
+                status=500 if "broken" in request.path else 200, content_type="text/html"
+            )
+        if request.path == "/torn" and self.paths.count(request.path_qs) == 1:
+            torn = web.StreamResponse(headers={"Content-Length": "3"})
+            await torn.prepare(request)
+            await torn.write(b"c")
+            request.transport.close()
+            return torn
         moved = {"/moved": "/cat?t=1", "/expired": f"{self.url}/login"}
         if request.path in moved:
             return web.Response(status=302, headers={"Location": moved[request.path]})
@@ -206,7 +216,10 @@ async def test_files_come_from_the_export_or_from_slack_only(tmp_path: Path, hos
 
     source = SlackSource(Archive(tmp_path), host.files())
     assert [each async for each in source.file(f"{HOST}/moved", 3)] == [b"cat"]
+    assert b"".join([each async for each in source.file(f"{HOST}/torn?t=1", 3)]) == b"cat"
     for url, reason in (
+        (f"{HOST}/broken", "download_failed"),
+        (f"{HOST}/login.png", "slack_file_refused"),
         (f"{HOST}/cat?t=1", "file_too_large"),
         (f"{HOST}/expired", "slack_file_refused"),
         (f"{host.url}/other", "file_not_in_export"),
@@ -223,3 +236,21 @@ async def test_the_check_notices_expired_links(tmp_path: Path, host: Host) -> No
     files = [{"id": f"F{n}", "url_private": f"{HOST}/expired"} for n in range(5)]
     found = await read(write_export(tmp_path, {DAY: [said(1, "", files=files)]}), host.files())
     assert found.losses == {"slack_links_expired": 5}
+
+
+async def test_threads_of_files_apps_and_huddles_keep_their_starts(tmp_path: Path) -> None:
+    link = f"https://a.slack.com/archives/CGENERAL/p{ts(11).replace('.', '')}?thread_ts={ts(1)}"
+    messages = [
+        said(0, "added <https://a.slack.com/services/B1|builds>", subtype="bot_add"),
+        said(1, "", thread_ts=ts(1), files=[{"id": "F1", "name": "plan.pdf"}]),
+        said(2, "", "", thread_ts=ts(2), bot_id="B1", attachments=[{"title": "Failed"}, 5]),
+        said(3, "", thread_ts=ts(3), subtype="huddle_thread"),
+        said(4, f"<{link}>"),
+        *(said(10 + n, "Agreed", thread_ts=ts(n)) for n in (1, 2, 3)),
+    ]
+    found = await read(write_export(tmp_path, {DAY: messages}))
+    file, app, _, linking = found.of("general")
+    assert [found.of(name)[0].type for name in ("plan.pdf", "Failed", "Agreed")] == [21] * 3
+    assert (app.author.username, app.parts_left_out) == ("builds", 1)
+    assert linking.permalinks == [(link, file.id, found.of("plan.pdf")[1].id)]
+    assert sum(found.survey.messages.values()) == 7

@@ -283,7 +283,11 @@ class Authors:
             assets[id] = result
         async with world.claiming.rows:
             rows = await world.directory.authors(self._guild_id, assets)
-            present = [replace(each, pictured=True) for each in rows if each.state == PRESENT]
+            present = [
+                replace(each, pictured=bool(assets[each.id]))
+                for each in rows
+                if each.state == PRESENT
+            ]
             save: list[Noun] = [*present]
             for user in await world.directory.users(each.id for each in present):
                 if (asset := assets[user.id]) is not None:

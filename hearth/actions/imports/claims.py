@@ -1,12 +1,14 @@
 """Claims on imported authors: what every proof ends in, and how a claim is taken back.
 
-A claim moves authorship within one guild, and no rights. `moving.py` rewrites the messages.
+A claim moves authorship within one guild, and the channels' denials, but grants no rights.
+`moving.py` rewrites the messages.
 """
 
 from collections.abc import Sequence
 
 from msgspec import Struct
 
+from hearth.actions.imports.former_rights import apply_denials
 from hearth.core.commits import Noun
 from hearth.core.errors import Refused, invalid_form
 from hearth.core.events.automod import ClaimRequestsUpdate
@@ -128,6 +130,7 @@ async def assign(here: InGuild, author: ImportedAuthor, user_id: int, proof: str
     The caller holds the guild's lock and `world.claiming.rows`.
     """
     world = here.world
+    await apply_denials(here, author, user_id)
     claim = Claim(
         author_id=author.id,
         guild_id=author.guild_id,

@@ -10,6 +10,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.imports.converting import Authors, Converter, asset_of, future_id
+from hearth.actions.imports.relinking import relink
 from hearth.actions.messages.assets import picture_type
 from hearth.actions.messages.attachments import rows_of_message
 from hearth.actions.messages.voice_messages import is_waveform
@@ -26,11 +27,13 @@ from hearth.core.imports.messages import (
     Recorder,
     by_webhook,
     is_known,
+    is_spoiler,
     other_id,
     people_in,
     unfolded,
 )
 from hearth.core.imports.structure import LOTTIE
+from hearth.core.markdown_writer import escape
 from hearth.core.media import content_of
 from hearth.core.models.assets import Asset
 from hearth.core.models.attachments import MOST_FILES, Attachment, Upload
@@ -100,6 +103,7 @@ async def messages(
     parts = await copier.parts([each for each in kept if not _is_plain(each)], forwards)
     for each in kept:
         await world.calls.share()
+        each = await relink(converter, channel, each, parts)
         if (record := recorder.record(each, parts.get(each.id, NO_PARTS))) is not None:
             made.messages.append(record)
             if record.attachments or record.poll:
@@ -153,6 +157,7 @@ async def _starters(
 
 def _is_plain(told: ForeignMessage) -> bool:
     more = told.attachments or told.embeds or told.components or told.sticker_items
+    more = more or told.emojis or told.application_id
     return not (more or told.webhook_id or told.message_snapshots or len(told.content) > LONGEST)
 
 
@@ -208,8 +213,29 @@ class _Copier:
                 files[f"sticker {each.id}"] = await self._attachment(told, 0, upload)
             else:
                 self._losses.add("sticker_as_name", name)
-                parts.names += (f"[{name}]",)
+                parts.names += (f"[{escape(name)}]",)
+        if parts.via is None and told.application_id and told.application_id != told.author.id:
+            application_id = await self._webhook_id(told.application_id)
+            parts.via = Via(application_id, application_id)
+        await self._emojis(told)
         return parts
+
+    async def _emojis(self, told: ForeignMessage) -> None:
+        """Copy the pictures of emojis that the community lacks: deleted and foreign ones."""
+        converter, world = self._converter, self._converter.world
+        for emoji in told.emojis[:MOST_SHOWN]:
+            path, id = f"emojis/{emoji.id}", emoji.id or 0
+            if (
+                id in converter.own_emoji_ids
+                or path in self.assets
+                or not 0 < id < future_id(world)
+            ):
+                continue
+            if await world.directory.asset(path) is None and (
+                picture := await converter.picture(emoji.url, emoji.name or "")
+            ):
+                asset = asset_of(path, picture, guild_id=converter.guild_id)
+                self.assets[path] = replace(asset, hash=None)
 
     # Files
 
@@ -287,6 +313,9 @@ class _Copier:
             title=clean_title(storable((told.title or "")[:_TEXT_LENGTH])) or made.title,
             description=self._losses.text(told.description, _TEXT_LENGTH, made.filename),
         )
+        if is_spoiler(told):
+            bare = made.filename.removeprefix("SPOILER_")
+            made = replace(made, filename=address_name(bare, spoiler=True))
         seconds, is_sound = told.duration_secs or 0, (made.content_type or "").startswith("audio/")
         if is_sound and 0 < seconds < 1 << 31 and is_waveform(told.waveform):
             return replace(made, duration_ms=round(seconds * 1000), waveform=told.waveform)

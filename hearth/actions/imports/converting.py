@@ -63,6 +63,8 @@ class Converter:
     def __init__(self, world: World, source: Source, guild_id: int) -> None:
         self.world, self.source, self.guild_id = world, source, guild_id
         self.losses = Losses()
+        self.own_emoji_ids: set[int | None] = set()
+        """The emojis that come with the structure. Messages must not bring deleted ones back."""
         self.copying = asyncio.Semaphore(COPIED_AT_ONCE)
         self._pictures: dict[str, Picture | None] = {}
         self._stored_bytes: int | None = None

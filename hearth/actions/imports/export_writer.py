@@ -163,13 +163,15 @@ class _Writer:
             marks = {m.id: await self._marks(m, attached[m.id]) for m in page if m.id in attached}
             marking = [id for each in marks.values() for _, ids in each for id in ids]
             await self._find_users([*marking, *(id for each in page for id in users_of(each))])
-            await self._find_pictures(path for each in page for path in pictures_of_message(each))
+            await self._find_pictures(
+                path for each in page for path in pictures_of_message(each, marks.get(each.id, ()))
+            )
             emojis = (await self._snapshot()).emojis
             describer = Describer(
                 users=self._users, pictures=self._pictures, emojis=emojis, file=self._attachment
             )
-            pinned = {id for id, each in attached.items() if each.pinned_at_ms is not None}
-            told = [describer.message(m, marks.get(m.id, ()), pinned=m.id in pinned) for m in page]
+            pinned = {id: each.pinned_at_ms for id, each in attached.items()}
+            told = [describer.message(m, marks.get(m.id, ()), pinned.get(m.id)) for m in page]
             await self._lines(name, told)
             self._progress.messages += len(page)
             after = page[-1].id

@@ -19,6 +19,11 @@ ENTRIES_AT_ONCE = 1_000
 _UNMARKING = Kind.UNMARK, Kind.CLEAR, Kind.UNPIN
 
 
+def gap_kind(channel_id: int) -> str:
+    """Return the kind of the entries for a channel's messages that lack files."""
+    return f"gap {channel_id}"
+
+
 def things(guild_id: int, kind: str, ids: Iterable[int]) -> list[ImportedThing]:
     """Return the ledger's entries for things that come over."""
     return [ImportedThing(guild_id=guild_id, kind=kind, id=id) for id in ids]

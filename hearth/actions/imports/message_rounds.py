@@ -1,12 +1,13 @@
 """Brings the messages of one channel into the message log, in small steps."""
 
 import asyncio
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
-from itertools import chain, islice
+from itertools import chain, dropwhile, islice
 from math import ceil
 
 from hearth.actions.imports import convert_messages, ledger
+from hearth.actions.imports.backfill import backfill, find_incomplete
 from hearth.actions.imports.pace import Pace
 from hearth.actions.imports.structure_rounds import Place, Structure
 from hearth.actions.messages.attachments import rows_of_message
@@ -16,7 +17,7 @@ from hearth.core.events.messages import MessagesRestore
 from hearth.core.ids import first_id
 from hearth.core.imports.foreign import ForeignMessage, Loss
 from hearth.core.imports.progress import printable
-from hearth.core.imports.state import Counts, ImportCursor
+from hearth.core.imports.state import Counts, ImportCursor, ImportedThing
 from hearth.core.models.attachments import StoredFile
 from hearth.core.models.channels import Channel
 from hearth.core.models.messages import Message
@@ -51,16 +52,22 @@ class ChannelCopy:
         # The progress that is not stored yet.
         self._cursor = self._read = self._files = self._file_bytes = 0
         self._ids: list[int] = []
+        self._gaps: list[int] = []
+        self._synthetic: set[int] = set()
         self._losses: list[Loss] = []
         self._saved_at = self._world.clock.now()
 
-    async def bring(self, after: int) -> None:
-        """Bring the new messages with IDs above `after`. A channel that was deleted gets none."""
+    async def bring(self, after: int, gaps: Sequence[int]) -> None:
+        """Bring the messages above the ID `after`, and the missing files of those in `gaps`.
+
+        A channel that was deleted gets none.
+        """
         if not await self._is_open():
             return
         self._cursor = after
         try:
             await self._pages(after)
+            await self._revisit([id for id in gaps if id <= after])
         except BaseException:
             # A pause or a failure must not lose the ledger of messages that are written.
             with suppress(Refused, StorageFull):
@@ -85,6 +92,31 @@ class ChannelCopy:
             self._losses += source.take_losses()
         await self._pace.written(await self._save())
         self._structure.repeat(source.take_losses())
+
+    async def _revisit(self, gaps: list[int]) -> None:
+        """Read again the pages with incomplete messages, which lie behind a bot's cursor."""
+        world, structure = self._world, self._structure
+        while gaps and (channel := await self._channel()):
+            page = await anext(structure.source.messages(channel.id, gaps[0] - 1), None)
+            if not page:
+                break
+            covered = {id for id in gaps if id <= page[-1].id}
+            page, gaps = [each for each in page if each.id in covered], gaps[len(covered) :]
+            await self._pace.rest(len(page))
+            await self._backfill(channel, page)
+            structure.repeat(structure.converted_losses())
+            covered -= {each.id for each in page if find_incomplete(world, channel.id, each)}
+            await world.write([], self._gap_entries(covered))
+            await self._save()
+
+    async def _backfill(self, channel: Channel, page: Sequence[ForeignMessage]) -> None:
+        for file in await backfill(self._structure, channel, page):
+            self._has_written = True
+            self._files += 1
+            self._file_bytes += file.size
+
+    def _gap_entries(self, ids: Iterable[int]) -> list[ImportedThing]:
+        return ledger.things(self._structure.foreign.id, ledger.gap_kind(self._place.id), ids)
 
     async def _is_open(self) -> bool:
         snapshot = (await self._structure.home()).snapshot
@@ -127,6 +159,7 @@ class ChannelCopy:
         structure = self._structure
         new = [each for each in some if each.id not in unwanted]
         await self._pace.rest(len(new))
+        await self._backfill(channel, [each for each in some if unwanted.get(each.id) == ""])
         page = convert_messages.Page()
         if new:
             converter, authors = structure.converter, structure.authors
@@ -141,6 +174,9 @@ class ChannelCopy:
         async def store() -> None:
             if page.messages:
                 await self._write(page)
+            self._synthetic.update(each.id for each in new if each.synthetic)
+            if self._course.run.kind == "discord":  # Files are read from their start in each run.
+                self._gaps += [e.id for e in new if find_incomplete(self._world, channel.id, e)]
             self._cursor, self._read = cursor, self._read + len(some)
             self._losses += losses
 
@@ -163,9 +199,32 @@ class ChannelCopy:
             self._has_written = True
             await self._post(chain(entries, marks), len(messages) + len(marks))
         self._ids += ids
+        if pins := {each.id: each.at_ms for each in marks if each.kind == Kind.PIN}:
+            await self._sort_pins(pins)
         sizes = [file.size for each in messages for file in each.attachments]
         self._files += len(sizes)
         self._file_bytes += sum(sizes)
+
+    async def _sort_pins(self, times_ms: dict[int, int]) -> None:
+        """Move new pins to their times. The log puts each pin on top, so later ones are redone."""
+        world, channel_id, home = self._world, self._place.id, await self._structure.home()
+        stored = world.log.pins_now(channel_id)[::-1]
+        wanted = sorted((times_ms.get(id, at_ms), id) for at_ms, id in stored)
+        moved = [
+            pin for pin, _ in dropwhile(lambda p: p[0] == p[1], zip(wanted, stored, strict=True))
+        ]
+        if not moved:
+            return
+        self._pace.require_room()  # A full disk would accept only the removals.
+        # No await parts these entries, so they share a batch.
+        posted = [
+            world.post(home, Entry(kind, channel_id, id, at_ms=at_ms))
+            for kind in (Kind.UNPIN, Kind.PIN)
+            for at_ms, id in moved
+        ]
+        for error in await asyncio.gather(*posted, return_exceptions=True):
+            if error is not None and not isinstance(error, Exists | Missing):
+                raise error
 
     async def _post(self, entries: Iterator[Entry], count: int) -> None:
         """Give `count` entries to the log, a few at a time, and wait until all are stored.
@@ -192,18 +251,21 @@ class ChannelCopy:
     async def _save(self) -> int:
         """Store the ledger, the cursor and the counts. Return the number of new messages."""
         course, channel_id, ids = self._course, self._place.id, self._ids
-        if not (self._read or self._losses):
+        if not (self._read or self._losses or self._files):
             return 0
         cursor = ImportCursor(import_id=course.run.id, channel_id=channel_id, last_id=self._cursor)
+        pages = [ledger.page_of(channel_id, ids)] if ids else []
+        counted = len(ids) - len(self._synthetic.intersection(ids))
         await course.save(
-            [cursor, ledger.page_of(channel_id, ids)] if ids else [cursor],
-            done=Counts(messages=len(ids), files=self._files, file_bytes=self._file_bytes),
+            [cursor, *pages, *self._gap_entries(self._gaps)],
+            done=Counts(messages=counted, files=self._files, file_bytes=self._file_bytes),
             read=self._read,
             losses=self._losses,
             channel=printable(self._place.name),
         )
         self._read = self._files = self._file_bytes = 0
         self._ids, self._losses, self._saved_at = [], [], self._world.clock.now()
+        self._gaps = []
         return len(ids)
 
     async def _conclude(self) -> None:

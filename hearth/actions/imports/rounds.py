@@ -13,7 +13,9 @@ from hearth.core.ports.imports import Source, SourceFailed
 LANES = 4
 """Channels that are read at the same time with a bot. Each channel has its own rate limit."""
 
-PASSING = frozenset({"source_unreachable", "source_strange", "rate_limited", "pages_missing"})
+PASSING = frozenset(
+    {"source_unreachable", "source_blocked", "source_strange", "rate_limited", "pages_missing"}
+)
 """Failures after which an import that follows its source tries again by itself."""
 
 
@@ -50,7 +52,7 @@ async def _round(course: Course, source: Source, pace: Pace, *, is_first: bool) 
     if is_first and not structure.is_new:
         await ledger.add_changed(course.world, {each.id for each in places})
     await course.save(phase="messages", repeated=structure.repeated_losses())
-    await _bring_messages(structure, pace, places)
+    await _bring_messages(structure, pace, places, revisit=is_first and course.run.again)
     await pace.settled()
     follows = course.run.follow
     await course.save(
@@ -64,14 +66,17 @@ async def _round(course: Course, source: Source, pace: Pace, *, is_first: bool) 
     )
 
 
-async def _bring_messages(structure: Structure, pace: Pace, places: list[Place]) -> None:
+async def _bring_messages(
+    structure: Structure, pace: Pace, places: list[Place], *, revisit: bool
+) -> None:
     course = structure.course
     cursors, waiting = await _cursors(course), iter(places)
 
     async def lane() -> None:
         for place in waiting:
             await asyncio.sleep(0)  # Thousands of threads without news need no other wait.
-            await ChannelCopy(structure, pace, place).bring(cursors.get(place.id, 0))
+            gaps = structure.gaps(place.id) if revisit else []
+            await ChannelCopy(structure, pace, place).bring(cursors.get(place.id, 0), gaps)
 
     lanes = [asyncio.create_task(lane()) for _ in range(LANES if course.run.token else 1)]
     try:

@@ -10,12 +10,16 @@ from hearth.actions.imports import convert_structure, ledger
 from hearth.actions.imports.authors import Authors
 from hearth.actions.imports.converting import Converter
 from hearth.actions.imports.course import Course, can_own, service_of, token_of
+from hearth.actions.imports.former_rights import with_denials
 from hearth.actions.imports.pace import Pace
+from hearth.core.events.guilds import ChannelUpdate
 from hearth.core.imports.foreign import ForeignChannel, ForeignGuild, Loss
 from hearth.core.imports.progress import with_losses
 from hearth.core.imports.state import Counts
+from hearth.core.models.authors import Claim
 from hearth.core.models.channels import Channel, ChannelType
 from hearth.core.models.emojis import Emoji
+from hearth.core.models.guilds import Snapshot
 from hearth.core.models.roles import Role
 from hearth.core.models.stickers import Sticker
 from hearth.core.ports.imports import Source, SourceFailed
@@ -44,6 +48,10 @@ def news_of(guild: ForeignGuild, had: Container[int | None]) -> ForeignGuild:
         emojis=[each for each in guild.emojis if each.id not in had],
         stickers=[each for each in guild.stickers if each.id not in had],
     )
+
+
+def _denies_some(channel: ForeignChannel, guild_id: int) -> bool:
+    return any(rule.deny and rule.id != guild_id for rule in channel.permission_overwrites or ())
 
 
 class Structure:
@@ -96,6 +104,10 @@ class Structure:
             raise SourceFailed("community_deleted")
         return home
 
+    def gaps(self, channel_id: int) -> list[int]:
+        """Return the messages of a channel whose files a bot has not all got, ascending."""
+        return sorted(self._had.get(ledger.gap_kind(channel_id), ()))
+
     def converted_losses(self) -> list[Loss]:
         """Return what the conversion has left out since the last call."""
         lost, self.authors.lost_pictures = self.authors.lost_pictures, 0
@@ -115,12 +127,20 @@ class Structure:
     async def bring_parts(self) -> list[Place]:
         """Bring new roles, channels, emojis and stickers. Return the imported channels."""
         had = self._had[ledger.PART]
+        self.converter.own_emoji_ids = {*had, *(each.id for each in self.foreign.emojis)}
         new = [each for each in self.foreign.channels if each.id not in had]
         opened = self.course.run.open_channels
         foreign = news_of(self.foreign, had)
         step = await convert_structure.structure(self.converter, foreign, opened=opened)
         await self._commit(step, ledger.PART)
         await self._remember_access(self.foreign.channels, new, had)
+        if denying := [
+            each.id for each in new if each.id in had and _denies_some(each, foreign.id)
+        ]:
+            snapshot = (await self.home()).snapshot
+            for user_id in list(snapshot.members if snapshot else ()):
+                for claim in await self.world.directory.claims_of(user_id):
+                    await self._apply_denials(claim, denying)
         channels = {each.id: each for each in self.foreign.channels if each.id in had}
         return [Place(each.id, each.name) for each in channels.values()]
 
@@ -157,6 +177,19 @@ class Structure:
         await self.authors.remember_access(
             [e for e in (offered if is_first else new) if e.id in had]
         )
+
+    async def _apply_denials(self, claim: Claim, channel_ids: Sequence[int]) -> None:
+        """Give new channels their denials for an author who was claimed before they came."""
+        authors = await self.world.directory.authors(self.foreign.id, [claim.author_id])
+        access = await self.world.directory.former_access(claim.author_id)
+
+        def step(snapshot: Snapshot) -> convert_structure.Change:
+            channels = filter(None, map(snapshot.channels.get, channel_ids))
+            changed = with_denials(snapshot, channels, authors[0], access, claim.user_id)
+            return convert_structure.Change(save=[*changed], tell=[*map(ChannelUpdate, changed)])
+
+        if authors:
+            await self._commit(step, ledger.GUILD)
 
     async def _commit(self, step: convert_structure.Step, kind: str) -> None:
         """Commit new things together with their entries in the ledger."""

@@ -112,7 +112,8 @@ class _Embeds:
 
     def media(self, value: object) -> EmbedMediaObject | UnsetType:
         url = self.picture(object_in(value), _PICTURES[0])
-        return UNSET if url is UNSET else EmbedMediaObject(url=url)
+        alt = text_in(object_in(value).get("description"))[: embeds.MAX_DESCRIPTION]
+        return UNSET if url is UNSET else EmbedMediaObject(url=url, description=alt or UNSET)
 
     def embed(self, told: Json) -> EmbedObject:
         color, at_ms = number_in(told.get("color")), moment(told.get("timestamp"))
@@ -137,6 +138,8 @@ class _Embeds:
         if name := text_in(object_in(told.get("provider")).get("name"))[: embeds.MAX_AUTHOR]:
             made.provider = EmbedProviderObject(name=name)
         made.fields = self.fields(objects_in(told.get("fields"))) or UNSET
+        if made.type == "image" and not made.thumbnail:  # Clients look for the picture there.
+            made.thumbnail, made.image = made.image, UNSET
         return made
 
     def fields(self, told: Sequence[Json]) -> list[EmbedFieldObject]:

@@ -26,11 +26,12 @@ from hearth.core.imports.foreign import (
     ForeignThreadState,
     ForeignUser,
 )
+from hearth.core.imports.messages import emojis_in
 from hearth.core.models.attachments import Attachment
 from hearth.core.models.channels import Channel
 from hearth.core.models.emojis import Emoji
 from hearth.core.models.guilds import Snapshot
-from hearth.core.models.interaction_metadata import InteractionType
+from hearth.core.models.interaction_metadata import USER_COMMAND, InteractionType
 from hearth.core.models.messages import CONTENT_FLAGS, Message
 from hearth.core.models.polls import Poll, poll_object, results_object, vote_mark
 from hearth.core.models.reactions import FAMILY, emoji_of
@@ -125,14 +126,22 @@ def _time(wall_ms: int | None) -> str | None:
 
 def users_of(message: Message) -> list[int]:
     """Return the users that `Describer.message` needs, beside those of reactions and votes."""
-    asked = [] if message.interaction is None else [message.interaction.user_id]
+    asked = [] if message.interaction is None else message.interaction.user_ids
     wrote = [] if message.by_webhook else [message.author_id]
     return [*wrote, *(message.forward or message).mentions, *asked]
 
 
-def pictures_of_message(message: Message) -> list[str]:
+def emojis_of(message: Message, marks: Marks) -> list[ForeignEmoji]:
+    """Return the custom emojis in the texts and reactions of a message."""
+    used = (emoji_of(tally.name, tally.label, {}) for tally, _ in marks if tally.name[:1] == FAMILY)
+    reactions = [ForeignEmoji(**_alike(each, ForeignEmoji)) for each in used if each.id]
+    return [*emojis_in(message.text + (message.embeds or b"").decode()), *reactions]
+
+
+def pictures_of_message(message: Message, marks: Marks) -> list[str]:
     """Return the paths of the pictures that `Describer.message` names."""
     via, paths = message.via, [f"stickers/{each.id}" for each in message.stickers]
+    paths += [f"emojis/{each.id}" for each in emojis_of(message, marks)]
     return [*paths, f"avatars/{via.webhook_id}/{via.avatar}"] if via and via.avatar else paths
 
 
@@ -144,7 +153,7 @@ class Describer(Struct, kw_only=True):
     emojis: Mapping[int, Emoji]
     file: Callable[[Attachment], str]
 
-    def message(self, message: Message, marks: Marks, *, pinned: bool) -> ForeignMessage:
+    def message(self, message: Message, marks: Marks, pinned_at_ms: int | None) -> ForeignMessage:
         """Return a message with its reactions and votes."""
         points, via, asked = message.reference, message.via, message.interaction
         if via is not None and via.name is not None:
@@ -160,13 +169,24 @@ class Describer(Struct, kw_only=True):
             snapshot["timestamp"] = timestamp(forward.created_at_ms)
             made = ForeignMessage(id=message.id, author=author, flags=made.flags)
             made.message_snapshots = [{"message": snapshot}]
-        made.pinned, made.webhook_id = pinned, author.id if message.by_webhook else None
+        made.pinned, made.pinned_at = pinned_at_ms is not None, _time(pinned_at_ms)
+        made.webhook_id = author.id if message.by_webhook else None
+        made.application_id, made.tts = via and via.application_id, message.tts
+        made.emojis = [
+            replace(each, url=url)
+            for each in emojis_of(message, marks)
+            if each.id not in self.emojis and (url := self.pictures.get(f"emojis/{each.id}"))
+        ] or ()
         if points is not None:
             made.message_reference = ForeignReference(**_alike(points, ForeignReference))
             made.message_reference.message_id = points.message_id or None
         if asked is not None and asked.type == InteractionType.COMMAND:
             user = self.users[asked.user_id]
             made.interaction = ForeignInteraction(id=asked.id, name=asked.name, user=user)
+            if asked.command_type == USER_COMMAND:
+                made.interaction.target_user = self.users.get(asked.target_id or 0)
+            else:
+                made.interaction.target_message_id = asked.target_id
         if message.poll is not None:
             made.poll, made.voters = self._poll(message.poll, marks)
         made.reactions = [self._reaction(*each) for each in marks if each[0].name[:1] == FAMILY]

@@ -111,6 +111,7 @@ class ForeignChannel(Struct, kw_only=True, omit_defaults=True):
     rate_limit_per_user: int = 0
     bitrate: int | None = None
     user_limit: int = 0
+    video_quality_mode: int | None = None
     permission_overwrites: list[ForeignOverwrite] | None = None
     """None if the source does not know who could see the channel."""
     available_tags: list[ForeignTag] = []
@@ -160,10 +161,20 @@ class ForeignGuild(Struct, kw_only=True, omit_defaults=True):
     owner_id: int | None = None
     system_channel_id: int | None = None
     rules_channel_id: int | None = None
+    public_updates_channel_id: int | None = None
+    safety_alerts_channel_id: int | None = None
     afk_channel_id: int | None = None
     afk_timeout: int = 300
     system_channel_flags: int = 0
     verification_level: int = 0
+    explicit_content_filter: int = 0
+    nsfw_level: int = 0
+    mfa_level: int = 0
+    premium_progress_bar_enabled: bool = False
+    widget_enabled: bool = False
+    bots_capped: bool = False
+    raid_protection: bool = True
+    raid_limit: int | None = None
     default_message_notifications: int = 1
     preferred_locale: str = "en-US"
     roles: list[ForeignRole] = []
@@ -184,6 +195,7 @@ class ForeignAttachment(Struct, kw_only=True, omit_defaults=True):
     content_type: str | None = None
     duration_secs: float | None = None
     waveform: str | None = None
+    flags: int = 0
 
 
 class ForeignReaction(Struct, kw_only=True, omit_defaults=True):
@@ -209,6 +221,8 @@ class ForeignInteraction(Struct, kw_only=True, omit_defaults=True):
     id: int
     user: ForeignUser
     name: str = ""
+    target_user: ForeignUser | None = None
+    target_message_id: int | None = None
 
 
 class ForeignMessage(Struct, kw_only=True, omit_defaults=True, gc=False):
@@ -226,7 +240,10 @@ class ForeignMessage(Struct, kw_only=True, omit_defaults=True, gc=False):
     flags: int = 0
     edited_timestamp: str | None = None
     pinned: bool = False
+    pinned_at: str | None = None
+    tts: bool = False
     webhook_id: int | None = None
+    application_id: int | None = None
     mention_everyone: bool = False
     mentions: Sequence[ForeignUser] = ()
     mention_roles: Sequence[int] = ()
@@ -241,6 +258,14 @@ class ForeignMessage(Struct, kw_only=True, omit_defaults=True, gc=False):
     poll: dict[str, Any] | None = None
     voters: dict[int, list[ForeignUser]] = {}
     """The people who chose each answer of the poll, by the answer's ID."""
+    emojis: Sequence[ForeignEmoji] = ()
+    """The custom emojis in its texts and reactions, which may belong to other communities."""
+    permalinks: Sequence[tuple[str, int, int]] = ()
+    """The URLs in `content` that mean messages of this community, with channel and message ID."""
+    parts_left_out: int = 0
+    """The number of visible parts that this model has no field for."""
+    synthetic: bool = False
+    """Whether the source has made it up, to open a thread. Reports do not count it."""
 
 
 class Loss(Struct, frozen=True, kw_only=True):

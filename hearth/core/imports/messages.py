@@ -12,19 +12,30 @@ from hearth.core.emoji import spelled
 from hearth.core.ids import MAX_ID, created_ms
 from hearth.core.imports.contents import (
     Files,
+    pictures_in,
     stored_components,
     stored_embeds,
     stored_poll,
     texts_in,
 )
 from hearth.core.imports.fitting import Losses, moment, object_in, storable, valid_id, within
-from hearth.core.imports.foreign import ForeignMessage, ForeignReference, ForeignUser
+from hearth.core.imports.foreign import (
+    ForeignAttachment,
+    ForeignEmoji,
+    ForeignMessage,
+    ForeignReference,
+    ForeignUser,
+)
 from hearth.core.imports.structure import emoji_name
+from hearth.core.markdown_writer import escape
 from hearth.core.mentions import MOST_USERS
+from hearth.core.models.attachments import IS_SPOILER
 from hearth.core.models.channels import Channel, ChannelType
 from hearth.core.models.forwards import Forward
 from hearth.core.models.interaction_metadata import (
+    MESSAGE_COMMAND,
     SLASH_COMMAND,
+    USER_COMMAND,
     InteractionRecord,
     InteractionType,
 )
@@ -57,9 +68,11 @@ _TYPES = {
 """The stored type for each foreign one. Alerts of automod would offer actions on nothing."""
 
 _COMMANDS = (_M.CHAT_INPUT_COMMAND, _M.CONTEXT_MENU_COMMAND)
-_KEPT_FLAGS = int(CONTENT_FLAGS | MessageFlag.SUPPRESS_NOTIFICATIONS)
+_PUBLISHED = MessageFlag.CROSSPOSTED | MessageFlag.IS_CROSSPOST | MessageFlag.SOURCE_MESSAGE_DELETED
+_KEPT_FLAGS = int(CONTENT_FLAGS | _PUBLISHED | MessageFlag.SUPPRESS_NOTIFICATIONS)
 _V2, _VOICE = int(MessageFlag.IS_COMPONENTS_V2), int(MessageFlag.IS_VOICE_MESSAGE)
 _MENTION = re.compile(r"<@!?([0-9]{1,19})>")
+_EMOJI = re.compile(r"<(a?):(\w{1,32}):([0-9]{1,19})>")
 _BELOW_TIME = (1 << 22) - 1
 
 
@@ -70,9 +83,11 @@ def other_id(near: int, *seed: object) -> int:
 
 
 def by_webhook(message: ForeignMessage) -> bool:
-    """Return whether the author is a webhook. Answers to commands are their bot's own."""
+    """Return whether the author is a webhook. Answers to interactions are their bot's own."""
     return (
-        bool(message.webhook_id) and message.interaction is None and message.type not in _COMMANDS
+        message.webhook_id not in (None, 0, message.application_id)
+        and message.interaction is None
+        and message.type not in _COMMANDS
     )
 
 
@@ -100,6 +115,28 @@ def unfolded(message: ForeignMessage, losses: Losses) -> tuple[ForeignMessage, F
     return replace(message, type=0, flags=flags, poll=None, **content), forward
 
 
+def count_files(message: ForeignMessage) -> int:
+    """Return the number of attachments and pictures that the source offers for a message."""
+    if message.message_snapshots:
+        message, _ = unfolded(message, Losses())
+    if not (message.attachments or message.embeds or message.components):
+        return 0
+    urls = [file.url for file in message.attachments if file.url]
+    pictures = {url for _, url in pictures_in([*message.embeds, *message.components]) if url}
+    return len(urls) + len(pictures.difference(urls))
+
+
+def is_spoiler(file: ForeignAttachment) -> bool:
+    """Return whether a file is covered, by its flag or by its name."""
+    return bool(file.flags & IS_SPOILER) or file.filename.startswith("SPOILER_")
+
+
+def emojis_in(text: str) -> list[ForeignEmoji]:
+    """Return the different custom emojis in a text."""
+    found = dict.fromkeys(_EMOJI.findall(text))
+    return [ForeignEmoji(id=int(id), name=name, animated=bool(a)) for a, name, id in found]
+
+
 def people_in(message: ForeignMessage) -> Iterator[ForeignUser]:
     """Yield everybody whom a message names, beside its author."""
     yield from message.mentions[:MOST_USERS]
@@ -111,7 +148,7 @@ def people_in(message: ForeignMessage) -> Iterator[ForeignUser]:
     for voters in message.voters.values():
         yield from voters
     if message.interaction is not None:
-        yield message.interaction.user
+        yield from filter(None, (message.interaction.user, message.interaction.target_user))
 
 
 class Parts(Struct, gc=False):
@@ -147,14 +184,18 @@ class Recorder(Struct, kw_only=True):
     def record(self, told: ForeignMessage, parts: Parts) -> Message | None:
         """Return the record of a message of a known type, or None if nothing is left of it."""
         content, via = told.content, parts.via
+        author_id = via.webhook_id if via and via.name else self.people[told.author.id]
+        if via is None and told.application_id:  # A bot has the ID of its application.
+            via = Via(author_id, author_id)
         made = Message(
             id=told.id,
             channel_id=self.channel.id,
-            author_id=self.people[told.author.id] if via is None else via.webhook_id,
+            author_id=author_id,
             type=_TYPES[told.type],
             content=self._text(content),
             flags=told.flags & _KEPT_FLAGS | (HAS_THREAD if told.id in self.threads else 0),
             edited_at_ms=self._edited_ms(told) if told.edited_timestamp else None,
+            tts=told.tts,
             mention_everyone=told.mention_everyone,
             mentions=self._mentions(told) if told.mentions else (),
             mention_roles=self._roles(told) if told.mention_roles else (),
@@ -165,13 +206,28 @@ class Recorder(Struct, kw_only=True):
         if parts is not NO_PARTS or told.flags or told.embeds or told.components or told.poll:
             made = self._filled(made, told, parts)
         if not made.content and made.type in WRITTEN and not _shows_more(made):
-            self.losses.add("message_empty", self.channel.name)
-            return None
+            made = replace(made, content=self._text(self._placeholder(told)))
+            if not made.content:
+                self.losses.add("message_empty", self.channel.name)
+                return None
+        if told.parts_left_out:
+            self.losses.add("message_parts_left_out", self.channel.name)
         if told.reactions:
             self._react(told)
         if told.pinned:
             self._pin(told)
         return made
+
+    def _placeholder(self, told: ForeignMessage) -> str:
+        """Return the text of a message whose content is lost. A thread always keeps its start."""
+        names = [
+            ("||[{}]||" if is_spoiler(file) else "[{}]").format(
+                escape(file.filename[:200] or "file")
+            )
+            for file in told.attachments
+        ]
+        starts_thread = told.id in self.threads or told.id == self.channel.id
+        return "\n".join(names) or ("[…]" if starts_thread else "")
 
     def _text(self, text: str) -> str:
         """Return a text that can be stored, and whose mentions have the local IDs."""
@@ -205,7 +261,17 @@ class Recorder(Struct, kw_only=True):
                 name=self.losses.name(asked.name, 100, "command"),
                 command_type=SLASH_COMMAND,
             )
-            return replace(made, type=int(_M.CHAT_INPUT_COMMAND), interaction=record)
+            if kind != _M.CONTEXT_MENU_COMMAND:
+                return replace(made, type=int(_M.CHAT_INPUT_COMMAND), interaction=record)
+            target = asked.target_user
+            record = replace(
+                record,
+                command_type=USER_COMMAND if target else MESSAGE_COMMAND,
+                target_id=self.people[target.id] if target else valid_id(asked.target_message_id),
+            )
+            return replace(made, interaction=record)
+        if kind == _M.DEFAULT and made.flags & MessageFlag.IS_CROSSPOST:
+            return replace(made, reference=_pointer(replace(points, type=0)))
         if kind == _M.CALL:
             call = CallRecord(participants=(made.author_id,), ended_at_ms=created_ms(made.id))
             return replace(made, content="", call=call)
@@ -295,7 +361,7 @@ class Recorder(Struct, kw_only=True):
             self.losses.add("too_many_pins", self.channel.name)
             return
         self.pins += 1
-        at_ms = created_ms(told.id)
+        at_ms = within(moment(told.pinned_at) or 0, created_ms(told.id), self.wall_ms)
         self.marks.append(Entry(Kind.PIN, self.channel.id, told.id, at_ms=at_ms, most=MOST_PINS))
 
 

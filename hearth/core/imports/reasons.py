@@ -20,6 +20,7 @@ REASONS: dict[str, str] = {
     "id_repeated": "Objects were left out, because others in the source have the same IDs.",
     "id_taken": "Objects were left out, because their IDs belong to something else here.",
     "text_cut": "Names or texts were too long, and were cut.",
+    "settings_left_out": "These settings of the community must be set again.",
     "too_many_roles": "The lowest roles were left out. A community can have 250.",
     "role_of_bot": "Roles of bots and integrations became ordinary roles. Invite the bots again.",
     "permission_unknown": "Permissions that Hearth does not have were left out.",
@@ -27,6 +28,8 @@ REASONS: dict[str, str] = {
     "channel_type_unknown": "Channels were left out, because Hearth does not have their type.",
     "channel_without_category": "Channels left their category, because it is missing or full.",
     "channel_hidden": "Channels are hidden until the owner opens them: their access is unknown.",
+    "channel_denials": "These channels were closed to some people or roles. They are open to"
+    " those people until they claim their old messages or get their old roles.",
     "too_many_tags": "Tags were left out. A forum can have 20, and a post 5.",
     "thread_without_channel": "Threads were left out, because their channel did not come over.",
     "too_many_active_threads": "Threads were archived. A community can have 1,000 active ones.",
@@ -51,6 +54,9 @@ REASONS: dict[str, str] = {
     "votes_without_voter": "Votes in open polls were left out, because their voters are unknown.",
     "reactions_without_user": "Reactions were left out, because their authors are unknown.",
     "reaction_unfit": "Reactions were left out: their emoji is unknown, or a message has over 20.",
+    "link_expires": "Links in texts lead to files at the old service, and may no longer work.",
+    "message_parts_left_out": "Messages lost parts that Hearth cannot show, such as game invites"
+    " or an app's controls.",
     "too_many_pins": "Pins were left out. A channel can have 250.",
     # Authors
     # Discord's API
@@ -69,6 +75,10 @@ REASONS: dict[str, str] = {
     " or add the host to allowed_hosts in [outside].",
     "source_unreachable": "The source does not answer. Check the server's connection to the"
     " internet, and try again later.",
+    "source_blocked": "Discord blocks this server or this bot. Try again later. If the block"
+    " stays, check the server's proxy and the bot's account.",
+    "two_factor_required": "Discord withholds bans or private threads until the bot's owner"
+    " turns on two-factor authentication. Turn it on, and import again.",
     "source_moved": "The source redirects to another address. Enter that address instead.",
     "source_strange": "The source gave an answer that Hearth does not understand. Check its"
     " address, and try again later.",
@@ -87,7 +97,8 @@ REASONS: dict[str, str] = {
     "reactors_unreadable": "The source did not tell who reacted to or voted on some messages.",
     "message_strange": "Messages were left out, because Hearth does not understand their form.",
     "download_gone": "Files no longer exist at the source.",
-    "download_failed": "Files could not be downloaded, even after several tries.",
+    "download_failed": "Files could not be downloaded, even after several tries. Run the import"
+    " again to add them.",
     "download_refused": "Files were left out, because they lie at an internal or invalid address.",
     "direct_refused": "The bot cannot send you a direct message. Allow direct messages from members"
     " of the old community, or ask an administrator.",
@@ -140,8 +151,7 @@ REASONS: dict[str, str] = {
     " --include-threads all.",
     "dce_channel_missing": "The export has threads of these channels, but not their own messages.",
     "dce_files_not_saved": "Attachments are missing, because the export has only links to them."
-    " To get them, export with --media. If these messages are here already, undo their import"
-    " first.",
+    " To get them, export with --media, and import again.",
     "dce_emojis_not_saved": "Custom emojis are missing, because the export lacks their pictures."
     " To get them, export with --media.",
     "dce_mentions_plain": "Mentions and emojis stay plain text, because their names are ambiguous."
@@ -158,7 +168,7 @@ REASONS: dict[str, str] = {
     "slack_file_refused": "Slack did not give out these files. They were deleted, or the export's"
     " links have expired.",
     "slack_links_expired": "The export's links to files no longer work. To get the files, export"
-    " again. If these messages are here already, undo their import first.",
+    " and import again.",
     "slack_unreachable": "Slack's file host does not answer. Try again later. To import without"
     " these files, set slack_files = false in [imports].",
     "file_not_plain": "Links, special files and paths that lead out of the export were skipped.",

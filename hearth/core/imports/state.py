@@ -143,7 +143,8 @@ class ImportedThing(Struct, frozen=True, gc=False, kw_only=True):
     """Something that has come over.
 
     `kind` is "guild", "thread", or "part" for a role, channel, emoji or sticker. The `id` of
-    "guild" is that of the import that created the community.
+    "guild" is that of the import that created the community. "gap CHANNEL_ID" is a message that
+    lacks files.
     """
 
     guild_id: int

@@ -61,6 +61,8 @@ _NAMED = {
     "afk_channel_id": (_T.GUILD_VOICE,),
     "system_channel_id": _WRITTEN,
     "rules_channel_id": _WRITTEN,
+    "public_updates_channel_id": _WRITTEN,
+    "safety_alerts_channel_id": _WRITTEN,
 }
 
 F = TypeVar("F", ForeignRole, ForeignChannel, ForeignEmoji, ForeignSticker)
@@ -82,9 +84,18 @@ def founded(foreign: ForeignGuild, owner_id: int, losses: Losses) -> tuple[Guild
         afk_timeout=_choice(foreign.afk_timeout, AfkTimeout, 300),
         system_channel_flags=foreign.system_channel_flags & 0xFFFF,
         verification_level=_choice(foreign.verification_level, Level, 0),
+        explicit_content_filter=within(foreign.explicit_content_filter, 0, 2),
+        nsfw_level=within(foreign.nsfw_level, 0, 3),
+        premium_progress_bar_enabled=foreign.premium_progress_bar_enabled,
+        bots_capped=foreign.bots_capped,
+        raid_protection=foreign.raid_protection,
+        raid_limit=within(foreign.raid_limit or 0, 0, 10_000) or None,
         default_message_notifications=within(foreign.default_message_notifications, 0, 1),
         preferred_locale=_choice(foreign.preferred_locale, Locale, "en-US"),
     )
+    # The first could lock the new owner out, and the second would publish the community.
+    losses.add("settings_left_out", "mfa_level", bool(foreign.mfa_level))
+    losses.add("settings_left_out", "widget_enabled", foreign.widget_enabled)
     told = next((each for each in foreign.roles if each.id == foreign.id), None)
     bits = EVERYONE if told is None else _granted(told.permissions, "@everyone", losses)
     return guild, Role(id=guild.id, guild_id=guild.id, name="@everyone", permissions=bits)
@@ -228,6 +239,8 @@ class Builder:
         )
         if kind in _SPOKEN:
             bitrate = within(channel.bitrate or 64_000, 8000, 384_000)
+            if channel.video_quality_mode in (1, 2):
+                made = replace(made, video_quality_mode=channel.video_quality_mode)
             return replace(made, bitrate=bitrate, user_limit=within(channel.user_limit, 0, 10_000))
         return self._forum(made, channel) if kind in FORUMS else made
 
@@ -274,6 +287,12 @@ class Builder:
                 allow &= twin.allow & ~deny
             kept[each.id] = Overwrite(each.id, each.type, allow, deny)
         if not unsure:
+            denied = {
+                e.id for e in told or () if e.deny & (P.VIEW_CHANNEL | P.READ_MESSAGE_HISTORY)
+            }
+            everyone = kept.get(self._guild_id)
+            if denied - {self._guild_id} and not (everyone and everyone.deny & P.VIEW_CHANNEL):
+                self._losses.add("channel_denials", channel.name)
             return tuple(kept.values())
         self._losses.add("channel_hidden", channel.name)
         return (Overwrite(self._guild_id, OverwriteType.ROLE, deny=P.VIEW_CHANNEL),)

@@ -2,22 +2,34 @@
 
 import asyncio
 from collections.abc import AsyncIterator, Iterable
+from mimetypes import guess_type
+from time import time
 
 from aiohttp import ClientError, ClientResponse, ClientSession, ClientTimeout
 from yarl import URL
 
 from hearth.core.ports.blobs import PIECE_BYTES
 from hearth.core.ports.imports import FileLost, SourceFailed
+from hearth.core.retry import Failure, classify_status, parse_retry_after
 from hearth.net.outside.addresses import Outside, Refused
 
 HOSTS = frozenset({"files.slack.com", "files-origin.slack.com", "avatars.slack-edge.com"})
 
-PAUSES_S = 1.0, 5.0, 20.0
-"""Pauses before the retries of a request. After the last one, the import stops."""
+PAUSES_S = 1.0, 5.0, 20.0, 60.0
+"""Pauses before the retries of a request."""
 
 MOST_REDIRECTS = 3
 _MOST_WAIT_S = 300.0
 _TIMEOUT = ClientTimeout(total=3600, connect=30, sock_read=60)
+
+
+class _Busy(Exception):
+    """The host has answered with a temporary error."""
+
+    def __init__(self, response: ClientResponse) -> None:
+        super().__init__(response.status)
+        self.rate_limited = response.status == 429
+        self.retry_after_s = parse_retry_after(response.headers.get("Retry-After"), time())
 
 
 class SlackFiles:
@@ -49,17 +61,31 @@ class SlackFiles:
 
     async def read(self, url: str, most_bytes: int) -> AsyncIterator[bytes]:
         """Yield a file. Raises `FileLost`, or `SourceFailed` if trying later could help."""
-        async with await self._follow(url) as response:
-            if (response.content_length or 0) > most_bytes:
-                raise FileLost("file_too_large")
+        given, rate_limited = 0, False
+        for pause_s in (*self._pauses_s, None):
             try:
-                async for piece in response.content.iter_chunked(PIECE_BYTES):
-                    most_bytes -= len(piece)
-                    if most_bytes < 0:
-                        raise FileLost("file_too_large")
-                    yield piece
-            except (ClientError, TimeoutError):
+                async with await self._follow(url) as response:
+                    length = 0
+                    async for piece in response.content.iter_chunked(PIECE_BYTES):
+                        start, length = max(given - length, 0), length + len(piece)
+                        if max(length, response.content_length or 0) > most_bytes:
+                            raise FileLost("file_too_large")
+                        if length > given:  # A retry skips what the caller has already.
+                            given = length
+                            yield piece[start:]
+                return
+            except Refused:
                 raise SourceFailed("slack_unreachable") from None
+            except _Busy as busy:
+                asked_s, rate_limited = busy.retry_after_s, busy.rate_limited
+            except (ClientError, TimeoutError, OSError):
+                asked_s, rate_limited = 0.0, False
+            if pause_s is not None:
+                await asyncio.sleep(max(pause_s, min(asked_s, _MOST_WAIT_S)))
+        # One broken file must not stop the import at each resumption.
+        if rate_limited or not await self._is_up(URL(url).with_path("/")):
+            raise SourceFailed("slack_unreachable")
+        raise FileLost("download_failed")
 
     async def close(self) -> None:
         """Close the connections."""
@@ -72,7 +98,7 @@ class SlackFiles:
             if not self.has(url):
                 break
             response = await self._get(URL(url))
-            if response.status == 200:
+            if response.status == 200 and not _is_login_page(response):
                 return response
             response.close()
             if not 300 <= response.status < 400:
@@ -87,20 +113,22 @@ class SlackFiles:
         self._session = self._session or self._outside.session(timeout=_TIMEOUT)
         if self._stand_in is not None:
             url = URL(f"{self._stand_in}{url.raw_path_qs}", encoded=True)
-        for pause_s in (*self._pauses_s, None):
-            try:
-                response = await self._session.get(url, allow_redirects=False)
-            except Refused:
-                break
-            except (ClientError, TimeoutError):
-                asked_s = ""
-            else:
-                if response.status < 500 and response.status != 429:
-                    return response
-                response.close()
-                asked_s = response.headers.get("Retry-After", "")
-            if pause_s is not None:
-                await asyncio.sleep(
-                    min(float(asked_s), _MOST_WAIT_S) if asked_s.isdecimal() else pause_s
-                )
-        raise SourceFailed("slack_unreachable")
+        response = await self._session.get(url, allow_redirects=False)
+        status = response.status
+        if status >= 500 or status == 407 or classify_status(status) is Failure.TEMPORARY:
+            response.close()
+            raise _Busy(response)
+        return response
+
+    async def _is_up(self, root: URL) -> bool:
+        try:
+            (await self._get(root)).close()
+        except (_Busy, Refused, ClientError, TimeoutError, OSError):
+            return False
+        return True
+
+
+def _is_login_page(response: ClientResponse) -> bool:
+    """Return whether a web page has come in place of a file of another type."""
+    expected = guess_type(response.url.name)[0] or "text/html"
+    return response.content_type == "text/html" and "html" not in expected

@@ -145,7 +145,8 @@ class FileSource(ABC):
     def _count(self, survey: Survey, tally: Tally) -> Iterator[None]:
         for channel in [*survey.guild.channels, *self._threads]:
             for page in _pages(self._read(channel.id, 0, tally)):
-                survey.messages[channel.id] = survey.messages.get(channel.id, 0) + len(page)
+                count = sum(not each.synthetic for each in page)
+                survey.messages[channel.id] = survey.messages.get(channel.id, 0) + count
                 survey.message_bytes += sum(len(each.content.encode()) for each in page)
                 sizes = [file.size for each in page for file in each.attachments if file.url]
                 survey.files += len(sizes)

@@ -3,7 +3,7 @@
 import asyncio
 import re
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
-from time import monotonic
+from time import monotonic, time
 from typing import Any, Self, TypeVar, cast
 from urllib.parse import quote
 
@@ -14,7 +14,9 @@ from yarl import URL
 
 from hearth import __version__
 from hearth.core.ports.imports import SourceFailed
+from hearth.core.retry import Failure, parse_retry_after
 from hearth.net.outside.addresses import Outside, Refused
+from hearth.net.outside.discord.failures import classify, code_of
 from hearth.net.outside.discord.limits import Limits, number
 
 AGENT = f"DiscordBot (Hearth, {__version__})"
@@ -65,11 +67,11 @@ class Site(Struct, frozen=True, kw_only=True):
 
 
 class Denied(Exception):
-    """A request was refused for good, with a status such as 403 or 404."""
+    """One item was refused for good, with a status such as 403 and Discord's error code."""
 
-    def __init__(self, status: int) -> None:
-        super().__init__(status)
-        self.status = status
+    def __init__(self, status: int, code: int = 0) -> None:
+        super().__init__(status, code)
+        self.status, self.code = status, code
 
 
 class Unanswered(Exception):
@@ -150,11 +152,19 @@ class Api:
                 continue
             if status < 300:
                 return value
-            if status < 400:
-                raise SourceFailed("source_moved", url.host or "")
-            if status != 429:
-                raise Denied(status)
-            refusals += 1
+            if status == 429:
+                refusals += 1
+                continue
+            code = code_of(value)
+            failure, reason = classify(method, status, code)
+            if failure is Failure.ITEM:
+                raise Denied(status, code)
+            stop = SourceFailed(
+                reason, f"{url.host}: HTTP {status}" + f", code {code}" * bool(code)
+            )
+            if failure is Failure.OPERATOR:
+                raise stop
+            await pause(pauses, stop)
         raise SourceFailed("rate_limited")
 
     async def _try(
@@ -171,23 +181,20 @@ class Api:
             self.latency_s += (took_s - self.latency_s) * (0.1 if self.latency_s else 1)
             status, headers = response.status, response.headers
             self.limits.learn(route, place, status, headers)
-            if status == 429:
+            if status == 429 or (status > 429 and "Retry-After" in headers):
                 self._hold(route, place, headers, value)
             self._revoked = self._revoked or status == 401
-        explained = type(value) is dict
         if status == 401:
             raise SourceFailed("token_refused")
-        if status >= 500 or status == 408 or (status < 300 and value is NO_JSON):
+        if status < 300 and value is NO_JSON:
             raise Unanswered
-        if status >= 400 and status != 429 and not explained:
-            # A proxy or firewall has refused. This says nothing about the bot's permissions.
-            raise SourceFailed("source_strange", f"HTTP {status}")
         return status, value
 
     def _hold(self, route: str, place: int, headers: Mapping[str, str], value: Any) -> None:
         # Without JSON, the refusal comes from the network in front of the API, and counts for all.
         said = cast("Object", value) if isinstance(value, dict) else {"global": True}
-        seconds = number(said.get("retry_after")) or number(headers.get("Retry-After")) or 1.0
+        asked_s = parse_retry_after(headers.get("Retry-After"), time())
+        seconds = number(said.get("retry_after")) or asked_s or 1.0
         everywhere = said.get("global") is True or "X-RateLimit-Global" in headers
         self.limits.hold(route, place, seconds, everywhere=everywhere)
 

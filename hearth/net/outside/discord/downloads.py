@@ -2,17 +2,18 @@
 
 import asyncio
 import re
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Iterator
 from contextlib import aclosing
+from time import time
 
 from aiohttp import ClientError, ClientTimeout, TooManyRedirects
 from yarl import URL
 
 from hearth.core.ports.imports import FileLost, SourceFailed
+from hearth.core.retry import Failure, classify_status, parse_retry_after
 from hearth.net.outside.addresses import Refused
-from hearth.net.outside.discord.api import Api, Denied, Unanswered
-from hearth.net.outside.discord.limits import number
-from hearth.net.outside.discord.reading import links
+from hearth.net.outside.discord.api import Api, Denied, Unanswered, pause
+from hearth.net.outside.discord.reading import PROXIED, links
 
 TIMEOUT = ClientTimeout(total=3600.0, connect=30.0, sock_read=60.0)
 
@@ -38,7 +39,10 @@ async def download(api: Api, url: str, most_bytes: int) -> AsyncGenerator[bytes]
     Raises `FileLost` if this file cannot be had, and `SourceFailed` if none can.
     """
     address, _, origin = url.partition("#")
-    pauses, given = iter(api.patience.pauses_s[:RETRIES]), 0
+    # The proxy passes on the errors of other sites, many of which are gone for good.
+    retries = 1 if PROXIED.match(address) else RETRIES
+    pauses, given = iter(api.patience.pauses_s[:retries]), 0
+    long_pauses = iter(api.patience.pauses_s[RETRIES:])
     while True:
         try:
             async with aclosing(_fetch(api, address, most_bytes, given)) as pieces:
@@ -52,15 +56,17 @@ async def download(api: Api, url: str, most_bytes: int) -> AsyncGenerator[bytes]
                 address = f"{address.removesuffix('.gif')}.webp?animated=true"
             elif renewed := await _renewed(api, address, origin):
                 address, origin = renewed, ""
-            else:
-                if denied.status == 403:
-                    await _require_host(api)
+            elif classify_status(denied.status) is Failure.ITEM:
                 raise FileLost("download_gone") from None
+            elif (seconds := next(pauses, None)) is not None:
+                await asyncio.sleep(seconds)  # A firewall's block can end.
+            else:
+                await _outlast_outage(api, long_pauses)
         except Unanswered as failure:
             seconds = next(pauses, None)
             if seconds is None:
-                await _require_host(api)
-                raise FileLost("download_failed") from None
+                await _outlast_outage(api, long_pauses)
+                continue
             asked_s = failure.seconds if isinstance(failure, _Later) else 0.0
             if asked_s > api.patience.most_wait_s:
                 raise SourceFailed("rate_limited") from None
@@ -73,10 +79,9 @@ async def _fetch(api: Api, address: str, most_bytes: int, skip: int) -> AsyncGen
         async with api.session.get(
             URL(address), timeout=TIMEOUT, max_redirects=4, headers={"Accept-Encoding": "identity"}
         ) as response:
-            if response.status == 429:
-                raise _Later(number(response.headers.get("Retry-After")) or 1.0)
-            if response.status >= 500:
-                raise Unanswered
+            if response.status >= 500 or classify_status(response.status) is Failure.TEMPORARY:
+                asked_s = parse_retry_after(response.headers.get("Retry-After"), time())
+                raise _Later(asked_s or float(response.status == 429))
             if response.status != 200:
                 raise Denied(response.status)
             if (response.content_length or 0) > most_bytes:
@@ -107,13 +112,20 @@ async def _renewed(api: Api, address: str, origin: str) -> str | None:
     return None
 
 
-async def _require_host(api: Api) -> None:
-    """Stop the import if the file host is down or blocks this server. All files would be lost."""
+async def _outlast_outage(api: Api, pauses: Iterator[float]) -> None:
+    """Wait while the file host is down or blocks this server, and stop the import in the end.
+
+    If the host works, the failure belongs to the one file.
+    """
+    if await _is_host_up(api):
+        raise FileLost("download_failed") from None
+    await pause(pauses, SourceFailed("source_unreachable", URL(api.site.files_url).host or ""))
+
+
+async def _is_host_up(api: Api) -> bool:
     address = f"{api.site.files_url}/embed/avatars/0.png"
     try:
         async with api.session.get(address, timeout=ClientTimeout(30.0)) as response:
-            if response.status < 500 and response.status not in (403, 429):
-                return
+            return response.ok or classify_status(response.status) is Failure.ITEM
     except (ClientError, TimeoutError, OSError):
-        pass
-    raise SourceFailed("source_unreachable", URL(address).host or "")
+        return False

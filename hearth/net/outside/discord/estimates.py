@@ -5,12 +5,14 @@ from math import ceil
 
 from msgspec import Struct
 
-from hearth.core.imports.foreign import ForeignGuild, Survey
+from hearth.core.imports.foreign import ForeignEmoji, ForeignGuild, Survey
 from hearth.core.ports.imports import SourceFailed
 from hearth.net.outside.discord.api import Api, Denied, Object, as_object, as_objects
-from hearth.net.outside.discord.reading import amount, id_of
+from hearth.net.outside.discord.reading import amount, emoji_in_path, id_of, read
 
 MESSAGES = "/channels/{}/messages"
+REACTIONS = "/channels/{}/messages/{}/reactions/{}"
+VOTERS = "/channels/{}/polls/{}/answers/{}"
 
 PAGE = 100
 """Messages, threads or users in one reply, which is Discord's maximum."""
@@ -29,8 +31,9 @@ class Sample(Struct):
     text_bytes: int = 0
     files: int = 0
     file_bytes: int = 0
-    requests: int = 0
-    """The requests for the people behind reactions and votes."""
+    reactions: int = 0
+    answers: int = 0
+    """Each reaction and each answer of a poll costs a request for the people behind it."""
 
     def add(self, message: Object) -> None:
         """Count a message."""
@@ -39,8 +42,8 @@ class Sample(Struct):
         self.text_bytes += len(str(message.get("content")).encode())
         self.files += len(files)
         self.file_bytes += sum(amount(each, "size") for each in files)
-        self.requests += len(as_objects(message.get("reactions")))
-        self.requests += len(as_objects(as_object(message.get("poll") or {}).get("answers")))
+        self.reactions += len(as_objects(message.get("reactions")))
+        self.answers += len(as_objects(as_object(message.get("poll") or {}).get("answers")))
 
 
 class Estimator:
@@ -54,6 +57,8 @@ class Estimator:
         self._everywhere = Sample()
         self._guessed: list[int] = []
         self._threads: set[int] = set()
+        self._probes: dict[str, tuple[int | str, ...]] = {}
+        """A valid request for each further route, whose reply tells that route's rate limit."""
 
     def add_threads(self, threads: list[Object]) -> None:
         """Count threads. Each knows the number of its messages, but for the first one."""
@@ -73,6 +78,7 @@ class Estimator:
                     seen.add(id_of(each))
                     sample.add(each)
                     self._everywhere.add(each)
+                    self._note_probes(channel_id, each)
             return sorted(map(id_of, page))
 
         latest = await read()
@@ -95,16 +101,30 @@ class Estimator:
         if self._guessed:
             with suppress(Denied, SourceFailed):
                 await self._fit_to_search()
-        text_bytes = files = file_bytes = requests = 0.0
+        for route, parts in self._probes.items():
+            with suppress(Denied):
+                await (self._api.many if route == REACTIONS else self._api.one)(
+                    route, *parts, limit=1
+                )
+        text_bytes = files = file_bytes = 0.0
+        requests = {
+            MESSAGES: len(self._threads) + 2.0 * len(guild.channels),
+            REACTIONS: 0.0,
+            VOTERS: 0.0,
+        }
         for channel_id, count in self._counts.items():
             sample = self._samples.get(channel_id, self._everywhere)
             share = count / max(sample.messages, 1)
             text_bytes += sample.text_bytes * share
             files += sample.files * share
             file_bytes += sample.file_bytes * share
-            requests += sample.requests * share + ceil(count / PAGE)
-        requests += len(self._threads) + 2 * len(guild.channels)
-        request_s = max(self._api.latency_s, self._api.limits.interval_s(f"GET {MESSAGES}"))
+            requests[MESSAGES] += ceil(count / PAGE)
+            requests[REACTIONS] += sample.reactions * share
+            requests[VOTERS] += sample.answers * share
+        requests_s = sum(
+            count * max(self._api.latency_s, self._api.limits.interval_s(f"GET {route}"))
+            for route, count in requests.items()
+        )
         files_s = (files + members) * self._api.latency_s + file_bytes / FILE_BYTES_PER_S
         return Survey(
             guild=guild,
@@ -115,8 +135,16 @@ class Estimator:
             files=round(files),
             file_bytes=round(file_bytes),
             exact=False,
-            waiting_s=requests * request_s + files_s,
+            waiting_s=requests_s + files_s,
         )
+
+    def _note_probes(self, channel_id: int, message: Object) -> None:
+        for reaction in as_objects(message.get("reactions"))[:1]:
+            with suppress(SourceFailed):
+                emoji = emoji_in_path(read(ForeignEmoji, reaction.get("emoji")))
+                self._probes[REACTIONS] = channel_id, id_of(message), emoji
+        for answer in as_objects(as_object(message.get("poll") or {}).get("answers"))[:1]:
+            self._probes[VOTERS] = channel_id, id_of(message), amount(answer, "answer_id")
 
     async def _fit_to_search(self) -> None:
         """Scale the guesses so that all counts add up to the total that the search knows."""

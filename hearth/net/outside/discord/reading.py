@@ -4,6 +4,7 @@ The model has Discord's names, so only the addresses of pictures and files are a
 raises `SourceFailed` if its object has another form.
 """
 
+import re
 from collections.abc import Iterator
 from typing import Any, cast
 from urllib.parse import quote
@@ -19,12 +20,22 @@ from hearth.core.imports.foreign import (
     ForeignMessage,
     ForeignUser,
 )
+from hearth.core.imports.messages import emojis_in
+from hearth.core.markdown_writer import escape
 from hearth.core.ports.imports import SourceFailed
 from hearth.net.outside.discord.api import Object, T, as_object, as_objects
 
 DISCORD_FILES, DISCORD_MEDIA = "https://cdn.discordapp.com", "https://media.discordapp.net"
 """The second host has the same attachments, and alone has stickers in the GIF format."""
 
+PROXIED = re.compile(r"https://(?:images-ext-[0-9]+|media)\.discordapp\.net/external/")
+"""The start of the URLs under which Discord serves its copies of other sites' pictures."""
+
+UNSUPPORTED = "activity", "shared_client_theme"
+"""Visible fields of a message that Hearth has no counterpart for."""
+
+_COPIED_EMBEDS = "image", "gifv", "rich"
+_COMMAND = 2
 _STICKER_ENDINGS = {3: "json", 4: "gif"}
 
 
@@ -122,7 +133,13 @@ class Reader:
             {"message": self._content(as_object(each.get("message")), origin)}
             for each in as_objects(found.get("message_snapshots"))
         ]
-        reference, command = found.get("message_reference"), found.get("interaction")
+        reference = found.get("message_reference")
+        texts = str(
+            [found.get(k) for k in ("content", "embeds", "components", "message_snapshots")]
+        )
+        emojis = [self._emoji(msgspec.to_builtins(each)) for each in emojis_in(texts)]
+        left_out = [found.get(key) for key in UNSUPPORTED]
+        left_out += [each.get("components") for each in as_objects(found.get("embeds"))]
         return read(
             ForeignMessage,
             _with(
@@ -131,27 +148,50 @@ class Reader:
                 reactions=reactions,
                 message_snapshots=snapshots,
                 message_reference=reference and _with(reference),
-                interaction=command and _with(command, user=self._user(_with(command).get("user"))),
+                interaction=self._command(found),
+                emojis=[*emojis, *(each["emoji"] for each in reactions if "id" in each["emoji"])],
+                parts_left_out=sum(map(bool, left_out)),
             ),
         )
+
+    def _command(self, message: Object) -> Object | None:
+        """Return the command that a message answers. Discord has deprecated `interaction`."""
+        command = _with(message.get("interaction_metadata") or {})
+        command |= _with(message.get("interaction") or {})
+        if not command.get("user") or command.get("type", _COMMAND) != _COMMAND:
+            return None
+        return command | {
+            k: self._user(command[k]) for k in ("user", "target_user") if k in command
+        }
 
     def _content(self, found: Object, origin: str) -> Object:
         """Return a message, or the copy in a forward, with the addresses of all that it shows."""
         for holder, key in list(links([found.get("embeds"), found.get("components")])):
             file_key = key.replace("url", "file_url")
             holder.pop(file_key, None)
-            # Pictures of other hosts stay links, so an import contacts nobody else.
             if holder[key].startswith(self._attachments):
                 holder[file_key] = holder[key].partition("#")[0] + origin
+        # An import contacts no other sites, but Discord has copies of their pictures and GIFs.
+        for embed in as_objects(found.get("embeds")):
+            for holder, key in list(links(embed)) if embed.get("type") in _COPIED_EMBEDS else ():
+                if key == "url" and PROXIED.match(proxy_url := str(holder.get("proxy_url"))):
+                    holder.setdefault("file_url", proxy_url)
+        content = found.get("content")
+        for channel in as_objects(found.get("mention_channels")):
+            # A published message mentions channels of the community that it came from.
+            name = escape(f"#{channel.get('name')}")
+            content = read(str, content).replace(f"<#{id_of(channel)}>", name)
+        stickers = as_objects(found.get("sticker_items") or found.get("stickers"))
         attachments = [
             _with(each, url=f"{each['url']}{origin}" if each.get("url") else None)
             for each in as_objects(found.get("attachments"))
         ]
         return _with(
             found,
+            content=content,
             attachments=attachments,
             mentions=[self._user(each) for each in as_objects(found.get("mentions"))],
-            sticker_items=[self._sticker(each) for each in as_objects(found.get("sticker_items"))],
+            sticker_items=[self._sticker(each) for each in stickers],
         )
 
     def _user(self, found: Any) -> Object:

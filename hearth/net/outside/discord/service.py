@@ -10,6 +10,7 @@ from hearth.core.imports.foreign import ForeignUser
 from hearth.core.permissions import P, names
 from hearth.core.ports.discord import BotCommunity, BotReport
 from hearth.core.ports.imports import SourceFailed
+from hearth.core.retry import Failure
 from hearth.net.outside.addresses import Outside
 from hearth.net.outside.discord.api import (
     HURRIED,
@@ -25,6 +26,7 @@ from hearth.net.outside.discord.api import (
     exchange,
 )
 from hearth.net.outside.discord.bot import NEEDED, find_bot
+from hearth.net.outside.discord.failures import classify, code_of
 from hearth.net.outside.discord.limits import Limits
 from hearth.net.outside.discord.reading import DISCORD_FILES, Reader, amount, id_of
 from hearth.net.outside.discord.source import DiscordSource
@@ -194,7 +196,7 @@ def _require_login(status: int, found: object) -> None:
     """Raise the reason why a step of a login has failed, if it has."""
     if status == 429:
         raise SourceFailed("rate_limited")
-    if status >= 500:
+    if classify("POST", status, code_of(found))[0] is Failure.TEMPORARY:
         raise Unanswered
     if status != 200:
         secret = as_object(found).get("error") == "invalid_client"

@@ -4,6 +4,7 @@ from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable
 from functools import partial
 
+from hearth.core.imports.fitting import moment
 from hearth.core.imports.foreign import (
     ForeignBan,
     ForeignChannel,
@@ -30,11 +31,14 @@ from hearth.net.outside.discord.api import (
 )
 from hearth.net.outside.discord.bot import can_read, find_bot, permissions_in
 from hearth.net.outside.discord.downloads import download
-from hearth.net.outside.discord.estimates import MESSAGES, PAGE, Estimator
+from hearth.net.outside.discord.estimates import MESSAGES, PAGE, REACTIONS, VOTERS, Estimator
+from hearth.net.outside.discord.failures import INVALID_FORM, NO_ACCESS
 from hearth.net.outside.discord.reading import Reader, amount, emoji_in_path, id_of, read
 
 PEOPLE_PAGE = 1000
 """Members or bans in one reply, which is Discord's maximum."""
+
+PINS_PAGE = 50
 
 _FORUMS = ChannelType.GUILD_FORUM, ChannelType.GUILD_MEDIA
 _WITH_THREADS = ChannelType.GUILD_TEXT, ChannelType.GUILD_ANNOUNCEMENT, *_FORUMS
@@ -60,6 +64,10 @@ class DiscordSource:
         """The last message of each channel and thread when it was listed, until it is read."""
         self._joined: dict[int, tuple[tuple[int, int], list[int]]] = {}
         """The members of threads, with the counts for which they hold."""
+        self._listed_ms: dict[tuple[int, str], int] = {}
+        """The latest archive time in each list of archived threads that was read to its end."""
+        self._unread: dict[int, tuple[int, int]] = {}
+        """The channel and archive time of each listed thread, until its messages are read."""
         self._losses: Counter[tuple[str, str]] = Counter()
         self._named: set[tuple[str, str]] = set()
 
@@ -146,25 +154,40 @@ class DiscordSource:
                 yield [self._reader.ban(each) for each in page]
         except Denied:
             self._lose_once("bans_unreadable")
+        except SourceFailed as failure:
+            if failure.reason != "two_factor_required":
+                raise
+            self._lose_once(failure.reason)
 
     async def messages(self, channel_id: int, after: int) -> AsyncIterator[list[ForeignMessage]]:
         """See the port. A channel that had no news when it was just listed costs no request."""
         guild = await self._known()
         listed = self._newest.pop(channel_id, None)
-        if channel_id in self._unreadable or (listed is not None and listed <= after):
+        if listed is not None and listed <= after:
+            self._unread.pop(channel_id, None)
+            return
+        if channel_id in self._unreadable:
             return
         if any(c.id == channel_id and c.type in _WITHOUT_MESSAGES for c in guild.channels):
             return
+        pins: dict[int, str] = {}
         try:
             while page := await self._page(channel_id, after):
                 after = id_of(page[-1])
+                if not pins and any(each.get("pinned") for each in page):
+                    pins = await self._pin_times(channel_id)
                 if messages := await self._completed(channel_id, page):
+                    for message in messages:
+                        message.pinned_at = pins.get(message.id)
                     yield messages
                 if len(page) < PAGE and listed is not None and listed <= after:
-                    return
+                    break
+            self._unread.pop(channel_id, None)
             if page is None and listed is not None:
                 await self.guild()  # If the bot has just lost the history, this names the loss.
         except Denied as denied:
+            if denied.code == INVALID_FORM:
+                raise SourceFailed("source_strange", f"code {denied.code}") from None
             await self.guild()  # A bot that was removed stops the import, and loses nothing.
             reason = "channel_gone" if denied.status == 404 else "channel_unreadable"
             self._lose_once(reason, self._names.get(channel_id, str(channel_id)))
@@ -246,18 +269,30 @@ class DiscordSource:
                     yield page
         except Denied:
             self._lose_once("threads_unreadable", channel.name)
+        except SourceFailed as failure:
+            if failure.reason != "two_factor_required":
+                raise
+            self._lose_once(failure.reason, channel.name)
 
     async def _archived_threads(self, channel_id: int, kind: str) -> AsyncIterator[list[Object]]:
-        """Yield archived threads, the latest first."""
+        """Yield archived threads, the latest first, down to those that earlier rounds have read."""
+        latest_ms = read_ms = self._listed_ms.get((channel_id, kind), 0)
+        if read_ms:
+            read_ms = min([read_ms, *(ms for id, ms in self._unread.values() if id == channel_id)])
         route, query = f"/channels/{{}}/threads/archived/{kind}", dict[str, str]()
         pauses = iter(self._patience.pauses_s)
         while True:
             found = await self._api.one(route, channel_id, limit=PAGE, **query)
             page = as_objects(found.get("threads"))
-            yield page
-            if not found.get("has_more"):
-                return
             times = [as_object(t.get("thread_metadata")).get("archive_timestamp") for t in page]
+            times_ms = [moment(each) or 0 for each in times]
+            latest_ms = max([latest_ms, *times_ms])
+            for thread, at_ms in zip(page, times_ms, strict=True):
+                self._unread[id_of(thread)] = channel_id, at_ms
+            yield page
+            if not found.get("has_more") or (page and times_ms[-1] < read_ms):
+                self._listed_ms[channel_id, kind] = latest_ms
+                return
             # `before` leaves its own time out, and further threads can have the time of the last.
             before = next((t for t in reversed(times) if t != times[-1]), times and times[-1])
             if not before or before == query.get("before"):
@@ -303,6 +338,18 @@ class DiscordSource:
             else:
                 await pause(pauses, SourceFailed("pages_missing", self._names.get(channel_id, "")))
 
+    async def _pin_times(self, channel_id: int) -> dict[int, str]:
+        """Return when each pinned message was pinned. Messages only say that they are."""
+        times, query = dict[int, str](), dict[str, str]()
+        while True:
+            found = await self._api.one(f"{MESSAGES}/pins", channel_id, limit=PINS_PAGE, **query)
+            known = len(times)
+            for pin in as_objects(found.get("items")):
+                query["before"] = str(pin.get("pinned_at"))
+                times[id_of(as_object(pin.get("message")))] = query["before"]
+            if not found.get("has_more") or len(times) == known:
+                return times
+
     async def _completed(self, channel_id: int, page: list[Object]) -> list[ForeignMessage]:
         """Return the messages of a page with the people who have reacted and voted."""
         if any(map(_is_blank, page)):  # The intent can be turned off during an import.
@@ -320,7 +367,6 @@ class DiscordSource:
         return messages
 
     async def _add_reactors(self, channel_id: int, message: ForeignMessage, found: Object) -> None:
-        route = "/channels/{}/messages/{}/reactions/{}"
         for reaction, raw in zip(
             message.reactions, as_objects(found.get("reactions")), strict=True
         ):
@@ -328,7 +374,7 @@ class DiscordSource:
             parts = channel_id, message.id, emoji_in_path(reaction.emoji)
             users: dict[int, ForeignUser] = {}
             for kind, count in enumerate((reaction.count - bursts, bursts)):
-                fetch = partial(self._api.many, route, *parts, type=kind, limit=PAGE)
+                fetch = partial(self._api.many, REACTIONS, *parts, type=kind, limit=PAGE)
                 users |= {each.id: each for each in await self._users(channel_id, fetch, count)}
             reaction.users = list(users.values())
 
@@ -338,7 +384,7 @@ class DiscordSource:
 
         async def fetch(answer_id: int, **query: int) -> list[Object]:
             parts = channel_id, message.id, answer_id
-            found = await self._api.one("/channels/{}/polls/{}/answers/{}", *parts, **query)
+            found = await self._api.one(VOTERS, *parts, **query)
             return as_objects(found.get("users"))
 
         # A poll without results has votes that nobody has counted yet.
@@ -357,7 +403,9 @@ class DiscordSource:
         pages = _ascending(fetch, id_of, count)
         try:
             return [self._reader.user(each) async for page in pages for each in page]
-        except Denied:
+        except Denied as denied:
+            if denied.code in NO_ACCESS:
+                raise  # The page stays unread, so a later run brings it with its reactions.
             self._losses["reactors_unreadable", self._names.get(channel_id, "")] += 1
             return []
 

@@ -40,6 +40,8 @@ class Part(Struct):
     ordered: bool = True
     torn: bool = False
     has_media: bool = False
+    has_opener: bool = False
+    """Whether it has Discord's own pointer to the message that a thread started from."""
     plainness: int = 0
     """Above 0 if names have replaced IDs in its texts, below 0 if not, and 0 if nothing tells."""
 
@@ -137,6 +139,7 @@ class Index:
                 part.first_id = min(part.first_id or message.id, message.id)
                 part.last_id = max(part.last_id, message.id)
                 part.plainness += plainness(message)
+                part.has_opener |= message.type in ("ThreadStarterMessage", "21", 21)
                 author = message.author
                 before = authors.get(author.id)
                 if author.is_bot:

@@ -16,6 +16,7 @@ from hearth.core.imports.foreign import (
     ForeignSticker,
     ForeignUser,
 )
+from hearth.core.models.messages import MessageFlag
 from hearth.store.imports.dce import forms
 from hearth.store.imports.dce.forms import MESSAGE_TYPES, color_of, id_of, number_of
 from hearth.store.imports.dce.index import Index, Part
@@ -30,6 +31,8 @@ _WITH_SENTENCE = frozenset({1, 2, 3, 4, 5, 6, 7, 18})
 _FORWARD, _HAS_SNAPSHOT = 1, 1 << 14
 
 _ROLE = re.compile(r"<@&([0-9]{1,19})>")
+_GIF_SITE = re.compile(r"https?://(?:\w+\.)?(?:tenor|giphy|klipy|gfycat)\.com/")
+_VIDEO_FILE = re.compile(r"(?i)\.(?:mp4|webm|mov)(?:$|\?)")
 _SIGNS = re.compile(r"[@#:]")
 
 
@@ -53,8 +56,6 @@ class Messages:
     def convert(self, said: forms.Message, part: Part, tally: Tally) -> ForeignMessage | None:
         """Return a message, or None if nothing of it can come over."""
         folder, type = part.entry.folder, number_of(said.type, MESSAGE_TYPES)
-        if said.id == part.head.channel.id and self._started_from_message(said.id):
-            return None  # The channel has this message already.
         message = ForeignMessage(
             id=said.id,
             author=self._user(said.author, folder),
@@ -89,10 +90,24 @@ class Messages:
             message.content = self._without_sentence(message, said.content or "")
         if type in (_DEFAULT, _REPLY) and _is_empty(message):
             tally.add("dce_messages_empty", part.head.channel.name)
-            return None
+            return message if said.id in self._channels else None  # A thread keeps its start.
         return message
 
-    def _started_from_message(self, thread_id: int) -> bool:
+    def thread_opener(self, start: forms.Message, part: Part) -> ForeignMessage:
+        """Return the message that shows, within a thread, the message that it started from."""
+        author = self._user(start.author, part.entry.folder)
+        return ForeignMessage(
+            id=start.id + 1,
+            author=author,
+            type=MESSAGE_TYPES["ThreadStarterMessage"],
+            webhook_id=author.id if self._index.is_webhook(start.author) else None,
+            synthetic=True,
+        )
+
+    def started_from_message(self, thread_id: int) -> bool:
+        """Return whether a message with a thread's ID belongs to the thread's channel."""
+        if thread_id in self._index.private_authors:
+            return False
         parent = self._channels.get(self._channels[thread_id].parent_id or 0)
         return parent is not None and parent.type not in (FORUM, MEDIA, CATEGORY)
 
@@ -167,6 +182,12 @@ class Messages:
             channel_id=id_of(reference.channel_id),
             guild_id=id_of(reference.guild_id),
         )
+        if message.type == _DEFAULT and not forwards and reference.message_id:
+            # Older exports give replies no type, and none has the flags of published messages.
+            if id_of(reference.channel_id) in (None, part.head.channel.id):
+                message.type = _REPLY
+            elif said.author.is_bot:
+                message.flags |= MessageFlag.IS_CROSSPOST
         if forwarded:
             files = [self._file(each, part, tally) for each in forwarded.attachments]
             stickers = [self._sticker(each, part.entry.folder) for each in forwarded.stickers]
@@ -193,6 +214,7 @@ class Messages:
             texts = [self._text(text, said, part, tally, each.inline_emojis) for text in texts]
             fields = zip(each.fields, texts[1:], strict=True)
             embed = _filled(
+                type=_embed_type(each, content.content or ""),
                 title=each.title,
                 url=each.url,
                 timestamp=each.timestamp,
@@ -233,6 +255,22 @@ class Messages:
             icon_url=_address(caption.icon_canonical_url, caption.icon_url),
             icon_file_url=self._path(caption.icon_url, folder),
         )
+
+
+def _embed_type(embed: forms.Embed, text: str) -> str | None:
+    """Return the type of a link's preview, which the export leaves out; None for a rich embed."""
+    if not embed.url or embed.fields or embed.footer or embed.image or embed.images:
+        return None
+    if not (embed.title or embed.description or embed.author):
+        if not embed.video:
+            return "image"
+        return "video" if _VIDEO_FILE.search(embed.url) else "gifv"
+    if embed.video:
+        return "gifv" if _GIF_SITE.match(embed.url) else "video"
+    if embed.url.partition("?")[0].rstrip("/") not in text:
+        return None
+    picture = embed.thumbnail or forms.Picture()
+    return "article" if (picture.width or 0) > max(picture.height or 0, 399) else "link"
 
 
 def _is_empty(message: ForeignMessage) -> bool:

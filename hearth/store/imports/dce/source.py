@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from functools import partial
+from itertools import islice
 
 from hearth.core.imports.foreign import ForeignMessage
 from hearth.core.ports.imports import SourceFailed
@@ -27,6 +28,8 @@ class DceSource(FileSource):
         self._wanted_id = guild_id
         self._parts: dict[int, list[Part]] = {}
         """The files of each channel. If two have the same message, the first one counts."""
+        self._starts: dict[int | None, list[Part]] = {}
+        """For each channel, the files of threads that begin with a message that its own lack."""
         self._converter: Messages | None = None
 
     def _index(self) -> Iterator[None]:
@@ -39,15 +42,30 @@ class DceSource(FileSource):
         self._parts = {}
         for part in sorted(index.parts, key=_worth, reverse=True):
             self._parts.setdefault(part.head.channel.id, []).append(part)
+        self._starts = {}
+        for thread in self._threads:
+            own = self._parts.get(thread.parent_id or 0, ())
+            covered = any(part.first_id <= thread.id <= part.last_id for part in own)
+            if not covered and self._converter.started_from_message(thread.id):
+                parts = [p for p in self._parts.get(thread.id, ()) if p.first_id == thread.id]
+                self._starts.setdefault(thread.parent_id, []).extend(parts)
         self._guild = guild
 
     def _read(self, channel_id: int, after: int, tally: Tally) -> Iterator[ForeignMessage]:
         assert self._converter
         parts = (part for part in self._parts.get(channel_id, ()) if part.last_id > after)
         runs = [Run(part.first_id, partial(self._ascending, part, after)) for part in parts]
-        for _, (said, part) in merged(runs):
-            if message := self._converter.convert(said, part, tally):
+        starts = (part for part in self._starts.get(channel_id, ()) if part.first_id > after)
+        runs += [Run(part.first_id, partial(self._first, part)) for part in starts]
+        for id, (said, part) in merged(runs):
+            if id == channel_id and self._converter.started_from_message(id):
+                if not any(each.has_opener for each in self._parts[id]):
+                    yield self._converter.thread_opener(said, part)
+            elif message := self._converter.convert(said, part, tally):
                 yield message
+
+    def _first(self, part: Part) -> Found:
+        return islice(self._ascending(part, 0), 1)
 
     def _ascending(self, part: Part, after: int) -> Found:
         read = partial(self._as_written, part, after)

@@ -1,10 +1,29 @@
 """The forms in Slack's export."""
 
+import re
+from typing import TypeVar
+
+import msgspec
 from msgspec import Raw, Struct
+
+TOKEN = re.compile(rb"(?<=[?&;])t(?:oken)?=xox[a-z]-[\w-]+")
+"""The export's token in the address of a file. It opens the files of private channels too."""
+
+MAX_LISTED = 100
+"""Maximum blocks or attachments of a message. Slack allows no more."""
+
+T = TypeVar("T")
 
 
 class Form(Struct, frozen=True, gc=False, kw_only=True):
     """The base of all forms."""
+
+
+class Icons(Form, frozen=True):
+    """The pictures of an app."""
+
+    image_48: str | None = None
+    image_72: str | None = None
 
 
 class Profile(Form, frozen=True):
@@ -13,9 +32,11 @@ class Profile(Form, frozen=True):
     name: str | None = None
     real_name: str | None = None
     display_name: str | None = None
+    bot_id: str | None = None
     image_72: str | None = None
     image_192: str | None = None
     image_512: str | None = None
+    icons: Icons | None = None
 
 
 class User(Form, frozen=True):
@@ -40,6 +61,7 @@ class Pin(Form, frozen=True):
     """A pin of a channel. Its `id` is the `ts` of the message."""
 
     id: str | None = None
+    created: float | None = None
 
 
 class Channel(Form, frozen=True):
@@ -106,6 +128,7 @@ class Message(Form, frozen=True):
     bot_id: str | None = None
     bot_profile: Profile | None = None
     username: str | None = None
+    icons: Icons | None = None
     text: str | None = None
     thread_ts: str | float | None = None
     edited: Edit | None = None
@@ -116,3 +139,16 @@ class Message(Form, frozen=True):
     comment: Comment | None = None
     blocks: Raw = Raw()
     attachments: Raw = Raw()
+
+
+def listed(raw: Raw, form: type[T]) -> list[T | None]:
+    """Return the items of a list without the export's token. Those of another form are None."""
+    items = (_decoded(TOKEN.sub(b"", bytes(raw)), list[Raw]) if raw else None) or []
+    return [_decoded(each, form) for each in items[:MAX_LISTED]]
+
+
+def _decoded(raw: Raw | bytes, form: type[T]) -> T | None:
+    try:
+        return msgspec.json.decode(raw, type=form, strict=False)
+    except (msgspec.DecodeError, RecursionError):
+        return None

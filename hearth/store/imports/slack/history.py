@@ -1,5 +1,6 @@
 """Finds out which files hold the messages of each channel and thread, and gives them their IDs."""
 
+import re
 from collections.abc import Iterator
 from functools import lru_cache, partial
 from itertools import groupby
@@ -17,13 +18,14 @@ from hearth.core.imports.slack_ids import (
 )
 from hearth.core.ports.imports import SourceFailed
 from hearth.core.webhooks.fitting import cut
+from hearth.core.webhooks.slack import SlackAttachment, SlackBlock
 from hearth.core.wire import timestamp
 from hearth.store.imports.archive import Archive
 from hearth.store.imports.entries import Entry, printable
 from hearth.store.imports.file_source import Tally
 from hearth.store.imports.json_lists import JsonList
 from hearth.store.imports.merging import Run, ascending, merged
-from hearth.store.imports.slack.forms import Message
+from hearth.store.imports.slack.forms import Message, listed
 from hearth.store.imports.slack.workspace import Conversation, Workspace
 
 KEPT_BYTES = 8 << 20
@@ -39,6 +41,10 @@ _REMOVED = frozenset({"message_changed", "message_deleted", "message_replied", "
 
 _NOTICES = frozenset(
     {"bot_add", "bot_remove", "bot_enable", "bot_disable", "pinned_item", "unpinned_item"}
+)
+
+_PERMALINK = re.compile(
+    r"https://[\w.-]+\.slack\.com/archives/(\w+)/p([0-9]{10})([0-9]{6})(?:\?[\w=&.]*\w)?", re.ASCII
 )
 
 Found = tuple[int, Message]
@@ -60,8 +66,8 @@ class Place(Struct):
     conversation: Conversation
     days: list[Day] = []
     thread: ForeignChannel | None = None
-    starter: str | None = None
-    """The person who wrote the message that a thread started from, if the export has it."""
+    starter: Message | None = None
+    """The sender's fields of the message that a thread started from, if the export has it."""
 
 
 class History:
@@ -92,6 +98,18 @@ class History:
         """Yield the messages of a channel or thread with IDs above `after`, in ascending order."""
         days = (day for day in self.places[place_id].days if day.last_id > after)
         return merged([Run(day.first_id, partial(self._of, day, place_id, after)) for day in days])
+
+    def permalinks(self, text: str) -> Iterator[tuple[str, int, int]]:
+        """Yield the links to this workspace's messages, each with the new IDs of its target."""
+        for link in _PERMALINK.finditer(text):
+            channel_id, _ = self._workspace.channels.get(link[1], (0, ""))
+            if channel_id and (id := self._id(channel_id, f"{link[2]}.{link[3]}")):
+                thread = re.search(r"thread_ts=([0-9.]+)", link[0])
+                target = Message(ts=0, thread_ts=thread[1] if thread else None)
+                place_id = self._place_id(channel_id, id, target)
+                days = self.places[place_id].days if place_id in self.places else ()
+                if any(day.first_id <= id <= day.last_id for day in days):
+                    yield link[0], place_id, id
 
     def _of(self, day: Day, place_id: int, after: int) -> Iterator[Found]:
         if day.entry.size <= KEPT_BYTES:
@@ -130,7 +148,7 @@ class History:
         self, conversation: Conversation, taken: set[int], own: set[int] | None
     ) -> Iterator[None]:
         """Note the days and threads of a channel. Its IDs avoid `taken`, and are added to `own`."""
-        parents: dict[int, tuple[str, str | None]] = {}
+        parents: dict[int, tuple[str, Message]] = {}
         threads: dict[int, Place] = {}
         for entry in conversation.files:
             items = JsonList(self._archive.read(entry), Message)
@@ -147,7 +165,7 @@ class History:
                     if place_id != conversation.id:
                         self._note_reply(conversation, threads, place_id, message)
                     elif message.thread_ts:
-                        parents[id] = self._title(message), message.user or message.bot_id
+                        parents[id] = self._title(message), _sender_of(message)
                 yield
             self._tally.add_damage(entry, items)
             day = Day(entry, conversation.id, first_id, last_id, items.torn)
@@ -156,7 +174,9 @@ class History:
         for id, place in sorted(threads.items()):
             assert place.thread
             if id in parents:
-                place.thread.name, place.starter = parents[id]
+                title, place.starter = parents[id]
+                place.thread.name = title or place.thread.name
+            place.thread.name = place.thread.name or "Thread"
             self.places[id] = place
 
     def _admit(
@@ -169,6 +189,7 @@ class History:
     ) -> int:
         """Return the ID of a message, or 0 if it is left out."""
         micros = micros_of(message.ts)
+        self._workspace.note_app(message)
         if reason := _left_out(message):
             self._tally.add(reason)
             return 0
@@ -209,8 +230,25 @@ class History:
         thread.thread_metadata = ForeignThreadState(archive_timestamp=at)
 
     def _title(self, message: Message) -> str:
-        title = self._workspace.markup().plain((message.text or "")[:1000])
-        return cut(title, _NAME_CHARS) or "Thread"
+        markup = self._workspace.markup()
+        titles = (markup.plain(text[:1000]) for text in _texts(message) if text)
+        return cut(next(filter(None, titles), ""), _NAME_CHARS)
+
+
+def _texts(message: Message) -> Iterator[str | None]:
+    """Yield the texts that could name a message's thread, the best first."""
+    yield message.text
+    yield from (file.title or file.name for file in message.files or (message.file,) if file)
+    for block in filter(None, listed(message.blocks, SlackBlock)):
+        yield block.text if isinstance(block.text, str | None) else block.text.text
+    for each in filter(None, listed(message.attachments, SlackAttachment)):
+        yield each.title or each.pretext or each.text or each.fallback
+
+
+def _sender_of(message: Message) -> Message:
+    """Return a message without its content, which would fill the memory."""
+    user = (message.comment and message.comment.user) or message.user
+    return Message(ts=0, user=user, bot_id=message.bot_id, username=message.username)
 
 
 def _left_out(message: Message) -> str:

@@ -2,7 +2,6 @@
 
 import re
 from collections.abc import Callable
-from typing import TypeVar
 
 import msgspec
 
@@ -11,27 +10,21 @@ from hearth.core.imports.foreign import (
     ForeignEmoji,
     ForeignMessage,
     ForeignReaction,
-    ForeignUser,
 )
-from hearth.core.imports.slack_ids import micros_of, timeless_id
+from hearth.core.imports.slack_ids import micros_of
 from hearth.core.text.shortcodes import emoji_named
 from hearth.core.webhooks.fitting import address, fitted
-from hearth.core.webhooks.slack import MAX_BLOCKS, SlackAttachment, SlackBlock, embed_of
+from hearth.core.webhooks.slack import SlackAttachment, SlackBlock, embed_of
 from hearth.core.wire import timestamp
 from hearth.store.imports.archive import Archive
 from hearth.store.imports.entries import Entry
 from hearth.store.imports.file_source import Tally
-from hearth.store.imports.slack.forms import File, Message
+from hearth.store.imports.slack.forms import TOKEN, File, Message, listed
 from hearth.store.imports.slack.markup import Markup
 from hearth.store.imports.slack.workspace import Conversation, Workspace
 
 _SAVED = re.compile(r"(?:^|/)(?:__uploads/(F[A-Z0-9]+)/|attachments/(F[A-Z0-9]+)-)[^/]*$")
 """The two places where other programs add the files to an export."""
-
-_TOKEN = re.compile(rb"(?<=[?&;])t(?:oken)?=xox[a-z]-[\w-]+")
-"""The export's token in the address of a file. It opens the files of private channels too."""
-
-T = TypeVar("T")
 
 
 class Messages:
@@ -47,7 +40,9 @@ class Messages:
             if (found := _SAVED.search(entry.name))
         }
         self._pins = {
-            (each.id, pin.id) for each in workspace.conversations for pin in each.told.pins or ()
+            (each.id, pin.id): micros_of(pin.created)
+            for each in workspace.conversations
+            for pin in each.told.pins or ()
         }
 
     def convert(
@@ -57,36 +52,35 @@ class Messages:
         markup = self._workspace.markup()
         message = ForeignMessage(
             id=id,
-            author=self._author(said),
+            author=self._workspace.author(said),
             content=self._text(said, markup),
             pinned=conversation.told.id in (said.pinned_to or ())
             or (conversation.id, said.ts) in self._pins,
         )
+        if micros := self._pins.get((conversation.id, str(said.ts))):
+            message.pinned_at = timestamp(micros // 1000)
         if not (said.user or said.comment):
             message.webhook_id = message.author.id
         if said.edited and (micros := micros_of(said.edited.ts)):
             message.edited_timestamp = timestamp(micros // 1000)
         for file in said.files or ((said.file,) if said.file and not said.comment else ()):
             self._add_file(message, file, conversation, tally)
-        if attachments := _listed(said.attachments, SlackAttachment):
+        items = listed(said.attachments, SlackAttachment)
+        if attachments := [each for each in items if each]:
             pretexts = (markup.markdown(each.pretext) for each in attachments)
             message.content = _lines(message.content, *pretexts)
-            embeds = fitted(embed_of(markup, each) for each in attachments)
-            message.embeds = msgspec.to_builtins(embeds)
+            # The import cuts embeds to size, and counts what it cuts.
+            embeds = (embed_of(markup, each) for each in attachments)
+            message.embeds = msgspec.to_builtins([each for each in embeds if fitted([each])])
+        message.parts_left_out = markup.skipped + items.count(None)
         if not (message.content or message.attachments or message.embeds):
             tally.add("slack_messages_empty", conversation.name)
-            return None
+            if said.thread_ts != said.ts:  # A thread keeps its start.
+                return None
         message.mentions = [*markup.mentions.values()]
         if said.reactions:
             message.reactions = self._reactions(said, tally)
         return message
-
-    def _author(self, said: Message) -> ForeignUser:
-        """Return the author. An app without a user has its own name in each message."""
-        if name := (said.comment and said.comment.user) or said.user:
-            return self._workspace.person(name)
-        name = said.username or (said.bot_profile and said.bot_profile.name) or "Slack app"
-        return ForeignUser(id=timeless_id(said.bot_id or "app"), username=name, bot=True)
 
     def _text(self, said: Message, markup: Markup) -> str:
         text = (said.comment and said.comment.comment) or said.text or ""
@@ -94,17 +88,22 @@ class Messages:
             return markup.markdown("\n".join(f"_{line}_" for line in text.splitlines() if line))
         # Slack shows the blocks. The text only stands in for them, with ambiguous marks.
         markup.learn_labels(text)
-        shown = markup.blocks(_listed(said.blocks, SlackBlock))
-        return shown if shown and not markup.skipped else markup.markdown(text) or shown
+        blocks = listed(said.blocks, SlackBlock)
+        shown = markup.blocks([each for each in blocks if each])
+        markup.skipped += blocks.count(None)
+        if shown and not markup.skipped:
+            return shown
+        return max(shown, markup.markdown(text), key=len)
 
     def _add_file(
         self, message: ForeignMessage, file: File, conversation: Conversation, tally: Tally
     ) -> None:
         url, saved = file.url_private_download or file.url_private, self._saved.get(file.id or "")
         if file.mode == "tombstone":
+            tally.add("download_gone", conversation.name)
             return
         if file.is_external and not saved:
-            link = address(_TOKEN.sub(b"", (file.url_private or "").encode()).decode())
+            link = address(TOKEN.sub(b"", (file.url_private or "").encode()).decode())
             if link and link not in message.content and not self._can_fetch(link):
                 message.content = _lines(message.content, link)
             return
@@ -135,19 +134,6 @@ class Messages:
             else:
                 tally.add("slack_custom_emojis", count=count)
         return [*made.values()]
-
-
-def _listed(raw: msgspec.Raw, form: type[T]) -> list[T]:
-    """Return those items of a list that have the expected form, without the export's token."""
-    items = (_decoded(_TOKEN.sub(b"", bytes(raw)), list[msgspec.Raw]) if raw else None) or []
-    return [item for each in items[:MAX_BLOCKS] if (item := _decoded(each, form)) is not None]
-
-
-def _decoded(raw: msgspec.Raw | bytes, form: type[T]) -> T | None:
-    try:
-        return msgspec.json.decode(raw, type=form, strict=False)
-    except (msgspec.DecodeError, RecursionError):
-        return None
 
 
 def _lines(*texts: str) -> str:

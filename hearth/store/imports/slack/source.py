@@ -61,8 +61,8 @@ class SlackSource(FileSource):
         history = History(self._archive, workspace, tally)
         yield from history.read()
         for place in history.places.values():
-            if place.thread and place.starter in workspace.people:
-                place.thread.owner_id = workspace.people[place.starter].id
+            if place.thread and place.starter and place.starter.user:
+                place.thread.owner_id = workspace.author(place.starter).id
         self._parts = workspace, history, Messages(self._archive, workspace, self._can_fetch)
         self._threads = [place.thread for place in history.places.values() if place.thread]
         self._members = workspace.members
@@ -74,11 +74,19 @@ class SlackSource(FileSource):
         place = history.places.get(channel_id)
         if place is None:
             return
-        if place.starter in workspace.people and channel_id | STARTER > after:
-            author = workspace.people[place.starter]
-            yield ForeignMessage(id=channel_id | STARTER, author=author, type=_THREAD_STARTER)
+        if place.starter and channel_id | STARTER > after:
+            author = workspace.author(place.starter)
+            yield ForeignMessage(
+                id=channel_id | STARTER,
+                author=author,
+                type=_THREAD_STARTER,
+                webhook_id=None if place.starter.user else author.id,
+                synthetic=True,
+            )
         for id, said in history.messages(channel_id, after):
             if message := converter.convert(id, said, place.conversation, tally):
+                if "/archives/" in message.content:
+                    message.permalinks = list(history.permalinks(message.content))
                 for each in message.attachments:
                     if each.url and self._can_fetch(each.url):
                         self._link_count += 1
@@ -94,6 +102,8 @@ class SlackSource(FileSource):
             except SourceFailed as failure:
                 return failure.reason
             except FileLost as lost:
+                if lost.reason == "download_failed":
+                    return "slack_unreachable"
                 if lost.reason != "file_too_large":
                     continue
             return None

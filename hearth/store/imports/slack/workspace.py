@@ -22,7 +22,7 @@ from hearth.store.imports.archive import Archive, folded, spellings
 from hearth.store.imports.entries import Entry
 from hearth.store.imports.file_source import Tally
 from hearth.store.imports.json_lists import JsonList
-from hearth.store.imports.slack.forms import Channel, Profile, User
+from hearth.store.imports.slack.forms import Channel, Message, Profile, User
 from hearth.store.imports.slack.markup import Markup
 
 _TEXT, _CATEGORY = 0, 4
@@ -34,6 +34,7 @@ _WRITING = int(
     | P.CREATE_PRIVATE_THREADS
 )
 _DAY = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}.*\.json", re.IGNORECASE)
+_SERVICE = re.compile(r"/services/(B[A-Z0-9]+)\|([^<>]{1,80})>")
 _UPLOADS = "__uploads", "attachments"
 """Folders in which other programs save the files of an export."""
 
@@ -64,6 +65,7 @@ class Workspace:
         self.conversations: list[Conversation] = []
         self.channels: dict[str, tuple[int, str]] = {}
         """The new ID and the name of each channel, by its ID on Slack."""
+        self._app_names: dict[str, str] = {}
         self._teams: Counter[str] = Counter()
         self._own_team: str | None = None
 
@@ -97,6 +99,27 @@ class Workspace:
             profile = profile or Profile(name="Slackbot")
             self.people[name] = self._user(name, profile.name, profile, bot=name == "USLACKBOT")
         return self.people.get(name) or ForeignUser(id=timeless_id(name), username=name.lower())
+
+    def note_app(self, message: Message) -> None:
+        """Learn the name of an app. In old exports, only the notice of its installation has it."""
+        if message.bot_id and message.bot_profile and message.bot_profile.name:
+            self._app_names[message.bot_id] = message.bot_profile.name
+        elif message.subtype in ("bot_add", "bot_enable", "bot_disable", "bot_remove"):
+            self._app_names.update(_SERVICE.findall(message.text or ""))
+
+    def author(self, message: Message) -> ForeignUser:
+        """Return the author. An app without a user can have another name in each message."""
+        if name := (message.comment and message.comment.user) or message.user:
+            return self.person(name)
+        app, profile = message.bot_id or "app", message.bot_profile or Profile()
+        icons = message.icons or profile.icons
+        url = icons and (icons.image_72 or icons.image_48)
+        return ForeignUser(
+            id=timeless_id(app),
+            username=message.username or profile.name or self._app_names.get(app, "Slack app"),
+            bot=True,
+            avatar_url=url if url and self._can_fetch(url) else None,
+        )
 
     def markup(self) -> Markup:
         """Return a converter for the texts of one message."""
@@ -137,6 +160,8 @@ class Workspace:
             return
         made = self._user(user.id, user.name, user.profile or Profile(), bot=bool(user.is_bot))
         self.people[user.id] = made
+        if user.profile and user.profile.bot_id:
+            self._app_names[user.profile.bot_id] = made.global_name or made.username
         if not user.deleted:
             self.members.append(ForeignMember(user=made))
         if user.team_id:
