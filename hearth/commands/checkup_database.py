@@ -19,6 +19,13 @@ SELECT current_setting('max_connections')::int
     current_setting('max_connections')::int
 """
 
+_DENIED = b"""
+SELECT DISTINCT relname FROM pg_class, unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) needed
+WHERE relkind = 'r' AND relnamespace = to_regnamespace(quote_ident(current_schema()))
+    AND NOT has_table_privilege(oid, needed)
+ORDER BY relname LIMIT 5
+"""
+
 
 def check_database(address: str | None) -> list[Finding]:
     """Check the PostgreSQL database of the setting `metadata`."""
@@ -53,6 +60,12 @@ def check_database(address: str | None) -> list[Finding]:
         text = f"Hearth reaches {place} ({took_s * 1000:.1f} ms)."
         found = [Finding("connection", "ok", text)]
         wrong = [Finding("database", "trouble", *each) for each in faults(wire, parameters)]
+        if denied := ", ".join(name for (name,) in wire.execute(_DENIED)):
+            text = f"The user may not read and write some tables, such as {denied}."
+            todo = (
+                "If Hearth created them, give their ownership and all privileges back to its user."
+            )
+            wrong.append(Finding("privileges", "warning", text, todo))
         version = wire.info.server_version // 10_000
         text = f"PostgreSQL {version}, the encoding and the rights of the user are as needed."
         found += wrong or [Finding("database", "ok", text)]

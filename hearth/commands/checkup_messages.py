@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING
 from hearth.commands.checkup import Finding
 from hearth.commands.operator import some
 from hearth.core.ports.failures import StorageAway, Unusable
+from hearth.core.retry import Failure
+from hearth.store.cassandra.errors import ANY_TIMESTAMP, NO_TABLETS
 from hearth.store.message_place import require_driver
 
 if TYPE_CHECKING:
@@ -34,6 +36,8 @@ def check_messages(address: str | None, known: str) -> list[Finding]:
     try:
         return _look(line, known)
     except StorageAway as error:
+        if error.failure is Failure.OPERATOR:
+            return [Finding("keyspace", "trouble", str(error))]
         todo = "Start the missing nodes: most copies of a keyspace must be there."
         return [Finding("connection", "trouble", str(error), todo)]
     finally:
@@ -53,7 +57,7 @@ def _look(line: "Line", known: str) -> list[Finding]:
     found = [Finding("connection", "warning" if todo else "ok", said, todo)]
     if wrong := faults(line):
         return [*found, *(Finding("keyspace", "trouble", *each) for each in wrong)]
-    found.append(_copies(line))
+    found += [_copies(line), *_writes(line)]
     id = owner_of(line)
     if id == known:
         text = "The keyspace belongs to this server." if id else "The keyspace is empty."
@@ -61,6 +65,25 @@ def _look(line: "Line", known: str) -> list[Finding]:
     text = "The keyspace does not belong to this data directory."
     todo = "Compare the address in messages in section [storage], and the data directory."
     return [*found, Finding("owner", "trouble", text, todo)]
+
+
+def _writes(line: "Line") -> list[Finding]:
+    """Try the two unusual kinds of writes that Hearth needs, on rows that do not exist."""
+    from hearth.store.cassandra.opening import has_tables, is_scylla
+
+    if not has_tables(line):
+        text = "Writes can be tested only after the first start, and ScyllaDB restricts some."
+        todo = f"Up to version 2025.3, create the keyspace with: {NO_TABLETS}. {ANY_TIMESTAMP}"
+        return [Finding("writes", "warning", text, todo)] if is_scylla(line) else []
+    line.all("DELETE FROM {}.server WHERE name = 'doctor' IF EXISTS")
+    try:
+        line.all("DELETE FROM {}.server USING TIMESTAMP ? WHERE name = 'doctor'", (1 << 60,))
+    except StorageAway as error:
+        if error.failure is not Failure.OPERATOR:
+            raise
+        text = "The cluster refuses future timestamps, so writes fail after about 1,600 starts."
+        return [Finding("writes", "warning", text, ANY_TIMESTAMP)]
+    return [Finding("writes", "ok", "The keyspace accepts conditional and numbered writes.")]
 
 
 def _copies(line: "Line") -> Finding:

@@ -7,8 +7,10 @@ from hearth.actions.people.sso import redirect_uri
 from hearth.commands.checkup import Finding
 from hearth.config import Config
 from hearth.core.ports.sign_in import ProviderFailed, Visit
+from hearth.core.retry import Failure
 from hearth.edge.clock import Clock
-from hearth.net.outside.oidc import ALGORITHMS, Oidc, problem_in, signing_keys
+from hearth.net.outside.oidc import ALGORITHMS, Oidc, signing_keys
+from hearth.net.outside.oidc_errors import classify, problem_in
 from hearth.server.sso import providers_of
 from hearth.server.stores import settings_of
 
@@ -42,7 +44,7 @@ async def _check(id: str, provider: Oidc, back: str) -> list[Finding]:
     findings = [Finding(subject, "ok", f"{provider.issuer} answers.")]
     algorithms = found.id_token_signing_alg_values_supported or ALGORITHMS
     if not keys or not {*algorithms} & {*ALGORITHMS}:
-        text = f"The provider has no key for {' or '.join(ALGORITHMS)}."
+        text = "The provider has no key for RS256, ES256 or a related algorithm."
         findings.append(Finding(subject, "trouble", text, "Choose such a key for this client."))
     if "S256" not in (found.code_challenge_methods_supported or ()):
         text = "The provider does not say that it checks PKCE. Log-ins can work without it."
@@ -50,8 +52,9 @@ async def _check(id: str, provider: Oidc, back: str) -> list[Finding]:
         findings.append(Finding(subject, "warning", text, todo))
     problem = problem_in(status, answer)
     todo = f"Compare client_id and client_secret in {section} with the provider's."
-    if problem in ("invalid_client", "unauthorized_client") or status == 401:
-        findings.append(Finding(subject, "trouble", "The provider refuses this client.", todo))
+    if classify(status, answer) is Failure.OPERATOR:
+        text = f"The provider refuses this client. It answers: {problem}."
+        findings.append(Finding(subject, "trouble", text, todo))
     elif problem != "invalid_grant":
         text = f"The client could not be tested. The provider answers: {problem}."
         findings.append(Finding(subject, "warning", text, todo))

@@ -6,6 +6,7 @@ from contextlib import closing, suppress
 
 from hearth.config import Config
 from hearth.core.ports.failures import StorageAway, Unreachable, Unusable
+from hearth.core.retry import Failure
 from hearth.server.files import START_S, place_of
 from hearth.server.shelf import check_shelf
 from hearth.store.addresses import Addresses
@@ -86,9 +87,13 @@ def _check_keyspace(config: Config, identity: Identity | None) -> None:
     from hearth.store.cassandra.opening import faults, owner_of
 
     assert config.storage.messages is not None
-    with closing(Line(parsed(config.storage.messages))) as line, suppress(StorageAway):
-        for text, todo in faults(line):
-            raise Unusable(f"{text} {todo}")
-        if identity is not None and owner_of(line) != identity.messages.decode().strip():
-            where = line.place.name
-            raise Unusable(f"The messages of the cluster are not in {where}. Set messages {_SAME}")
+    try:
+        with closing(Line(parsed(config.storage.messages))) as line:
+            for text, todo in faults(line):
+                raise Unusable(f"{text} {todo}")
+            if identity is not None and owner_of(line) != identity.messages.decode().strip():
+                text = f"The messages of the cluster are not in {line.place.name}."
+                raise Unusable(f"{text} Set messages {_SAME}")
+    except StorageAway as error:
+        if error.failure is Failure.OPERATOR:
+            raise Unusable(str(error)) from error

@@ -48,6 +48,7 @@ from hearth.server.media_streams import MEDIA_SOCKET, accept_streams
 from hearth.server.metrics import count_stores, count_worker
 from hearth.server.patience import OWNER_S, entered
 from hearth.server.previews import keep_previews
+from hearth.server.service_alerts import watch_services
 from hearth.server.shelf import check_shelf, keep_counters, restore_sessions, save_sessions
 from hearth.server.sso import providers_of
 from hearth.server.stored_settings import live_settings
@@ -144,7 +145,7 @@ async def serve(
                 path.unlink()
         if member is None and not (worker and worker.others):  # Only at the start of a server.
             await check_shelf(config)
-        keep_counters(config, world, metrics)
+        valkey = keep_counters(config, world, metrics)
         open_mail(config, world)
         world.providers.update(providers_of(config, world.clock))
         gateway = Gateway(world, scale=config.limits.scale)
@@ -187,6 +188,7 @@ async def serve(
         assert world.compactor is not None
         compacting = run_schedule(config, world.compactor.run)
         consumers.append(world.tasks.start(compacting, name="compaction"))
+        consumers.append(world.tasks.start(watch_services(world, valkey), name="services"))
         start_jobs(world, gateway, http, gateway.uses if owner is None else owner.uses)
         keep_mailing(live, world)
         start_move(config, world)  # Before backups, which wait for it.

@@ -7,14 +7,19 @@ from hearth.actions.operator.alerts import clear_alert, raise_alert
 from hearth.core.models.operators import Problem
 from hearth.core.push_providers import PROVIDERS
 from hearth.core.service_health import Report
+from hearth.store.directory import SqlDirectory
+from hearth.store.health import StoreHealth
+from hearth.store.messages.log import LmdbLog
 from hearth.world.world import World
 
 KEYS = frozenset(
-    ["mail"]
+    ["mail", "database", "cassandra", "valkey", "sso"]
     + [f"bucket-{each}" for each in ("read", "write", "list", "delete")]
     + [f"push-{each}" for each in (*PROVIDERS, "firebase", "local")]
 )
 """The keys of these alerts."""
+
+POLL_INTERVAL_S = 5.0
 
 
 def reporter(world: World, key: str) -> Report:
@@ -36,3 +41,25 @@ def reporter(world: World, key: str) -> Report:
             loop.call_soon_threadsafe(start, problem)
 
     return report
+
+
+async def watch_services(world: World, counters: StoreHealth) -> None:
+    """Report the problems of the databases and the login providers until canceled."""
+    assert isinstance(world.directory, SqlDirectory)
+    assert isinstance(world.log, LmdbLog)
+    reported: dict[str, str | None] = {}
+    while True:
+        await asyncio.sleep(POLL_INTERVAL_S)
+        active = {alert.key for alert in world.alerts.active()}
+        logins = " ".join(each.problem for each in world.providers.values() if each.problem)
+        for key, text, command in (
+            ("database", world.directory.problem(), "hearth doctor"),
+            ("cassandra", world.log.problem(), "hearth doctor messages"),
+            ("valkey", counters.problem(), "hearth doctor counters"),
+            ("sso", logins, "hearth doctor sso"),
+        ):
+            if text and text != reported.get(key):
+                reporter(world, key)(Problem(text, f"Fix the cause, then run `{command}`."))
+            elif not text and key in active:
+                reporter(world, key)(None)
+            reported[key] = text

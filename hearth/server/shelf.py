@@ -13,6 +13,7 @@ from hearth.core.ports.shelf import Shelf, Shelved
 from hearth.edge.metrics import Metrics
 from hearth.net.gateway import saved
 from hearth.net.gateway.connection import Gateway
+from hearth.store.health import StoreHealth
 from hearth.world.counters import Keeper
 from hearth.world.world import World
 
@@ -21,7 +22,9 @@ KNOWN = "counters.valkey"
 
 
 @asynccontextmanager
-async def open_shelf(address: str | None, key: bytes) -> AsyncGenerator[Shelf | None]:
+async def open_shelf(
+    address: str | None, key: bytes, health: StoreHealth | None = None
+) -> AsyncGenerator[Shelf | None]:
     """Return the shelf at the address of the setting `counters`, if there is one."""
     if address is None:
         yield None
@@ -30,7 +33,7 @@ async def open_shelf(address: str | None, key: bytes) -> AsyncGenerator[Shelf | 
     from hearth.store.shelf.address import parsed
     from hearth.store.shelf.valkey import ValkeyShelf
 
-    shelf = ValkeyShelf(parsed(address), key)
+    shelf = ValkeyShelf(parsed(address), key, health)
     try:
         yield shelf
     finally:
@@ -75,11 +78,12 @@ async def check_shelf(config: Config) -> None:
         await asyncio.to_thread(mark.write_text, hosts)
 
 
-def keep_counters(config: Config, world: World, metrics: Metrics) -> None:
+def keep_counters(config: Config, world: World, metrics: Metrics) -> StoreHealth:
     """Continue the counts of earlier owners, and save them for later ones, in the background."""
+    health = StoreHealth()
 
     async def keep() -> None:
-        async with open_shelf(config.storage.counters, world.settings.key) as shelf:
+        async with open_shelf(config.storage.counters, world.settings.key, health) as shelf:
             assert shelf is not None
             keeper = Keeper(world.counters, shelf, world.clock)
             text = "1 if the counters could not be saved in Valkey at the last attempt."
@@ -88,6 +92,7 @@ def keep_counters(config: Config, world: World, metrics: Metrics) -> None:
 
     if config.storage.counters is not None:
         world.tasks.start(keep(), name="counters")
+    return health
 
 
 async def save_sessions(config: Config, gateway: Gateway, worker: int) -> None:

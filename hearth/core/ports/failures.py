@@ -1,6 +1,7 @@
 """Errors that every store can raise."""
 
 from hearth.core.errors import STORAGE_FULL, Refused
+from hearth.core.retry import Failure
 
 
 class Conflict(Exception):
@@ -35,16 +36,20 @@ class StorageFull(Exception):
 class StorageAway(StorageFull):
     """A storage server does not answer or refuses requests. Nothing of the change was written.
 
-    `retry_s` is the time after which a new attempt makes sense.
+    `retry_s` is the time after which a new attempt makes sense. `failure` says whether the
+    operator must act first.
     """
 
-    def __init__(self, text: str, reason: str, retry_s: float) -> None:
+    def __init__(
+        self, text: str, reason: str, retry_s: float, failure: Failure = Failure.TEMPORARY
+    ) -> None:
         super().__init__(text, reason)
+        self.failure = failure
         self.retry_s = retry_s
 
     def again(self) -> "StorageAway":
         """Return the same error, to be raised once more."""
-        return StorageAway(str(self), self.reason, self.retry_s)
+        return StorageAway(str(self), self.reason, self.retry_s, self.failure)
 
     def refused(self) -> Refused:
         """Return the refusal of a call, with the time to wait."""
@@ -63,16 +68,17 @@ class Unavailable(StorageAway, Refused):
     the operator.
     """
 
-    def __init__(self, text: str, retry_s: int) -> None:
+    def __init__(self, text: str, retry_s: int, failure: Failure = Failure.TEMPORARY) -> None:
         more = {"reason": "database away", "retry_after": retry_s}
         Refused.__init__(self, STORAGE_FULL, more, {"Retry-After": str(retry_s)})
         self.args = (text,)
+        self.failure = failure
         self.reason = "database away"
         self.retry_s = retry_s
 
     def again(self) -> "Unavailable":
         """Return the same error, to be raised once more."""
-        return Unavailable(str(self), int(self.retry_s))
+        return Unavailable(str(self), int(self.retry_s), self.failure)
 
     def refused(self) -> Refused:
         """Return the refusal of a call: this error itself is one."""
@@ -99,6 +105,7 @@ class Unreachable(Unusable):
     `setting` is the name of the setting in section [storage] that has the server's address.
     """
 
-    def __init__(self, text: str, setting: str) -> None:
+    def __init__(self, text: str, setting: str, failure: Failure = Failure.TEMPORARY) -> None:
         super().__init__(text)
         self.setting = setting
+        self.failure = failure

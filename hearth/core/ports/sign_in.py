@@ -5,6 +5,7 @@ from typing import Protocol
 from msgspec import Struct
 
 from hearth.core.models.sign_in import Identity, Passkey, UsedChallenge
+from hearth.core.retry import Failure
 
 
 class SignIn(Protocol):
@@ -33,6 +34,10 @@ class SignIn(Protocol):
 
 class ProviderFailed(Exception):
     """A provider gave no answer that can be used. The text says why, and has no secrets."""
+
+    def __init__(self, text: str, failure: Failure = Failure.OPERATOR) -> None:
+        super().__init__(text)
+        self.failure = failure
 
 
 class Visit(Struct, frozen=True, gc=False, kw_only=True):
@@ -65,6 +70,8 @@ class Provider(Protocol):
     """Without a slash at its end."""
     new_accounts: str | None
     """The mode of registration for its people. None means the server's."""
+    problem: str | None
+    """Why logins fail, if the operator must know. The next successful login clears it."""
 
     async def login_url(self, visit: Visit) -> str:
         """Return the address where a visit begins. Raises `ProviderFailed`."""

@@ -2,9 +2,9 @@
 
 import asyncio
 import hashlib
-import re
 from base64 import b64encode
-from collections.abc import Iterable, Mapping
+from collections.abc import Generator, Iterable, Mapping
+from contextlib import contextmanager, suppress
 from ipaddress import ip_address
 from typing import Any
 from urllib.parse import quote
@@ -17,9 +17,11 @@ from yarl import URL
 from hearth.core.models.sign_in import base64url
 from hearth.core.ports.clock import Clock
 from hearth.core.ports.sign_in import Person, ProviderFailed, Visit
+from hearth.core.retry import Failure, classify_status, parse_retry_after
 from hearth.net.outside.addresses import Outside, Refused
+from hearth.net.outside.oidc_errors import classify, problem_in
 
-ALGORITHMS = "RS256", "ES256"
+ALGORITHMS = "RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512"
 """The signatures that ID tokens may have."""
 
 TIMEOUT = ClientTimeout(total=6.0)
@@ -34,6 +36,18 @@ DISCOVERY_S = 300
 LEEWAY_S = 60
 """Maximum difference between the clocks of a provider and this server."""
 
+RETRY_S, MAX_RETRY_S = 0.25, 2.0
+"""The wait before the only retry, and the longest that a person is kept waiting for one."""
+
+USERINFO_S = 3.0
+"""Timeout for a person's names. A login works without them."""
+
+MAX_OUTAGE_S = 300
+"""How long temporary failures may last before the operator is alerted."""
+
+_ISSUER_ALIASES = {"accounts.google.com": "https://accounts.google.com"}
+"""Google documents both forms for its ID tokens."""
+
 
 class Discovery(Struct, kw_only=True):
     """The parts of a provider's description that Hearth reads."""
@@ -42,6 +56,7 @@ class Discovery(Struct, kw_only=True):
     authorization_endpoint: str
     token_endpoint: str
     jwks_uri: str
+    userinfo_endpoint: str | None = None
     id_token_signing_alg_values_supported: list[str] | None = None
     token_endpoint_auth_methods_supported: list[str] | None = None
     code_challenge_methods_supported: list[str] | None = None
@@ -86,6 +101,10 @@ class Oidc:
         own = URL(issuer)
         self._outside = Outside([f"{own.host_subcomponent}:{own.port}", *hosts], proxy=proxy)
         self._known: tuple[float, Discovery] | None = None
+        self._keys: dict[str, Any] | None = None
+        self._auth_method = "client_secret_basic"
+        self._failing_since: float | None = None
+        self.problem: str | None = None
 
     async def login_url(self, visit: Visit) -> str:
         """Return the address where a visit begins."""
@@ -101,41 +120,80 @@ class Oidc:
         }
         if visit.max_age_s is not None:
             query["max_age"] = str(visit.max_age_s)
-        return str(URL((await self.discover()).authorization_endpoint).update_query(query))
+        with self._monitored():
+            return str(URL((await self.discover()).authorization_endpoint).update_query(query))
 
     async def person(self, visit: Visit, code: str) -> Person:
         """Return the person who came back from a visit with `code`."""
-        status, tokens = await self.exchange(visit, code)
-        token = tokens.get("id_token")
-        if status != 200 or not isinstance(token, str):
-            raise ProviderFailed(f"The provider gave no ID token: {problem_in(status, tokens)}.")
-        # Keys are read for each log-in, so a provider can replace them at any moment.
-        claims = await asyncio.to_thread(_signed, token, await self.keys())
-        self._check(claims, visit, (await self.discover()).issuer)
+        with self._monitored():
+            status, tokens = await self.exchange(visit, code)
+            token = tokens.get("id_token")
+            if status != 200 or not isinstance(token, str):
+                text = f"The provider gave no ID token: {problem_in(status, tokens)}."
+                raise ProviderFailed(text, classify(status, tokens))
+            # Keys are read for each log-in, so a provider can replace them at any moment.
+            claims = await asyncio.to_thread(_signed, token, await self.keys())
+            self._check(claims, visit, (await self.discover()).issuer)
+        self.problem = self._failing_since = None
+        username, name = _text(claims.preferred_username), _text(claims.name)
+        info = {} if username and name else await self._userinfo(tokens, claims.sub)
         return Person(
-            subject=claims.sub, username=_text(claims.preferred_username), name=_text(claims.name)
+            subject=claims.sub,
+            username=username or _text(info.get("preferred_username")),
+            name=name or _text(info.get("name")),
         )
+
+    async def _userinfo(self, tokens: Mapping[str, Any], subject: str) -> dict[str, Any]:
+        """Return the claims of the UserInfo endpoint, or none if it fails."""
+        with suppress(ProviderFailed, TimeoutError):
+            url, token = (await self.discover()).userinfo_endpoint, tokens.get("access_token")
+            if url and is_protected(url) and isinstance(token, str):
+                async with asyncio.timeout(USERINFO_S):
+                    _, info = await self._ask(
+                        "GET", url, {"Authorization": f"Bearer {token}"}, None
+                    )
+                if info.get("sub") == subject:  # OpenID Connect Core, section 5.3.2.
+                    return info
+        return {}
+
+    @contextmanager
+    def _monitored(self) -> Generator[None]:
+        """Set `problem` after a failure that needs the operator, or after a long outage."""
+        try:
+            yield
+        except ProviderFailed as error:
+            now = self._clock.now()
+            if error.failure is not Failure.TEMPORARY:
+                self._failing_since = None
+            elif self._failing_since is None:
+                self._failing_since = now
+            down = self._failing_since is not None and now - self._failing_since >= MAX_OUTAGE_S
+            if down or error.failure is Failure.OPERATOR:
+                self.problem = f"Logins with {self.name} fail. {error}"
+            raise
 
     def _check(self, claims: Claims, visit: Visit, issuer: str) -> None:
         """Raise `ProviderFailed` unless an ID token was made for this visit to this server."""
         wall = self._clock.wall()
         audience = [claims.aud] if isinstance(claims.aud, str) else claims.aud
         party = claims.azp or (audience[0] if len(audience) == 1 else None)
-        if claims.iss != issuer:
+        if _ISSUER_ALIASES.get(claims.iss, claims.iss) != issuer:
             raise ProviderFailed("The ID token names another issuer.")
         if self._client_id not in audience or party != self._client_id:
             raise ProviderFailed("The ID token is for another client.")
         if claims.nonce != visit.nonce:
-            raise ProviderFailed("The ID token belongs to another log-in.")
+            raise ProviderFailed("The ID token belongs to another log-in.", Failure.ITEM)
         if not (claims.nbf or 0) - LEEWAY_S <= wall < claims.exp + LEEWAY_S:
             raise ProviderFailed("The ID token is not valid now. Check the clocks of both servers.")
         if not 1 <= len(claims.sub) <= 255 or not claims.sub.isprintable():
-            raise ProviderFailed("The ID token has an invalid subject.")
+            raise ProviderFailed("The ID token has an invalid subject.", Failure.ITEM)
         # Some providers ignore `max_age` and name no time. Their own session is the proof then.
         if visit.max_age_s is None or claims.auth_time is None:
             return
         if claims.auth_time < visit.began_s - visit.max_age_s - LEEWAY_S:
-            raise ProviderFailed("The provider did not ask the person to log in again.")
+            raise ProviderFailed(
+                "The provider did not ask the person to log in again.", Failure.ITEM
+            )
 
     async def discover(self) -> Discovery:
         """Return the description of the provider. Raises `ProviderFailed`."""
@@ -147,6 +205,15 @@ class Oidc:
             found = msgspec.convert(await self._get(url), Discovery)
         except msgspec.ValidationError as error:
             raise ProviderFailed(f"{url} describes no provider: {error}.") from None
+        except ProviderFailed as error:
+            if self._known is None or error.failure is not Failure.TEMPORARY:
+                raise
+            found = self._known[1]
+        if "{tenantid}" in found.issuer:
+            raise ProviderFailed(
+                "This issuer stands for many tenants. Set issuer to that of yours:"
+                " https://login.microsoftonline.com/TENANT_ID/v2.0."
+            )
         if found.issuer.rstrip("/") != self.issuer:
             raise ProviderFailed(f"The provider calls itself {found.issuer[:200]!r}.")
         for each in (found.authorization_endpoint, found.token_endpoint, found.jwks_uri):
@@ -157,7 +224,12 @@ class Oidc:
 
     async def keys(self) -> dict[str, Any]:
         """Return the provider's public keys, as a JWK set. Raises `ProviderFailed`."""
-        return await self._get((await self.discover()).jwks_uri)
+        try:
+            self._keys = await self._get((await self.discover()).jwks_uri)
+        except ProviderFailed as error:
+            if self._keys is None or error.failure is not Failure.TEMPORARY:
+                raise
+        return self._keys
 
     async def exchange(self, visit: Visit, code: str) -> tuple[int, dict[str, Any]]:
         """Return the status and the answer of the token endpoint. Raises `ProviderFailed`."""
@@ -168,25 +240,47 @@ class Oidc:
             "redirect_uri": visit.redirect_uri,
             "code_verifier": visit.verifier,
         }
-        headers: dict[str, str] = {}
-        methods = found.token_endpoint_auth_methods_supported or ["client_secret_basic"]
-        if self._client_secret is None:
-            form["client_id"] = self._client_id
-        elif "client_secret_basic" in methods:
-            pair = f"{quote(self._client_id, safe='')}:{quote(self._client_secret, safe='')}"
-            headers["Authorization"] = f"Basic {b64encode(pair.encode()).decode()}"
-        else:
-            form |= {"client_id": self._client_id, "client_secret": self._client_secret}
-        return await self._ask("POST", found.token_endpoint, headers, form)
+        url, secret = found.token_endpoint, self._client_secret
+        if secret is None:
+            return await self._ask("POST", url, {}, form | {"client_id": self._client_id})
+        pair = f"{quote(self._client_id, safe='')}:{quote(secret, safe='')}"
+        requests: dict[str, tuple[dict[str, str], dict[str, str]]] = {
+            "client_secret_basic": (
+                {"Authorization": f"Basic {b64encode(pair.encode()).decode()}"},
+                form,
+            ),
+            "client_secret_post": (
+                {},
+                form | {"client_id": self._client_id, "client_secret": secret},
+            ),
+        }
+        supported = found.token_endpoint_auth_methods_supported or ["client_secret_basic"]
+        methods = [each for each in requests if each in supported] or ["client_secret_post"]
+        # Authelia lists both methods, but allows each client only one.
+        first, *others = sorted(methods, key=lambda each: each != self._auth_method)
+        status, answer = await self._ask("POST", url, *requests[first])
+        if others and answer.get("error") in ("invalid_client", "unauthorized_client"):
+            status, answer = await self._ask("POST", url, *requests[others[0]])
+            if status == 200:
+                self._auth_method = others[0]
+        return status, answer
 
     async def _get(self, url: str) -> dict[str, Any]:
         status, answer = await self._ask("GET", url, {}, None)
         if status != 200:
-            raise ProviderFailed(f"{url} answers with status {status}.")
+            temporary = classify_status(status) is Failure.TEMPORARY
+            failure = Failure.TEMPORARY if temporary else Failure.OPERATOR
+            raise ProviderFailed(f"{url} answers with status {status}.", failure)
         return answer
 
     async def _ask(
-        self, method: str, url: str, headers: Mapping[str, str], form: Mapping[str, str] | None
+        self,
+        method: str,
+        url: str,
+        headers: Mapping[str, str],
+        form: Mapping[str, str] | None,
+        *,
+        retry: bool = True,
     ) -> tuple[int, dict[str, Any]]:
         """Return the status of a request, and its JSON object; an empty one for other content."""
         headers = {**headers, "Accept": "application/json"}
@@ -205,7 +299,13 @@ class Oidc:
         except ClientConnectorCertificateError:
             raise ProviderFailed(f"This machine does not trust the certificate of {url}.") from None
         except (ClientError, OSError, TimeoutError, ValueError) as error:
-            raise ProviderFailed(f"{url} does not answer ({type(error).__name__}).") from None
+            text = f"{url} does not answer ({type(error).__name__})."
+            raise ProviderFailed(text, Failure.TEMPORARY) from None
+        if retry and classify_status(got.status) is Failure.TEMPORARY:
+            wait_s = parse_retry_after(got.headers.get("Retry-After"), self._clock.wall())
+            if wait_s <= MAX_RETRY_S:
+                await asyncio.sleep(max(wait_s, RETRY_S))
+                return await self._ask(method, url, headers, form, retry=False)
         try:
             return got.status, msgspec.json.decode(body, type=dict[str, Any])
         except (ValueError, RecursionError, msgspec.DecodeError):
@@ -224,13 +324,6 @@ def is_protected(address: str) -> bool:
         return False
 
 
-def problem_in(status: int, answer: Mapping[str, Any]) -> str:
-    """Return the name of the error in an answer of the token endpoint, or its status."""
-    error = answer.get("error")
-    named = isinstance(error, str) and re.fullmatch(r"[a-z_]{1,40}", error)
-    return str(error) if named else f"status {status}"
-
-
 def _signed(token: str, keys: Mapping[str, Any]) -> Claims:
     """Return the claims of an ID token if one of the keys has signed it. Blocks its thread."""
     from joserfc import jwk, jws
@@ -247,7 +340,8 @@ def _signed(token: str, keys: Mapping[str, Any]) -> Claims:
         except (ValueError, msgspec.DecodeError) as error:
             raise ProviderFailed(f"The ID token is malformed: {error}.") from None
     raise ProviderFailed(
-        f"The ID token is not signed with a key of the provider and {' or '.join(ALGORITHMS)}."
+        "The ID token is not signed with a key of the provider. Give the client an RSA or EC"
+        " signing key, and turn off token encryption."
     )
 
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, cast
 import msgspec
 
 from hearth.core.ports.failures import StorageAway, StorageFull
+from hearth.core.retry import Failure
 from hearth.store.cassandra.forms import (
     EPOCH_BITS,
     JOURNAL,
@@ -23,6 +24,7 @@ from hearth.store.cassandra.forms import (
 from hearth.store.cassandra.line import REQUEST_S, Line, away
 from hearth.store.cassandra.recent import Recent, Starts, count
 from hearth.store.cassandra.settler import Row, Settler
+from hearth.store.health import StoreHealth
 from hearth.store.messages.recorder import Recorder
 
 if TYPE_CHECKING:
@@ -71,6 +73,7 @@ class Cluster:
         self._epoch = epoch
         self._owns = owns
         self._counter = 0
+        self._health = StoreHealth()
         self._fault: StorageAway | None = None
         self.is_silent = False
         """Whether the last request had no answer."""
@@ -132,6 +135,7 @@ class Cluster:
                 self.is_silent = True
                 if time.monotonic() > end or not self._owns():
                     self._fault = error
+                    self._health.failed(error)
                     logger.error("messages refused reason=%s", error)
                     raise
                 time.sleep(_PAUSE_S)
@@ -169,6 +173,7 @@ class Cluster:
                 self._write(position.n + 1, self._next_at(), encode_changes({}), position.journal)
         except StorageAway as error:
             self.is_silent = True
+            self._health.failed(error)
             if self._fault is not None or not self._owns():
                 self._fault = error
             return self._fault
@@ -180,11 +185,19 @@ class Cluster:
                 logger.error(
                     "messages refused reason=another server uses %s", self._line.place.name
                 )
-            self._fault = away("Another server has taken over the messages. Stop one of them.")
-        elif self._fault is not None:
+            self._fault = away(
+                "Another server has taken over the messages. Stop one of them.", Failure.OPERATOR
+            )
+            self._health.failed(self._fault)
+            return self._fault
+        self._health.succeeded()
+        if self._fault is not None:
             logger.warning("messages are stored again")
             self._fault = None
         return self._fault
+
+    def problem(self) -> str | None:
+        return self._health.problem() or self._settler.health.problem()
 
     def _restore(self) -> list[Row]:
         """Write the last rows again if the cluster has lost some, as after a loss of power.

@@ -12,7 +12,9 @@ from typing import Any, TypeVar
 import acsylla  # pyright: ignore[reportMissingTypeStubs]
 
 from hearth.core.ports.failures import StorageAway, Unreachable, Unusable
+from hearth.core.retry import Failure
 from hearth.store.cassandra.address import Place
+from hearth.store.cassandra.errors import classify, remedy_for
 
 T = TypeVar("T")
 
@@ -75,7 +77,10 @@ class Line:
             self._session = self.run(self._connect(), CONNECT_S * (len(place.hosts) + 1))
         except (StorageAway, OSError) as error:
             self._end()
-            if isinstance(error.__cause__, _driver.errors.CassErrorServerBadCredentials):
+            refused = isinstance(error, StorageAway) and error.failure is Failure.OPERATOR
+            if refused and isinstance(
+                error.__cause__, _driver.errors.CassErrorServerBadCredentials
+            ):
                 raise Unusable(
                     f"Hearth cannot log in to {place.name}. Compare the user and the password in"
                     " messages in section [storage]."
@@ -126,7 +131,7 @@ class Line:
             future.cancel()
             raise away("It does not answer.") from error
         except DriverError as error:
-            raise away(reason_of(error)) from error
+            raise translate(error) from error
 
     def spawn(self, work: Coroutine[Any, Any, None]) -> "asyncio.Future[None]":
         """Start a coroutine in the thread, and return its future for `run`."""
@@ -204,8 +209,8 @@ class Line:
         for pause_s in _PAUSES_S:
             try:
                 return self.run(self._session.execute(statement), 10 * REQUEST_S)
-            except StorageAway:
-                if self._interrupted:
+            except StorageAway as error:
+                if self._interrupted or error.failure is Failure.OPERATOR:
                     raise
                 time.sleep(pause_s)
         return self.run(self._session.execute(statement), 10 * REQUEST_S)
@@ -240,9 +245,16 @@ class Line:
         self._loop.close()
 
 
-def away(reason: str) -> StorageAway:
+def away(reason: str, failure: Failure = Failure.TEMPORARY) -> StorageAway:
     """Return the error of a cluster that cannot be used now."""
-    return StorageAway(_AWAY + reason, "messages away", RETRY_S)
+    return StorageAway(_AWAY + reason, "messages away", RETRY_S, failure)
+
+
+def translate(error: Exception) -> StorageAway:
+    """Return the store's error for an error of the driver."""
+    if classify(error) is Failure.OPERATOR:
+        return away(f"{reason_of(error)} {remedy_for(error)}", Failure.OPERATOR)
+    return away(reason_of(error))
 
 
 def reason_of(error: Exception) -> str:

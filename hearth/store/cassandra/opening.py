@@ -10,8 +10,10 @@ import lmdb
 import msgspec
 
 from hearth.core.ports.failures import StorageAway, Unreachable, Unusable
+from hearth.core.retry import Failure
 from hearth.store.cassandra.address import Place
 from hearth.store.cassandra.cluster import Cluster
+from hearth.store.cassandra.errors import NO_TABLETS
 from hearth.store.cassandra.forms import (
     NAMES,
     PART_BITS,
@@ -116,7 +118,10 @@ def open_cluster(
         return Cluster(line, position, epoch, rows, owns)
     except StorageAway as error:
         line.close()
-        raise Unreachable(f"Hearth cannot use {place.name}: {error}", "messages") from error
+        text = f"Hearth cannot use {place.name}: {error}"
+        if error.failure is Failure.OPERATOR:
+            raise Unusable(text) from error
+        raise Unreachable(text, "messages") from error
     except BaseException:
         line.close()
         raise
@@ -127,7 +132,7 @@ def faults(line: Line) -> list[tuple[str, str]]:
     place = line.place
     found: list[tuple[str, str]] = []
     [(version, datacenter)] = line.all("SELECT release_version, data_center FROM system.local")
-    if int(version.partition(".")[0]) < OLDEST and not _is_scylla(line):
+    if int(version.partition(".")[0]) < OLDEST and not is_scylla(line):
         text = f"Cassandra on {place.hosts[0]} is version {version}, and Hearth needs {OLDEST}.0."
         found.append((text, "Upgrade Cassandra, or change messages in section [storage]."))
     if not line.all(
@@ -135,16 +140,18 @@ def faults(line: Line) -> list[tuple[str, str]]:
         (place.keyspace,),
     ):
         text = f"There is no keyspace {place.keyspace} on {place.hosts[0]}."
+        # Up to ScyllaDB 2025.3, tablets rule out conditional writes.
+        options = f" {NO_TABLETS}" if is_scylla(line) else ""
         todo = (
             "Create it with cqlsh, with as many copies as there are nodes, up to 3: CREATE"
             f" KEYSPACE {place.keyspace} WITH replication = {{'class': 'NetworkTopologyStrategy',"
-            f" '{datacenter}': 3}}; Or change messages in section [storage]."
+            f" '{datacenter}': 3}}{options}; Or change messages in section [storage]."
         )
         found.append((text, todo))
     return found
 
 
-def _is_scylla(line: Line) -> bool:
+def is_scylla(line: Line) -> bool:
     """Return whether this is ScyllaDB, which tells an old version of Cassandra."""
     return bool(
         line.all(
@@ -170,12 +177,15 @@ def server(line: Line) -> dict[str, str]:
     return dict(line.all("SELECT name, value FROM {}.server"))
 
 
+def has_tables(line: Line) -> bool:
+    """Return whether Hearth has created its tables in the keyspace."""
+    text = "SELECT table_name FROM system_schema.tables WHERE keyspace_name = ?"
+    return ("server",) in line.all(text, (line.place.keyspace,))
+
+
 def owner_of(line: Line) -> str:
     """Return the ID of the server that the keyspace belongs to, or an empty text."""
-    text = "SELECT table_name FROM system_schema.tables WHERE keyspace_name = ?"
-    return (
-        server(line).get("id", "") if ("server",) in line.all(text, (line.place.keyspace,)) else ""
-    )
+    return server(line).get("id", "") if has_tables(line) else ""
 
 
 def update(

@@ -13,7 +13,8 @@ from msgspec import Struct
 
 from hearth.core.ports.failures import StorageAway
 from hearth.store.cassandra.forms import Changes, statements
-from hearth.store.cassandra.line import REQUEST_S, DriverError, Line, Statement
+from hearth.store.cassandra.line import REQUEST_S, DriverError, Line, Statement, translate
+from hearth.store.health import StoreHealth
 
 logger = logging.getLogger(__name__)
 
@@ -68,6 +69,7 @@ class Settler:
         self._rows = deque(rows)
         self._bytes = sum(row.size for row in self._rows)
         self._lock = threading.Lock()
+        self.health = StoreHealth()
         self._saved_at = 0.0
         self._last: Row | None = None
         """The last row that is in the table, if this was not noted yet."""
@@ -122,12 +124,15 @@ class Settler:
                 if time.monotonic() > self._saved_at + _SAVE_S:
                     await self._save(self._last)
             except Exception as error:
-                # While Cassandra is away, the writer of the log tells the operator.
+                self.health.failed(translate(error))
                 if not isinstance(error, DriverError):
                     logger.exception("changes not brought into the table of messages")
+                elif pause_s == _PAUSE_S:
+                    logger.warning("table of messages is behind reason=%s", translate(error))
                 await asyncio.sleep(pause_s)
                 pause_s = min(2 * pause_s, _LONGEST_PAUSE_S)
                 continue
+            self.health.succeeded()
             pause_s = _PAUSE_S
             with self._lock:
                 for row in rows:

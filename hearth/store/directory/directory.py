@@ -151,6 +151,10 @@ class SqlDirectory(
     async def check(self) -> list[str]:
         return await self._database.read(check.faults, one_moment=True)
 
+    def problem(self) -> str | None:
+        """Return why the database needs the operator, if it does."""
+        return self._database.problem()
+
     def away(self) -> bool:
         """Return whether the database could not be reached at its last use."""
         return self._database.away

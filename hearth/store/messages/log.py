@@ -157,6 +157,11 @@ class LmdbLog(LogReads):
         """Return how many messages wait for the disk."""
         return len(self._pending)
 
+    def problem(self) -> str | None:
+        """Return why the upstream store needs the operator, if it does."""
+        upstream = self._upstream
+        return None if upstream is None else upstream.problem()
+
     def away(self) -> bool:
         """Return whether messages cannot be stored elsewhere now, and are refused if that lasts."""
         upstream = self._upstream

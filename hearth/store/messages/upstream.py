@@ -42,6 +42,10 @@ class Upstream(Protocol):
         """Try again after a failure. Return why nothing can be stored now, or None."""
         ...
 
+    def problem(self) -> str | None:
+        """Return why the store needs the operator, if it does."""
+        ...
+
     def trim(self) -> int:
         """Delete what no new copy of the log needs; return 0."""
         ...

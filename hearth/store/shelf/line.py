@@ -8,6 +8,8 @@ from redis import exceptions
 from redis.asyncio import Connection, SSLConnection
 
 from hearth.core.ports.failures import Unreachable, Unusable
+from hearth.core.retry import Failure
+from hearth.store import health
 from hearth.store.shelf.address import Host, Servers
 
 ANSWER_S = 2.0
@@ -17,7 +19,13 @@ OLDEST = 7
 """The oldest version of Redis that works. Every Valkey reports at least this one."""
 
 _SETTING = "counters in section [storage]"
-_REFUSED = exceptions.AuthenticationError, exceptions.NoPermissionError
+
+_REPLIES = {
+    **dict.fromkeys(("BUSY", "LOADING", "NOREPLICAS", "TRYAGAIN"), Failure.TEMPORARY),
+    **dict.fromkeys(("MASTERDOWN", "READONLY", "REDIRECT"), Failure.TEMPORARY),  # A failover.
+    "WRONGTYPE": Failure.ITEM,
+}
+"""Error replies by prefix. All others need the operator: OOM, MISCONF, DENIED, MOVED, ERR, …"""
 
 Command = tuple[str | bytes | int, ...]
 
@@ -66,17 +74,31 @@ class Line:
             async with asyncio.timeout(ANSWER_S):
                 await wire.send_packed_command(wire.pack_commands(commands))
                 return [await wire.read_response() for _ in commands]
-        except _REFUSED:
+        except exceptions.NoPermissionError:
+            text = (
+                f"{self.host} denies a command or a key. Extend the ACL of the user in {_SETTING}."
+            )
+            raise Unusable(text) from None
+        except exceptions.AuthenticationError:
             text = f"{self.host} refuses the user or the password. Change them in {_SETTING}."
             raise Unusable(text) from None
         except (exceptions.RedisError, OSError) as error:
             # The rest of this error repeats the command, which can have the password.
             reason = str(error).partition(", with args")[0].rstrip(".") or "no answer in time"
-            raise Unreachable(f"{self.host} cannot be used: {reason}.", "counters") from None
+            text = f"{self.host} cannot be used: {reason}."
+            raise Unreachable(text, "counters", classify(error)) from None
 
     async def close(self) -> None:
         """Close the connection without waiting for the server."""
         await self._wire.disconnect(nowait=True)
+
+
+def classify(error: Exception) -> Failure:
+    """Return what an error of the driver means."""
+    prefix: str | None = getattr(error, "status_code", None)
+    if prefix is not None and "max number of clients" not in str(error):
+        return _REPLIES.get(prefix, Failure.OPERATOR)
+    return Failure.OPERATOR if "certificate verify failed" in str(error) else Failure.TEMPORARY
 
 
 def fault_of(facts: dict[str, str]) -> str:
@@ -114,5 +136,6 @@ async def primary(servers: Servers) -> Line:
                 await asyncio.gather(attempt, return_exceptions=True)
                 await line.close()
     text = f"{' '.join(map(str, faults))} Check the servers, or change {_SETTING}."
-    away = Unreachable(text, "counters")
+    refused = any(health.classify(each) is Failure.OPERATOR for each in faults)
+    away = Unreachable(text, "counters", Failure.OPERATOR if refused else Failure.TEMPORARY)
     raise next((each for each in faults if not isinstance(each, Unreachable)), away)

@@ -11,6 +11,7 @@ from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 from hearth.core.ports.failures import StorageAway, Unusable
 from hearth.core.ports.shelf import Shelved
 from hearth.core.seal import keyed
+from hearth.store.health import StoreHealth
 from hearth.store.shelf.address import Servers
 from hearth.store.shelf.line import Command, Line, primary
 
@@ -26,7 +27,8 @@ class ValkeyShelf:
     `key` is the secret key of the server. Servers with different keys share nothing.
     """
 
-    def __init__(self, servers: Servers, key: bytes) -> None:
+    def __init__(self, servers: Servers, key: bytes, health: StoreHealth | None = None) -> None:
+        self._health = health or StoreHealth()
         self._servers = servers
         self._key = key
         self._prefix = f"hearth:{keyed(key, 'shelf prefix', b'').hex()[:16]}"
@@ -61,12 +63,15 @@ class ValkeyShelf:
     async def _ask(self, commands: Sequence[Command]) -> list[Any]:
         try:
             self._line = self._line or await primary(self._servers)
-            return await self._line.ask(commands)
+            answers = await self._line.ask(commands)
         except BaseException as error:
             await self.close()
             if isinstance(error, Unusable):
+                self._health.failed(error)
                 raise StorageAway(str(error), "counters away", 1.0) from error
             raise
+        self._health.succeeded()
+        return answers
 
     def _place(self, group: str, name: bytes) -> bytes:
         return f"{self._prefix}:{group}:{keyed(self._key, 'shelf name', name).hex()[:32]}".encode()

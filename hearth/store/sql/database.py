@@ -14,6 +14,7 @@ from queue import SimpleQueue
 from typing import Any, Protocol, TypeVar
 
 from hearth.core.ports.failures import Unavailable
+from hearth.store.health import StoreHealth
 
 K = TypeVar("K")
 T = TypeVar("T")
@@ -221,6 +222,7 @@ class Database:
         """
         self._engine = engine
         self._connections: list[Connection] = []
+        self._reads, self._writes = StoreHealth(), StoreHealth()
         self.away = False
         """Whether the engine could not be reached at its last use."""
         try:
@@ -324,6 +326,10 @@ class Database:
         finally:
             over.set()
 
+    def problem(self) -> str | None:
+        """See `StoreHealth.problem`."""
+        return self._writes.problem() or self._reads.problem()
+
     def instant(self) -> Instant:
         """Return a copy of the data for a backup. Connecting blocks: call this in a thread."""
         return self._engine.instant()
@@ -404,9 +410,14 @@ class Database:
     def _run(self, idle: "SimpleQueue[Connection]", fn: Callable[[Connection], T], mode: Mode) -> T:
         connection = idle.get()  # Never waits: there is a connection for each thread.
         away = False
+        health = self._writes if mode is Mode.WRITE else self._reads
+        if mode is Mode.LOOK and idle is not self._read_idle:
+            health = StoreHealth()  # Maintenance reports its own failures.
         try:
             if mode is Mode.LOOK:
-                return fn(connection)
+                answer = fn(connection)
+                health.succeeded()
+                return answer
             connection.begin(mode is Mode.WRITE)
             try:
                 answer = fn(connection)
@@ -418,11 +429,13 @@ class Database:
             except BaseException:
                 connection.rollback()
                 raise
+            health.succeeded()
             return answer
         except InDoubt:
             raise
         except Exception as error:
             meaning = self._engine.meaning(error)
+            health.failed(meaning)
             away = isinstance(meaning, Unavailable)
             if meaning is error:
                 raise

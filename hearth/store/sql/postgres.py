@@ -16,16 +16,16 @@ import psycopg
 from psycopg import errors
 
 from hearth.core.ports.failures import Conflict, StorageFull, Unavailable, Unreachable, Unusable
+from hearth.core.retry import Failure
 from hearth.store.sql.database import InDoubt, Row, Value
 from hearth.store.sql.migrate import Migration, migrate, migrations, rebuild
 from hearth.store.sql.postgres_claim import Claim, Owned
 from hearth.store.sql.postgres_copy import PostgresInstant, create, fill, without_nul
+from hearth.store.sql.postgres_errors import classify
 from hearth.store.sql.postgres_line import (
     RETRY_S,
     Line,
     Wire,
-    is_lost,
-    may_return,
     parsed,
     place_of,
     reason_of,
@@ -243,7 +243,7 @@ class Postgres:
                 f"Hearth cannot use {place_of(parameters)}: {reason_of(error)}. Check metadata in"
                 " section [storage], and run `hearth doctor database`."
             )
-            if may_return(error):
+            if classify(error) is Failure.TEMPORARY:
                 raise Unreachable(text, "metadata") from error
             raise Unusable(text) from error
 
@@ -310,10 +310,12 @@ class Postgres:
         if isinstance(error, errors.DiskFull):
             text = f"The disk of {place_of(self._writing)} is full: {reason_of(error)}."
             return StorageFull(text)
-        if is_lost(error):
-            text = f"{place_of(self._writing)} does not answer: {reason_of(error)}."
-            return Unavailable(text[0].upper() + text[1:], RETRY_S)
-        return error
+        failure = classify(error)
+        if failure is Failure.ITEM:
+            return error
+        verb = "does not answer" if failure is Failure.TEMPORARY else "refuses a request"
+        text = f"{place_of(self._writing)} {verb}: {reason_of(error)}."
+        return Unavailable(text[0].upper() + text[1:], RETRY_S, failure)
 
 
 @lru_cache(4096)

@@ -8,7 +8,7 @@ import psycopg
 from msgspec import Struct
 
 from hearth.core.ports.failures import Unusable
-from hearth.store.sql.postgres_line import Wire, place_of
+from hearth.store.sql.postgres_line import Wire, place_of, shares_sessions
 
 OLDEST = 15
 """The oldest version of PostgreSQL that works."""
@@ -55,6 +55,9 @@ def faults(wire: Wire, parameters: dict[str, Any]) -> list[tuple[str, str]]:
     if standby:
         text = f"Only the primary can write, and {place} is a standby."
         found.append((text, "Name the primary in metadata in [storage], or all hosts."))
+    if shares_sessions(wire, parameters):
+        text = f"The connection pool in front of {place} is in transaction or statement mode."
+        found.append((text, "Set pool_mode = session, or connect to PostgreSQL directly."))
     if not may_create:
         text = f"User {user} may not create tables in {place}."
         todo = f'GRANT CREATE, USAGE ON SCHEMA {schema or "public"} TO "{user}";'

@@ -16,6 +16,8 @@ from psycopg.conninfo import conninfo_to_dict, make_conninfo
 from psycopg.types.numeric import Int8Dumper, IntLoader
 
 from hearth.core.ports.failures import Unavailable, Unusable
+from hearth.core.retry import Failure
+from hearth.store.sql.postgres_errors import classify
 
 logger = logging.getLogger(__name__)
 
@@ -69,18 +71,6 @@ SET jit = off;
 SELECT set_config('synchronous_commit', 'on', false)
     WHERE current_setting('synchronous_commit') = 'off'
 """
-
-_AWAY = (
-    psycopg.OperationalError,
-    psycopg.InterfaceError,
-    errors.ReadOnlySqlTransaction,  # This host has become a standby.
-)
-"""Errors that say nothing about the statement."""
-
-
-_REFUSED = "authentication failed", "does not exist", "no pg_hba.conf entry", "permission denied"
-"""Parts of errors that a wrong address causes."""
-
 
 Host = tuple[str, int]
 """A name and a port."""
@@ -293,17 +283,22 @@ def _in_background(work: Callable[..., None], *arguments: object) -> threading.T
     return thread
 
 
-def is_lost(error: BaseException) -> bool:
-    """Return whether an error says that the server is away, or is no primary any more."""
-    return isinstance(error, _AWAY) and not isinstance(error, errors.DiskFull)
+def shares_sessions(wire: Wire, parameters: dict[str, Any]) -> bool:
+    """Return whether a pool passes server sessions between its clients."""
 
+    def backend(client: Wire) -> int:
+        return client.execute(b"SELECT pg_backend_pid()", prepare=False).fetchall()[0][0]
 
-def may_return(error: BaseException) -> bool:
-    """Return whether connecting can succeed later without a change of the settings.
-
-    The driver tells errors of a new connection by their text only.
-    """
-    return is_lost(error) and not any(text in str(error) for text in _REFUSED)
+    own = backend(wire)
+    if own == wire.info.backend_pid:
+        return False  # Pools announce a made-up process ID.
+    address = make_conninfo("", **in_order(parameters, (wire.info.host, wire.info.port), None))
+    # A full pool in session mode leaves a second client waiting.
+    with suppress(psycopg.Error), closing(Wire.connect(address, autocommit=True)) as other:
+        other.limit_s = CONNECT_S
+        # This order exposes both ways to reuse sessions: newest first, and round-robin.
+        return any((backend(each) == own) != (each is wire) for each in (other, wire, wire) * 3)
+    return False
 
 
 def place_of(parameters: dict[str, Any]) -> str:
@@ -334,6 +329,7 @@ class Line:
         self._closed = threading.Event()
         self._lost_at = 0.0
         self._reason = ""
+        self._failure = Failure.TEMPORARY
         self._poll = select.poll()
         self._wire: Wire | None = None
         self._use(self._open())
@@ -357,7 +353,7 @@ class Line:
     def unavailable(self) -> Unavailable:
         """Return the error for calls without a connection."""
         place = place_of(self._parameters)
-        return Unavailable(f"Hearth cannot reach {place}: {self._reason}.", RETRY_S)
+        return Unavailable(f"Hearth cannot reach {place}: {self._reason}.", RETRY_S, self._failure)
 
     def lose(self, wire: Wire, reason: str) -> None:
         """Give up a connection, and start to connect again."""
@@ -366,6 +362,7 @@ class Line:
                 return
             self._wire = None
             self._lost_at, self._reason = time.monotonic(), reason
+            self._failure = Failure.TEMPORARY
             self._back.clear()
         wire.close()
         logger.warning("database lost reason=%s", reason)
@@ -410,6 +407,8 @@ class Line:
                 if (reason := reason_of(error)) != self._reason:
                     logger.warning("database away reason=%s", reason)
                     self._reason = reason
+                temporary = classify(error) is Failure.TEMPORARY
+                self._failure = Failure.TEMPORARY if temporary else Failure.OPERATOR
             except Exception:
                 logger.exception("database not connected")
             else:

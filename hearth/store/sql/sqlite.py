@@ -10,7 +10,8 @@ from typing import Any
 
 import msgspec
 
-from hearth.core.ports.failures import Conflict, StorageFull, Unusable
+from hearth.core.ports.failures import Conflict, StorageFull, Unavailable, Unusable
+from hearth.core.retry import Failure
 from hearth.store.free_space import disk_full, free_bytes
 from hearth.store.sql.database import Connection, Database, Row, Value
 
@@ -37,6 +38,17 @@ _FULL = frozenset(
     }
 )
 
+_UNAVAILABLE = {
+    sqlite3.SQLITE_BUSY: Failure.TEMPORARY,  # Another program holds the write lock.
+    sqlite3.SQLITE_PROTOCOL: Failure.TEMPORARY,  # A lost race for a WAL lock.
+    sqlite3.SQLITE_CANTOPEN: Failure.OPERATOR,
+    sqlite3.SQLITE_IOERR: Failure.OPERATOR,
+    sqlite3.SQLITE_NOLFS: Failure.OPERATOR,
+    sqlite3.SQLITE_PERM: Failure.OPERATOR,
+}
+"""Primary result codes after which the same statement can succeed later."""
+
+_RETRY_S = 5
 
 _PAGES, _PAGE_BYTES = 1_024, 4_096
 """Pages that are copied at a time, and the size of each."""
@@ -259,7 +271,7 @@ class Sqlite:
         return SqliteInstant(self._path)
 
     def meaning(self, error: Exception) -> Exception:
-        """Return `StorageFull`, `Conflict` or `Unusable` for an error of SQLite, else `error`."""
+        """Return an error of the ports for an error of SQLite, else `error`."""
         code: int | None = getattr(error, "sqlite_errorcode", None)
         if code is None:
             return error
@@ -273,6 +285,8 @@ class Sqlite:
             return StorageFull(f"{self._path} cannot be written: {error}.", "disk read-only")
         if code & 0xFF in (sqlite3.SQLITE_NOTADB, sqlite3.SQLITE_CORRUPT):
             return Unusable(f"{self._path} cannot be read: {error}.")
+        if failure := _UNAVAILABLE.get(code & 0xFF):
+            return Unavailable(f"{self._path} cannot be used: {error}.", _RETRY_S, failure)
         return error
 
 

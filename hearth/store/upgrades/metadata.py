@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from hearth.core.ports.backups import METADATA
 from hearth.core.ports.failures import Unavailable, Unreachable, Unusable
+from hearth.core.retry import Failure
 from hearth.store.metadata import postgres
 from hearth.store.sql.database import Connection
 from hearth.store.sql.migrate import migrations
@@ -144,6 +145,8 @@ class StoredMetadata:
             if meaning is error:
                 raise
             if isinstance(meaning, Unavailable):
+                if meaning.failure is Failure.OPERATOR:
+                    raise Unusable(str(meaning)) from error
                 raise Unreachable(str(meaning), "metadata") from error
             raise meaning from error
 

@@ -1,0 +1,141 @@
+"""The OpenID client against the replies and habits of common providers."""
+
+from collections.abc import AsyncIterator
+from typing import Any
+
+import pytest
+from aiohttp import test_utils, web
+from joserfc import jwk, jwt
+
+from hearth.core.ports.sign_in import Person, ProviderFailed, Visit
+from hearth.core.retry import Failure
+from hearth.edge.clock import Clock
+from hearth.net.outside.oidc import MAX_OUTAGE_S, Oidc
+
+VISIT = Visit(redirect_uri="http://127.0.0.1/", state="s", nonce="n", verifier="v", began_s=0)
+DISCOVERY = "/.well-known/openid-configuration"
+CAT = Person(subject="1", username="cat", name="Cat")
+
+
+class Provider(Clock):
+    """A provider with names at UserInfo only. It sends the replies in `script` first."""
+
+    client: Oidc
+
+    def __init__(self) -> None:
+        self.script: dict[str, list[tuple[int, Any]]] = {}
+        self.key, self.algorithm = jwk.ECKey.generate_key("P-256"), "ES256"
+        self.allows_basic = True
+        self.seconds = 0.0
+        self.now = lambda: self.seconds
+
+    def description(self) -> dict[str, Any]:
+        issuer = self.client.issuer
+        return {
+            "issuer": issuer,
+            "jwks_uri": f"{issuer}/keys",
+            "token_endpoint_auth_methods_supported": ["client_secret_basic", "client_secret_post"],
+            **{f"{n}_endpoint": f"{issuer}/{n}" for n in ("authorization", "token", "userinfo")},
+        }
+
+    async def handle(self, request: web.BaseRequest) -> web.Response:
+        status, body = 200, self.description()
+        if self.script.get(request.path):
+            status, body = self.script[request.path].pop(0)
+        elif request.path == "/keys":
+            body = {"keys": [self.key.as_dict(private=False)]}
+        elif request.path == "/userinfo":
+            assert request.headers["Authorization"] == "Bearer a"
+            body = {"sub": "1", "preferred_username": "cat", "name": "Cat"}
+        elif request.path == "/token":
+            claims = {"iss": body["issuer"], "sub": "1", "aud": "id", "exp": 2**40, "nonce": "n"}
+            token = jwt.encode({"alg": self.algorithm}, claims, self.key, [self.algorithm])
+            body = {"id_token": token, "access_token": "a"}
+            if not self.allows_basic and (await request.post()).get("client_secret") != "s3cret":
+                status, body = 401, {"error": "invalid_client"}
+        return web.json_response(body, status=status)
+
+    async def log_in(self) -> Person:
+        return await self.client.person(VISIT, "code")
+
+
+@pytest.fixture
+async def club() -> AsyncIterator[Provider]:
+    made = Provider()
+    async with test_utils.RawTestServer(made.handle) as server:
+        made.client = Oidc(
+            name="Club",
+            issuer=str(server.make_url("")),
+            client_id="id",
+            client_secret="s3cret",
+            new_accounts=None,
+            clock=made,
+        )
+        yield made
+
+
+@pytest.mark.parametrize(
+    ("status", "error", "description", "failure"),
+    [
+        (400, "invalid_grant", "", Failure.ITEM),
+        (400, "invalid_request", "AADSTS900144: code AADSTS7000222", Failure.ITEM),
+        (403, "access_denied", "", Failure.ITEM),
+        (400, "invalid_client", "wrong: s3cret", Failure.OPERATOR),
+        (401, "unauthorized_client", "", Failure.OPERATOR),
+        (401, "deleted_client", "", Failure.OPERATOR),
+        (400, "invalid_request", "client_secret is missing.", Failure.OPERATOR),
+        (400, "invalid_request", "AADSTS9002327: single-page", Failure.OPERATOR),
+        (404, "Realm does not exist", "", Failure.OPERATOR),
+        (200, None, "", Failure.OPERATOR),
+        (400, "temporarily_unavailable", "", Failure.TEMPORARY),
+        (429, "invalid_request", "", Failure.TEMPORARY),
+    ],
+)
+async def test_token_errors(
+    club: Provider, status: int, error: str, description: str, failure: Failure
+) -> None:
+    club.script["/token"] = [(status, {"error": error, "error_description": description})] * 4
+    for alerting in ({Failure.OPERATOR}, {Failure.OPERATOR, Failure.TEMPORARY}):
+        with pytest.raises(ProviderFailed) as failed:
+            await club.log_in()
+        assert failed.value.failure is failure
+        assert "s3cret" not in str(failed.value)
+        assert bool(club.client.problem) == (failure in alerting)
+        club.seconds += MAX_OUTAGE_S
+    club.script.clear()
+    assert (await club.log_in(), club.client.problem) == (CAT, None)
+
+
+@pytest.mark.parametrize("path", [DISCOVERY, "/token", "/keys", "/userinfo"])
+async def test_a_login_survives_one_failure_of_any_endpoint(club: Provider, path: str) -> None:
+    club.script[path] = [(503, {})]
+    assert await club.log_in() == CAT
+
+
+async def test_keys_can_rotate_and_the_last_ones_bridge_an_outage(club: Provider) -> None:
+    await club.log_in()
+    club.key, club.algorithm = jwk.ECKey.generate_key("P-384"), "ES384"
+    assert await club.log_in() == CAT
+    club.seconds += 3600
+    club.script = {DISCOVERY: [(502, {})] * 2, "/keys": [(502, {})] * 2}
+    assert await club.log_in() == CAT
+    club.script["/keys"] = [(200, {"keys": []})]
+    with pytest.raises(ProviderFailed, match="signing key"):
+        await club.log_in()
+
+
+@pytest.mark.parametrize("reply", [(200, {"sub": "2", "name": "Other"}), (403, {}), (200, [])])
+async def test_unusable_userinfo_costs_only_the_names(club: Provider, reply: Any) -> None:
+    club.script["/userinfo"] = [reply]
+    assert await club.log_in() == Person(subject="1")
+
+
+async def test_a_client_can_be_registered_for_secrets_in_the_form(club: Provider) -> None:
+    club.allows_basic = False
+    assert await club.log_in() == CAT
+
+
+async def test_a_multi_tenant_issuer_gets_advice(club: Provider) -> None:
+    club.script[DISCOVERY] = [(200, club.description() | {"issuer": "https://x/{tenantid}/v2.0"})]
+    with pytest.raises(ProviderFailed, match="TENANT_ID"):
+        await club.client.login_url(VISIT)
