@@ -22,6 +22,12 @@ def release_key() -> str | None:
     return path.read_text() if path.exists() else None
 
 
+def release_url() -> str | None:
+    """Return the release page that the build has named, if any. Operators opt in to reading it."""
+    path = _CODE / "release.url"
+    return path.read_text().strip() if path.exists() else None
+
+
 def how_to_upgrade() -> str:
     """Return what the operator must do to get a new version."""
     if executable() is not None:

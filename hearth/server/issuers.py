@@ -107,6 +107,7 @@ class AcmeIssuer:
                     connector=aiohttp.TCPConnector(ssl=trust),
                     headers={"User-Agent": f"hearth/{__version__}"},
                     timeout=aiohttp.ClientTimeout(total=REQUEST_S),
+                    proxy=self._config.outside.proxy,
                 ) as http,
             ):
                 yield Acme(http, self.name, key)
@@ -116,6 +117,11 @@ class AcmeIssuer:
                 remedy = "Wait: Hearth tries again when the authority allows it."
             text = f"The authority {self._host} refused: {str(error).rstrip('.')}."
             raise NotIssued(text, remedy, wait_s=error.wait_s) from None
+        except (aiohttp.ClientHttpProxyError, aiohttp.ClientProxyConnectionError):
+            raise NotIssued(
+                f"The authority {self._host} cannot be reached through the proxy.",
+                "Check proxy in section [outside], and let the proxy connect to this host.",
+            ) from None
         except (aiohttp.ClientError, TimeoutError) as error:
             raise NotIssued(
                 f"The authority {self._host} cannot be reached: {_reason(error)}.",

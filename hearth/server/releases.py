@@ -7,7 +7,7 @@ import shutil
 from pathlib import Path
 
 from hearth import __version__
-from hearth.actions.operator.alerts import clear_alert, raise_alert
+from hearth.actions.operator.alerts import clear_alert, raise_alert, settle_alerts
 from hearth.config import Config
 from hearth.core.models.maintenance import Finding, UpdatesState
 from hearth.core.ports.failures import Unusable
@@ -15,7 +15,7 @@ from hearth.core.versions import rank
 from hearth.core.wire import timestamp
 from hearth.net.outside.addresses import Outside
 from hearth.net.outside.releases import NoAnswer, Route, download, newest_version
-from hearth.server.installation import executable, how_to_upgrade, release_key
+from hearth.server.installation import executable, how_to_upgrade, release_key, release_url
 from hearth.server.own_commands import run_command
 from hearth.server.recovery import way_back
 from hearth.server.stored_settings import LiveSettings
@@ -27,7 +27,7 @@ from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
 
-ALERT = "update"
+ALERT, OFFER = "update", "update-off"
 
 DOWNLOADS = "release.part"
 """Folder of the data directory that has a release until it is installed.
@@ -50,6 +50,16 @@ def route_of(config: Config) -> Route:
     if "updates.url" not in config.source.stored:
         return outside.proxy
     return Outside(outside.allowed_hosts, proxy=outside.proxy)
+
+
+async def offer_checks(world: World, url: str | None) -> None:
+    """Offer update checks at `url` by an alert that stays dismissed. None withdraws the offer."""
+    await settle_alerts(world)
+    if url is None:
+        await clear_alert(world, OFFER)
+    elif world.alerts.loaded and OFFER not in world.alerts.known:
+        text = "Update checks are off, so you will not hear about security fixes."
+        await raise_alert(world, OFFER, text, f"Turn them on, or set url in [updates] to {url}")
 
 
 class Releases:
@@ -81,6 +91,7 @@ class Releases:
         """Read the page of releases, and raise or clear the alert."""
         async with self._turn:
             config, world = self._live.config, self._world
+            await offer_checks(world, None if config.updates.url else release_url())
             url, self._looked_at = config.updates.url, timestamp(world.wall_ms())
             try:
                 newest = __version__ if url is None else await newest_version(url, route_of(config))
@@ -109,6 +120,7 @@ class Releases:
             until = timestamp(int((upgrade.wall + config.updates.snapshot_days * DAY_S) * 1000))
         return UpdatesState(
             looks=config.updates.url is not None,
+            suggested_url=release_url(),
             looked_at=self._looked_at,
             failure=self._failure,
             newer=self._newer,

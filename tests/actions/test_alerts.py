@@ -14,6 +14,7 @@ from hearth.core.events.operators import ServerAlertsUpdate
 from hearth.core.models.users import User
 from hearth.net.outside.mail import MailAccount, Smtp
 from hearth.server.alerts import watch_disk
+from hearth.server.releases import OFFER, offer_checks
 from hearth.store.sql.database import Connection
 from hearth.world.alerting import Alerting
 from tests.actions.house import ANN, BOB, House
@@ -59,6 +60,18 @@ async def mailed(house: House, box: Mailbox, after_s: float = 0.0) -> list[str]:
     found = [text_of(each) for each in box.letters if "needs your attention" in each["Subject"]]
     box.letters.clear()
     return found
+
+
+async def test_update_checks_are_offered_once(house: House) -> None:
+    url = "https://example.org/SHA256SUMS"
+    await offer_checks(house.owner, None)
+    await offer_checks(house.owner, url)
+    (alert,) = house.owner.alerts.active()
+    assert url in alert.remedy
+    await clear_alert(house.owner, OFFER)
+    house.owner.alerts = Alerting()  # As after a restart.
+    await offer_checks(house.owner, url)
+    assert house.owner.alerts.active() == []
 
 
 async def test_an_alert_is_stored_logged_and_shown_once(

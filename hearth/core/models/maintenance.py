@@ -112,6 +112,8 @@ class UpdatesState(Struct, kw_only=True):
 
     looks: bool
     """Whether the server has an address at which it looks for releases."""
+    suggested_url: str | None = None
+    """The release page of this build."""
     looked_at: str | None = None
     failure: str | None = None
     newer: str | None = None

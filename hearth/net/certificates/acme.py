@@ -7,7 +7,6 @@ import json
 import time
 from collections.abc import Mapping, Sequence
 from datetime import datetime
-from email.utils import parsedate_to_datetime
 from typing import NamedTuple, TypeVar
 
 import aiohttp
@@ -17,6 +16,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, utils
 from msgspec import Struct
 
+from hearth.core.retry import parse_retry_after
 from hearth.edge.hosts import address_of
 from hearth.net.certificates import parts
 from hearth.net.certificates.challenges import Challenge, Publisher
@@ -130,13 +130,7 @@ class _Reply(NamedTuple):
     @property
     def wait_s(self) -> float:
         """The time of Retry-After, which is a number of seconds or a date."""
-        text = self.headers.get("Retry-After", "0")
-        try:
-            if text.isdecimal():
-                return float(text)
-            return max(0.0, parsedate_to_datetime(text).timestamp() - time.time())
-        except (ValueError, OverflowError):
-            return 0.0
+        return parse_retry_after(self.headers.get("Retry-After"), time.time())
 
 
 class Acme:

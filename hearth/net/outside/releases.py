@@ -1,10 +1,13 @@
 """Asks the address in `[updates] url` for the newest version of Hearth, and downloads its files."""
 
 import asyncio
+import html
+import re
+from contextlib import suppress
 from pathlib import Path
 from urllib.parse import urljoin
 
-from aiohttp import ClientError, ClientSession, ClientTimeout, DummyCookieJar
+from aiohttp import ClientError, ClientResponse, ClientSession, ClientTimeout, DummyCookieJar
 
 from hearth.core.versions import newest_release
 from hearth.net.outside.addresses import Outside, Refused
@@ -36,6 +39,35 @@ async def newest_version(url: str, route: Route) -> str:
 
     The request tells nothing about this server.
     """
+    _, text = await _read_page(url, route)
+    newest = newest_release(text)
+    if newest is None:
+        raise NoAnswer("The page at url in [updates] names no file hearth-VERSION-linux-….")
+    return newest
+
+
+async def download(url: str, route: Route, file: Path) -> None:
+    """Download the file of this name that the page at `url` lists. Raises NoAnswer, OSError."""
+    name, left = file.name, PROGRAM_BYTES
+    final_url, page = await _read_page(url, route)
+    try:
+        async with (
+            _session(route, DOWNLOAD_S) as session,
+            await _get_first(session, _locations(name, page, url, final_url)) as got,
+        ):
+            if got.status != 200:
+                raise NoAnswer(f"{name} is not beside the page of releases: status {got.status}.")
+            with await asyncio.to_thread(lambda: file.open("xb")) as opened:
+                async for piece in got.content.iter_chunked(MOST_BYTES):
+                    if (left := left - len(piece)) < 0:
+                        raise NoAnswer(f"{name} is too large for a release of Hearth.")
+                    await asyncio.to_thread(opened.write, piece)
+    except (ClientError, TimeoutError, ValueError) as error:
+        raise NoAnswer(f"{name} cannot be downloaded ({type(error).__name__}).") from error
+
+
+async def _read_page(url: str, route: Route) -> tuple[str, str]:
+    """Return the page's URL after redirects, and its text. Raises `NoAnswer`."""
     text = b""
     try:
         async with _session(route, TIMEOUT_S) as session, session.get(url) as response:
@@ -47,26 +79,30 @@ async def newest_version(url: str, route: Route) -> str:
         raise NoAnswer("url in [updates] is no public address on port 80 or 443.") from error
     except (ClientError, TimeoutError, ValueError) as error:
         raise NoAnswer(f"url in [updates] cannot be read ({type(error).__name__}).") from error
-    newest = newest_release(text.decode("ascii", "replace"))
-    if newest is None:
-        raise NoAnswer("The page at url in [updates] names no file hearth-VERSION-linux-….")
-    return newest
+    return str(response.url), text.decode("utf-8", "replace")
 
 
-async def download(url: str, route: Route, file: Path) -> None:
-    """Write the file of this name that lies beside the page at `url`. Raises NoAnswer, OSError."""
-    name, left = file.name, PROGRAM_BYTES
-    try:
-        async with _session(route, DOWNLOAD_S) as session, session.get(urljoin(url, name)) as got:
-            if got.status != 200:
-                raise NoAnswer(f"{name} is not beside the page of releases: status {got.status}.")
-            with await asyncio.to_thread(lambda: file.open("xb")) as opened:
-                async for piece in got.content.iter_chunked(MOST_BYTES):
-                    if (left := left - len(piece)) < 0:
-                        raise NoAnswer(f"{name} is too large for a release of Hearth.")
-                    await asyncio.to_thread(opened.write, piece)
-    except (ClientError, TimeoutError, ValueError) as error:
-        raise NoAnswer(f"{name} cannot be downloaded ({type(error).__name__}).") from error
+def _locations(name: str, page: str, url: str, final_url: str) -> list[str]:
+    """Return where a file can be: at its link, beside its program's link, or beside the page.
+
+    Code hosts redirect each file to a signed URL, so the page's original URL counts too.
+    """
+    words = re.split(r"""[\s"'<>()]+|href=""", html.unescape(page).replace("\\/", "/"))
+    links = {word.partition("?")[0].rpartition("/")[2]: word for word in words if "/" in word}
+    program = urljoin(final_url, links.get(name.removesuffix(".minisig"), name))
+    linked = urljoin(final_url, links[name]) if name in links else urljoin(program, name)
+    return [*dict.fromkeys((linked, urljoin(final_url, name), urljoin(url, name)))]
+
+
+async def _get_first(session: ClientSession, urls: list[str]) -> ClientResponse:
+    """Return the first successful response, or else the last one."""
+    for url in urls[:-1]:
+        with suppress(ClientError):
+            response = await session.get(url)
+            if response.status == 200:
+                return response
+            response.close()
+    return await session.get(urls[-1])
 
 
 def _session(route: Route, within_s: float) -> ClientSession:

@@ -171,6 +171,9 @@ export const consoleServer = texts("consoleServer", {
     installTitle: "Install version {version}?",
     installText: "Hearth downloads it, verifies its signature, tries it, and restarts. It makes a snapshot before it changes the form of your data.",
     byHand: "This installation can't replace itself. In a terminal:",
+    turnOn: "Turn on update checks",
+    turnOnTitle: "Check for updates daily?",
+    turnOnText: "Hearth asks {host} for the latest version. That host sees your server's IP address, and nothing else about it.",
     notices: "New versions",
     noticesIntro: "Hearth reads this page once a day, and alerts you. It never installs anything by itself.",
     back: {

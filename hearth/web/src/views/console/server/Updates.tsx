@@ -23,13 +23,14 @@ function factsOf({ version, machine: { updates } }: ServerState): [string, JSX.E
 export default function Updates(): JSX.Element {
   const server = createServer();
   const settings = createSettings(server.reload);
+  const turnOn = (url: string) => ask({ title: text.turnOnTitle, text: text.turnOnText({ host: new URL(url).host }), action: text.turnOn, run: () => settings.change({ "updates.url": url }) });
   return (
     <Page title={consoleFrame.names.updates}>
       <Loaded call={server}>
         {(state) => {
           const updates = () => state().machine.updates;
           const buttons = () => (
-            <Show when={updates().looks}>
+            <Show when={updates().looks} fallback={<Show when={updates().suggested_url}>{(url) => <Button kind="primary" onClick={() => turnOn(url())}>{text.turnOn}</Button>}</Show>}>
               <Show when={updates().can_install && updates().newer}>
                 {(version) => (
                   <TaskButton server={server} name="upgrade" icon="download" primary question={{ title: text.installTitle({ version: version() }), text: text.installText }}>

@@ -17,6 +17,11 @@ const checks: Remedy = { words: "checks", page: "checks" };
 
 /** By the key of the alert. `tests/unit/test_remedies.py` demands a row for each key of the server. */
 const OF_ALERT: Record<string, Remedy[]> = {
+  "database": [checks],
+  "cassandra": [checks],
+  "valkey": [checks],
+  "sso": [checks],
+  "update-off": [{ words: "updates", page: "updates" }],
   "disk-low": disk,
   "disk-full": disk,
   "backup": [{ words: "backup", task: "backup" }, backups],

@@ -76,6 +76,7 @@ export interface ServerState {
       failed_at: string | null;
     };
     updates: {
+      suggested_url: string | null;
       looks: boolean;
       looked_at: string | null;
       failure: string | null;
