@@ -5,9 +5,7 @@ from collections.abc import Callable
 
 from hearth.core.ports.failures import StorageAway, StorageFull, Unreachable, Unusable
 from hearth.core.retry import Failure
-
-MAX_OUTAGE_S = 300.0
-"""How long temporary failures may last before the operator is alerted."""
+from hearth.core.service_health import OUTAGE_S
 
 RECOVERY_S = 90.0
 """How long a refusal must stay away to count as fixed. Other statements can succeed meanwhile."""
@@ -23,6 +21,7 @@ def classify(error: BaseException) -> Failure:
 class StoreHealth:
     """The recent outcomes of requests to one database. Any thread may use it.
 
+    Unlike with `ServiceHealth`, one success ends no alert: a refusal can concern a single table.
     A series of failures keeps the text of the first one, so that its alert does not change.
     """
 
@@ -55,7 +54,7 @@ class StoreHealth:
         if refusal := self._refused(self._now()):
             return refusal
         # One failure on an idle server proves no outage.
-        return outage[1] if outage and self._failed_at - outage[0] >= MAX_OUTAGE_S else None
+        return outage[1] if outage and self._failed_at - outage[0] >= OUTAGE_S else None
 
     def _refused(self, now: float) -> str | None:
         outage, refusal = self._outage, self._refusal

@@ -9,9 +9,10 @@ from redis._parsers import BaseParser
 
 from hearth.core.ports.failures import Conflict, Unavailable
 from hearth.core.retry import Failure
+from hearth.core.service_health import OUTAGE_S
 from hearth.store.cassandra.errors import SERVER_ERRORS
 from hearth.store.cassandra.line import translate
-from hearth.store.health import MAX_OUTAGE_S, RECOVERY_S, StoreHealth, classify
+from hearth.store.health import RECOVERY_S, StoreHealth, classify
 from hearth.store.shelf import line as valkey
 from hearth.store.sql.postgres import Postgres
 from hearth.store.sql.sqlite import Sqlite
@@ -107,7 +108,7 @@ def test_only_refusals_and_long_outages_need_the_operator() -> None:
     health = StoreHealth(lambda: now)
     health.failed(Conflict())
     health.failed(Unavailable("down", 1))
-    now += MAX_OUTAGE_S
+    now += OUTAGE_S
     assert health.problem() is None
     health.failed(Unavailable("still down", 1))
     assert health.problem() == "down"

@@ -9,8 +9,9 @@ from joserfc import jwk, jwt
 
 from hearth.core.ports.sign_in import Person, ProviderFailed, Visit
 from hearth.core.retry import Failure
+from hearth.core.service_health import OUTAGE_S
 from hearth.edge.clock import Clock
-from hearth.net.outside.oidc import MAX_OUTAGE_S, Oidc
+from hearth.net.outside.oidc import Oidc
 
 VISIT = Visit(redirect_uri="http://127.0.0.1/", state="s", nonce="n", verifier="v", began_s=0)
 DISCOVERY = "/.well-known/openid-configuration"
@@ -101,7 +102,7 @@ async def test_token_errors(
         assert failed.value.failure is failure
         assert "s3cret" not in str(failed.value)
         assert bool(club.client.problem) == (failure in alerting)
-        club.seconds += MAX_OUTAGE_S
+        club.seconds += OUTAGE_S
     club.script.clear()
     assert (await club.log_in(), club.client.problem) == (CAT, None)
 

@@ -1,4 +1,4 @@
-"""Requests to other servers use the proxy, and releases are found wherever their page lists them."""
+"""Outgoing requests use the proxy, and downloads follow the links of a release page."""
 
 import ast
 from pathlib import Path

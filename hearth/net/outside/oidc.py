@@ -14,10 +14,12 @@ from aiohttp import ClientConnectorCertificateError, ClientError, ClientTimeout
 from msgspec import Struct
 from yarl import URL
 
+from hearth.core.models.operators import Problem
 from hearth.core.models.sign_in import base64url
 from hearth.core.ports.clock import Clock
 from hearth.core.ports.sign_in import Person, ProviderFailed, Visit
 from hearth.core.retry import Failure, classify_status, parse_retry_after
+from hearth.core.service_health import ServiceHealth
 from hearth.net.outside.addresses import Outside, Refused
 from hearth.net.outside.oidc_errors import classify, problem_in
 
@@ -41,9 +43,6 @@ RETRY_S, MAX_RETRY_S = 0.25, 2.0
 
 USERINFO_S = 3.0
 """Timeout for a person's names. A login works without them."""
-
-MAX_OUTAGE_S = 300
-"""How long temporary failures may last before the operator is alerted."""
 
 _ISSUER_ALIASES = {"accounts.google.com": "https://accounts.google.com"}
 """Google documents both forms for its ID tokens."""
@@ -103,7 +102,8 @@ class Oidc:
         self._known: tuple[float, Discovery] | None = None
         self._keys: dict[str, Any] | None = None
         self._auth_method = "client_secret_basic"
-        self._failing_since: float | None = None
+        self._health = ServiceHealth()
+        self._health.connect(self._report)
         self.problem: str | None = None
 
     async def login_url(self, visit: Visit) -> str:
@@ -134,7 +134,7 @@ class Oidc:
             # Keys are read for each log-in, so a provider can replace them at any moment.
             claims = await asyncio.to_thread(_signed, token, await self.keys())
             self._check(claims, visit, (await self.discover()).issuer)
-        self.problem = self._failing_since = None
+        self._health.succeeded(self._clock.now())
         username, name = _text(claims.preferred_username), _text(claims.name)
         info = {} if username and name else await self._userinfo(tokens, claims.sub)
         return Person(
@@ -162,15 +162,12 @@ class Oidc:
         try:
             yield
         except ProviderFailed as error:
-            now = self._clock.now()
-            if error.failure is not Failure.TEMPORARY:
-                self._failing_since = None
-            elif self._failing_since is None:
-                self._failing_since = now
-            down = self._failing_since is not None and now - self._failing_since >= MAX_OUTAGE_S
-            if down or error.failure is Failure.OPERATOR:
-                self.problem = f"Logins with {self.name} fail. {error}"
+            problem = Problem(f"Logins with {self.name} fail. {error}", "")
+            self._health.failed(error.failure, problem, self._clock.now())
             raise
+
+    def _report(self, problem: Problem | None) -> None:
+        self.problem = None if problem is None else problem.text
 
     def _check(self, claims: Claims, visit: Visit, issuer: str) -> None:
         """Raise `ProviderFailed` unless an ID token was made for this visit to this server."""

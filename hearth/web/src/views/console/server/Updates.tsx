@@ -23,7 +23,7 @@ function factsOf({ version, machine: { updates } }: ServerState): [string, JSX.E
 export default function Updates(): JSX.Element {
   const server = createServer();
   const settings = createSettings(server.reload);
-  const turnOn = (url: string) => ask({ title: text.turnOnTitle, text: text.turnOnText({ host: new URL(url).host }), action: text.turnOn, run: () => settings.change({ "updates.url": url }) });
+  const turnOn = (url: string) => ask({ title: text.turnOnTitle, text: text.turnOnText({ host: new URL(url).host }), action: text.turnOn, harmless: true, run: () => settings.change({ "updates.url": url }) });
   return (
     <Page title={consoleFrame.names.updates}>
       <Loaded call={server}>
