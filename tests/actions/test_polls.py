@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from hearth.actions.messages.consumers import unread
 from hearth.actions.messages.polls import end_due_polls
 from hearth.actions.messages.reading import readable
+from hearth.actions.threads.archiving import archive_idle
 from hearth.core.errors import (
     INVALID_FORM,
     MISSING_PERMISSIONS,
@@ -232,6 +233,21 @@ async def test_a_poll_in_a_thread_ends_while_the_thread_is_archived(house: House
     house.clock.seconds += HOUR_S
     await end_due_polls(house.owner)
     assert [each["type"] for each in await house.call("list_messages", BOB, **there)] == [46, 0]
+
+
+async def test_an_open_poll_keeps_a_quiet_thread_active(house: House) -> None:
+    made = await house.call("create_thread", BOB, {"name": "t", "type": 11}, channel_id=TEXT)
+    there: Any = {"channel_id": int(made["id"])}
+    poll = await house.call("create_message", BOB, {"poll": question(duration=168)}, **there)
+    house.clock.seconds += 96 * HOUR_S
+    await archive_idle(house.owner)
+    await vote(house, CAT, there | {"message_id": int(poll["id"])}, 1)
+    for is_archived in False, True:  # The result counts as the thread's last message.
+        house.clock.seconds += 73 * HOUR_S
+        await end_due_polls(house.owner)
+        await archive_idle(house.owner)
+        thread = await house.call("get_channel", BOB, **there)
+        assert thread["thread_metadata"]["archived"] is is_archived
 
 
 async def test_an_interrupted_end_gives_one_result(house: House) -> None:

@@ -54,8 +54,11 @@ async def archive_idle_threads(here: InGuild) -> bool:
     """Archive some of a guild's idle threads; return whether there are more."""
     if here.who.kind != "system":
         raise Refused(UNAUTHORIZED)
+    # Nobody could vote in an archived thread.
+    voting = set(await here.world.directory.channels_with_open_polls(here.guild.id))
     now_ms = here.world.wall_ms()
     idle = [each for each in here.snapshot.threads.values() if _is_idle(here, each, now_ms)]
+    idle = [each for each in idle if each.channel.id not in voting]
     idle.sort(key=lambda each: each.idle_at_ms)
     save: list[Channel] = []
     at_ms = 0

@@ -11,3 +11,7 @@ class Polls(Protocol):
     async def open_polls(self, limit: int) -> list[OpenPoll]:
         """Return up to `limit` polls without a result message, the one that ends first at first."""
         ...
+
+    async def channels_with_open_polls(self, guild_id: int) -> list[int]:
+        """Return the IDs of a guild's channels and threads that have an open poll."""
+        ...
