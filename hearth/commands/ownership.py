@@ -72,6 +72,8 @@ def _hand_over(folder: int, uid: int, gid: int, began_ns: int) -> None:
     changed = found.st_mtime_ns >= began_ns
     with os.scandir(folder) as entries:
         for entry in entries:
+            if entry.name == "lost+found":  # It belongs to the file system.
+                continue
             with suppress(FileNotFoundError):  # Deleted meanwhile.
                 if entry.is_dir(follow_symlinks=False):
                     with _opened(entry.name, os.O_DIRECTORY, folder) as inner:

@@ -201,6 +201,7 @@ def texts(path: Path) -> dict[str, bytes]:
 
 def test_restoring_needs_an_empty_directory(backup: Path, tmp_path: Path) -> None:
     data = tmp_path / "data"
+    (data / "lost+found").mkdir(parents=True)
     made(data, "restore", backup)
     assert (data / "tls" / "ca.pem").read_text() == "a certificate"
     assert made(data, "check") == {"faults": []}
