@@ -55,7 +55,7 @@ from hearth.core.models.interactions import EphemeralMessage, Interaction
 from hearth.core.models.invites import Invite
 from hearth.core.models.mail import Digest, KnownDevice, MailAddress, QueuedLetter
 from hearth.core.models.maintenance import Figures, StoredSettings
-from hearth.core.models.members import Member
+from hearth.core.models.members import Departure, Member
 from hearth.core.models.mentions import Mention
 from hearth.core.models.notifying import Decisions
 from hearth.core.models.oauth import AccessToken, Authorization, AuthorizationCode, SigningKey
@@ -67,7 +67,7 @@ from hearth.core.models.reports import Appeal, Report
 from hearth.core.models.request_log import RequestLog
 from hearth.core.models.roles import Role
 from hearth.core.models.saved import SavedMessage
-from hearth.core.models.scheduled import ScheduledMessage
+from hearth.core.models.scheduled import ScheduledLogin, ScheduledMessage
 from hearth.core.models.scheduled_events import Attendance, ScheduledEvent
 from hearth.core.models.settings import (
     DismissedMention,
@@ -156,6 +156,7 @@ Noun = (
     | WebhookUse
     | Ban
     | BanSweep
+    | Departure
     | AutomodRule
     | Report
     | Appeal
@@ -202,6 +203,7 @@ Noun = (
     | DeviceUse
     | SavedMessage
     | ScheduledMessage
+    | ScheduledLogin
     | ScheduledEvent
     | Attendance
     | Template

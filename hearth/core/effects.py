@@ -150,7 +150,7 @@ def subjects_of(effect: Effect) -> tuple[int, ...]:
         case HoldersChanged():
             return (effect.role_id, *effect.user_ids)
         case MembersRemoved():
-            return effect.user_ids
+            return (*effect.user_ids, *(each.channel_id for each in effect.overwrites))
         case BanChanged():
             return (effect.ban.user_id,)
         case RoleDeleted():

@@ -432,6 +432,13 @@ def resolve(
     return bits
 
 
+def is_read_only(snapshot: Snapshot, member: Member, wall_ms: int) -> bool:
+    """Return whether a timeout or hold applies to a member. Administrators are exempt."""
+    return (
+        member.only_reads(wall_ms) and not resolve(snapshot, member, None, wall_ms) & _ADMINISTRATOR
+    )
+
+
 def has_message_access(snapshot: Snapshot, member: Member, channel: Channel, bits: int) -> bool:
     """Return whether `member`, who has the permissions `bits` in `channel`, may use its messages.
 

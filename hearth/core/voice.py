@@ -45,7 +45,7 @@ def may_stay(snapshot: Snapshot, state: VoiceState, wall_ms: int) -> bool:
     """
     member = snapshot.members.get(state.user_id)
     channel = snapshot.channels.get(state.channel_id)
-    if member is None or channel is None:
+    if member is None or channel is None or snapshot.is_stranded(state.user_id):
         return False
     if snapshot.guild is None:
         return state.user_id in snapshot.recipients

@@ -15,7 +15,9 @@ def digest(secret: str) -> bytes:
 
 
 async def is_active(world: World, user_id: int) -> bool:
-    """Return whether the account of a person or bot is neither disabled nor deleted."""
+    """Return whether an account is usable: not disabled, deleted, or a suspended person's bot."""
+    if await world.standing.is_suspended(user_id):
+        return False
     account = await world.directory.account(user_id)
     return account is None or account.disabled == ACTIVE
 

@@ -16,7 +16,8 @@ from hearth.core.ports.processes import Link, OwnerChanged
 from hearth.world.activity import DEEDS
 from hearth.world.home import UNCONFIRMED, Home
 from hearth.world.limits import count_call
-from hearth.world.scopes import Params, Scope
+from hearth.world.sanctions import enforce
+from hearth.world.scopes import InGuild, Params, Scope
 from hearth.world.voicing import settle
 from hearth.world.world import World
 
@@ -52,9 +53,9 @@ async def call(
     """Run `operation` for `who`, in this process or in the one that owns the home.
 
     The steps are: find the home, count the rate limit, check access and permissions, read the
-    request, take the home's lock if the operation commits, run the operation. The first step that
-    fails raises `Refused`, so callers without access learn nothing about forms. `params` are the
-    parameters of the path by name.
+    request, take the home's lock if the operation commits, check sanctions, run the operation.
+    The first step that fails raises `Refused`, so callers without access learn nothing about forms.
+    `params` are the parameters of the path by name.
 
     Doors pass `read`; calls from inside pass decoded forms. The request is read before the lock is
     taken, so a slow upload delays nobody. If the home changes meanwhile, access and permissions are
@@ -90,7 +91,7 @@ async def call(
             await world.threads.load(home, thread_id)
         if read is not None:
             here = _enter(world, operation, home, who, params)
-            sent = await read(partial(_check, here))
+            sent = await read(partial(_check, here, operation))
             # A home can leave memory during a long upload.
             home = await _home(world, operation, key)
             if thread_id:
@@ -211,9 +212,11 @@ def _thread_named(scope: type[Scope], home: Home, params: Params) -> int:
     return 0 if channel_id in snapshot.channels else channel_id
 
 
-async def _check(here: Scope, needs: int) -> None:
-    """Check permissions beyond those that the operation always needs."""
+async def _check(here: Scope, operation: Operation, needs: int) -> None:
+    """Check sanctions, and permissions beyond those that the operation always needs."""
     here.require(needs)
+    if isinstance(here, InGuild):
+        await enforce(here, operation)
 
 
 async def _check_copy(
@@ -277,6 +280,8 @@ async def _run(
 ) -> object:
     if here is None or here.home is not home or here.n != home.n:
         here = _enter(world, operation, home, who, params)
+    if isinstance(here, InGuild):
+        await enforce(here, operation, sent.body)
     here.reason = sent.reason
     here.uploads = sent.uploads
     refuse_deferred(operation.name, sent.body)

@@ -24,6 +24,7 @@ from hearth.core.models.undo import (
     MembersRemoved,
     ModeratorAction,
 )
+from hearth.core.personal_access import revocations
 from hearth.world.world import World
 
 AGAINST_ONE = frozenset({20, 22, 23, 24, 25})
@@ -64,7 +65,7 @@ async def record_commit(
 
 async def record(world: World, action: ModeratorAction, pairs: Sequence[Pair]) -> list[Noun]:
     """Return an action with the effects of `pairs`, and what is kept for it; or nothing."""
-    effects = tuple([await _with_threads(world, action, each) for each in effects_of(pairs)])
+    effects = tuple([await _with_losses(world, action, each) for each in effects_of(pairs)])
     if not effects:
         return []
     rows: list[Noun] = [replace(action, effects=effects)]
@@ -93,12 +94,14 @@ async def record(world: World, action: ModeratorAction, pairs: Sequence[Pair]) -
     ]
 
 
-async def _with_threads(world: World, action: ModeratorAction, effect: Effect) -> Effect:
-    """Add the threads that removed members lose. The snapshot lacks the archived ones."""
+async def _with_losses(world: World, action: ModeratorAction, effect: Effect) -> Effect:
+    """Add the threads, also archived ones, and the personal access that removed members lose."""
     if not isinstance(effect, MembersRemoved):
         return effect
     joined = await world.directory.threads_joined_by(action.guild_id, effect.user_ids)
-    return replace(effect, threads=tuple(joined))
+    snapshot = (await world.home(action.guild_id)).snapshot
+    lost = revocations(snapshot.channels.values() if snapshot else (), {*effect.user_ids})
+    return replace(effect, threads=tuple(joined), overwrites=tuple(lost))
 
 
 def icon_path(role_id: int) -> str:

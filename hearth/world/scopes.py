@@ -41,6 +41,7 @@ from hearth.core.patch import Change
 from hearth.core.permissions import ALL, GUARDED, P, has_message_access, resolve
 from hearth.world.home import Home
 from hearth.world.limits import count_call
+from hearth.world.offboarding import offboard
 from hearth.world.recording import record_commit
 from hearth.world.world import World
 
@@ -292,6 +293,10 @@ class InGuild(Scope):
         channel = self.snapshot.channels.get(channel_id)
         return channel is not None and bool(self.permissions_in(channel) & P.VIEW_CHANNEL)
 
+    def restrict(self, kept: int) -> None:
+        """Take all permissions but `kept` from the caller, for the rest of this call."""
+        self._permissions = self.permissions & kept
+
     def may(self, needs: int) -> bool:
         """Return whether the caller has all permissions in `needs`."""
         return self.permissions & needs == needs
@@ -343,9 +348,11 @@ class InGuild(Scope):
         The change is recorded for an undo, unless the caller has `recorded` it in `beside`.
         """
         entries = [self._entry(each) for each in audit]
+        before, gone = self.home.snapshot or self.snapshot, [*delete, *hide]
         if entries and not recorded:
-            before, gone = self.home.snapshot or self.snapshot, [*delete, *hide]
             beside = [*beside, *await record_commit(self.world, before, entries, save, gone)]
+        more = await offboard(self.world, before, entries, save, gone)
+        save, beside, tell = [*save, *more.save], [*beside, *more.beside], [*tell, *more.tell]
         await self.world.commit(
             self.home,
             [*save, *entries],

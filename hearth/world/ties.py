@@ -1,5 +1,7 @@
 """Relationships between users, cached because each direct message asks for them."""
 
+from collections.abc import Iterable
+
 from hearth.core.commits import Commit
 from hearth.core.models.social import Relationship, RelationshipType
 from hearth.core.ports.directory import Directory
@@ -35,6 +37,11 @@ class Ties:
         """Return whether one of two users blocks the other."""
         blocked = RelationshipType.BLOCKED
         return await self.of(one, other) == blocked or await self.of(other, one) == blocked
+
+    async def not_blocking(self, user_id: int, others: Iterable[int]) -> list[int]:
+        """Return those of `others` who have not blocked a user."""
+        blocked = RelationshipType.BLOCKED
+        return [id for id in others if id == user_id or await self.of(id, user_id) != blocked]
 
     def learn(self, commit: Commit) -> None:
         """Update the cache after a commit."""

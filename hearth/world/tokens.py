@@ -73,6 +73,8 @@ class Tokens:
                 for digest in [each for each, who in known if who.user_id == noun.bot_id]:
                     del self._principals[digest]
                 self._revocations += 1
+            elif isinstance(noun, Token):  # A paused token is valid again.
+                self.revoked.pop(noun.hash, None)
         for noun in commit.delete:
             if isinstance(noun, Token):
                 self._principals.pop(noun.hash, None)

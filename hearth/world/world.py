@@ -74,6 +74,7 @@ from hearth.world.mailing import Mailing
 from hearth.world.read_marks import ReadMarks
 from hearth.world.settings import Settings
 from hearth.world.spreading import Spreading
+from hearth.world.standing import Standing
 from hearth.world.ties import Ties
 from hearth.world.tokens import Tokens
 from hearth.world.users import Users
@@ -216,6 +217,7 @@ class World:
         self.tokens = Tokens(directory, self.users)
         self.applications = Applications(directory)
         self.ties = Ties(directory)
+        self.standing = Standing(directory, cached=self.alone)
         self.read_marks = ReadMarks(directory, tasks)
         self.interactions = Interactions(directory, tasks)
         self.webhooks = Webhooks(directory, tasks)
@@ -471,6 +473,8 @@ class World:
             await self.directory.commit(save, delete)
         except StorageFull as error:
             raise error.refused() from error
+        finally:
+            self.standing.invalidate((*save, *delete))
 
     async def save(
         self, nouns: Sequence[Noun], *, home: int = 0, delete: Sequence[Noun] = ()

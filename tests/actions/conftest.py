@@ -31,6 +31,7 @@ ON_POSTGRES = frozenset(
         "console_pages",
         "desk",
         "mentions",
+        "offboarding",
         "private",
         "relationships",
         "restoring",

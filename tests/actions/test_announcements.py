@@ -14,11 +14,14 @@ from hearth.core.errors import (
     MISSING_ACCESS,
     MISSING_PERMISSIONS,
     RATE_LIMITED,
+    UNKNOWN_WEBHOOK,
     WEBHOOK_WITHOUT_TOKEN,
     WRONG_CHANNEL_TYPE,
 )
 from hearth.core.permissions import P
+from tests.actions.accounts import operate
 from tests.actions.house import ANN, BOB, CAT, GUILD, TEXT, House
+from tests.actions.newcomers import in_guild
 from tests.actions.test_attachments import sent
 from tests.actions.test_forwards import post
 from tests.actions.test_polls import question
@@ -182,7 +185,55 @@ async def test_a_closed_channel_reaches_only_followers_who_see_it(paper: Paper) 
     await rule(GUILD, 0)
     await house.call("delete_guild_member", ANN, guild_id=GUILD, user_id=BOB)
     await paper.publish(content="For all")
-    assert [each["content"] for each in await paper.copies()] == ["For all", "For Bob"]
+    assert [each["content"] for each in await paper.copies()] == ["For Bob"]
+
+
+@pytest.mark.parametrize("listed", [False, True])
+@pytest.mark.parametrize("how", ["leave_guild", "ban_user_from_guild", "suspend_user"])
+async def test_following_ends_with_the_followers_access(
+    paper: Paper, how: str, listed: bool
+) -> None:
+    house = paper.house
+    if listed:
+        house.owner.settings = replace(house.owner.settings, discovery=True)
+        await in_guild(house, "update_guild", ANN, {"features": ["DISCOVERABLE"]})
+    if how == "suspend_user":
+        await operate(house, how, {"user": "bob"})
+    else:
+        await in_guild(house, how, BOB if how == "leave_guild" else ANN, user_id=BOB)
+    await paper.publish()
+    continues = listed and how == "leave_guild"
+    assert bool(await paper.copies()) == continues
+    (follower,) = await house.call("list_channel_followers", ANN, channel_id=paper.news)
+    assert follower["paused"] != continues
+
+
+async def test_a_banned_person_cannot_publish_into_the_guild(paper: Paper) -> None:
+    house = paper.house
+    club = int((await paper.shown())["guild_id"])
+    invite = await house.call("create_channel_invite", BOB, channel_id=paper.inbox)
+    await house.call("accept_invite", ANN, code=invite["code"])
+    wish = {"permissions": P.ADMINISTRATOR}
+    await house.call("update_guild_role", BOB, wish, guild_id=club, role_id=club)
+    await house.call(
+        "follow_channel", ANN, {"webhook_channel_id": paper.inbox}, channel_id=paper.news
+    )
+    await house.call("ban_user_from_guild", BOB, guild_id=club, user_id=ANN)
+    await paper.publish()
+    assert await paper.copies() == []
+
+
+async def test_managers_list_and_remove_followers(paper: Paper) -> None:
+    house, remove = paper.house, "delete_channel_follower"
+    (follower,) = await house.call("list_channel_followers", ANN, channel_id=paper.news)
+    assert (follower["guild"]["name"], follower["user"]["username"]) == ("Club", "bob")
+    house.told()
+    await house.refused(UNKNOWN_WEBHOOK, remove, ANN, channel_id=TEXT, webhook_id=paper.webhook)
+    await house.call(remove, ANN, channel_id=paper.news, webhook_id=paper.webhook)
+    await paper.publish()
+    assert await paper.copies() == []
+    assert await house.call("list_channel_followers", ANN, channel_id=paper.news) == []
+    assert await house.call("list_channel_webhooks", BOB, channel_id=paper.inbox) == []
 
 
 async def test_publishing_has_its_rules(paper: Paper) -> None:

@@ -164,7 +164,7 @@ async def test_a_pin_reopens_the_dm_of_the_other_user(house: House):
     names = [name for name, _ in told(house)]
     assert names == ["MESSAGE_UPDATE", "CHANNEL_PINS_UPDATE", "CHANNEL_CREATE", "MESSAGE_CREATE"]
     await house.owner.write([User(id=6001, username="bot", bot=True)])
-    await house.owner.write([Member(guild_id=2000, user_id=6001, joined_at_ms=1)])
+    await house.join(6001)
     house.bots.add(6001)
     channel = await dm(house, 6001, BOB)
     where = {"channel_id": channel, "message_id": int((await say(house, 6001, channel))["id"])}
@@ -380,8 +380,9 @@ async def test_a_group_has_up_to_ten_members(house: House):
 
 async def test_bots_can_message_users_of_their_guilds(house: House):
     bots = [User(id=i, username=f"bot{i}", bot=True) for i in (6001, 6002)]
-    members = [Member(guild_id=2000, user_id=bot.id, joined_at_ms=1) for bot in bots]
-    await house.owner.write([*bots, *members])
+    await house.owner.write(bots)
+    for bot in bots:
+        await house.join(bot.id)
     house.bots.update((6001, 6002))
     channel = await dm(house, 6001, BOB)
     assert await say(house, 6001, channel)

@@ -124,6 +124,8 @@ async def test_saving_a_record_again_replaces_it(world: SqlDirectory) -> None:
         replace(worlds.harvest, status=2, completed_at_ms=None),
         replace(worlds.guild_export, status=2, size_bytes=None),
         replace(worlds.ban_sweep, newest=2),
+        replace(worlds.departure, queued=False),
+        replace(worlds.scheduled_login, login=b"new"),
         *CHANGED_DESKS,
         *CHANGED_AUTHORS,
         *[replace(asset, blob=b"\x06", type="png") for asset in worlds.ASSETS],
@@ -209,6 +211,7 @@ async def test_deleting_a_guild_deletes_its_records(world: SqlDirectory) -> None
         worlds.dismissed,
         worlds.saved_message,
         worlds.scheduled_message,
+        worlds.scheduled_login,
         worlds.harvest,
         worlds.decisions,
     ]
@@ -226,7 +229,7 @@ async def test_deleting_a_guild_deletes_its_records(world: SqlDirectory) -> None
         "assets", "mail_addresses", "letters", "digests", "known_devices",
         "passkeys", "used_challenges", "identities",
         "authorizations", "authorization_codes", "access_tokens", "signing_keys",
-        "devices", "device_uses", "visits", "imports", "objections",
+        "devices", "device_uses", "visits", "imports", "objections", "scheduled_logins",
     }  # fmt: skip
 
 
@@ -614,10 +617,8 @@ async def test_private_channels_are_found_by_user_and_by_pair(world: SqlDirector
     assert await world.private_channel_ids(BOT) == []
     assert await world.dm_of(f"{ANN}-{BOB}") == 1008
     assert await world.dm_of(f"{ANN}-{BOT}") is None
-    assert await world.share_a_guild(BOB, ANN)
-    assert not await world.share_a_guild(ANN, BOB), "ann is held back"
-    assert not await world.share_a_guild(BOB, BOT)
     assert await world.shared_guilds(BOB, ANN, 1 << 42) == {GUILD: True}
+    assert await world.shared_guilds(ANN, BOB, 1 << 42) == {GUILD: False}, "ann is held back"
     assert await world.shared_guilds(BOB, ANN, 1) == {GUILD: False}, "DMs are paused"
     with pytest.raises(Conflict):
         await world.commit([replace(worlds.dm, id=2000)], [])

@@ -13,6 +13,7 @@ import sqlite_utils
 
 from hearth.core.ids import first_id
 from hearth.core.models.desk import DAY_MS
+from hearth.core.models.members import Departure, Hold
 from hearth.core.ports.failures import StorageFull
 from hearth.store.directory import SqlDirectory
 from hearth.store.sql.migrate import (
@@ -23,7 +24,7 @@ from hearth.store.sql.migrate import (
     statements,
 )
 from hearth.store.sql.sqlite import Sqlite, SqliteConnection
-from tests.contract.worlds import ANN, BOB, CHANNEL, everything
+from tests.contract.worlds import ANN, BOB, BOT, CHANNEL, GUILD, everything
 from tests.memory import new_database
 
 GOLDEN = Path(__file__).with_name("golden")
@@ -88,6 +89,8 @@ async def test_a_golden_dump_can_be_opened(golden: tuple[Path, list[Any]], tmp_p
     file, held = golden
     directory = await SqlDirectory.open(file)
     nouns = await everything(directory)
+    if all(kind != "Departure" for kind, _ in held):  # A migration derives these from bans.
+        nouns = [noun for noun in nouns if not isinstance(noun, Departure)]
     found = [(type(n).__name__, msgspec.json.decode(msgspec.json.encode(n))) for n in nouns]
     assert len(found) == len(held)
     for kind, fields in held:
@@ -224,4 +227,24 @@ async def test_earlier_accounts_begin_with_their_latest_trace_as_visit(tmp_path:
     old.close()
     directory = await SqlDirectory.open(tmp_path / "old.db")
     assert await directory.visits([ANN, BOB]) == {ANN: 21_000, BOB: 20_500}
+    await directory.close()
+
+
+async def test_earlier_kicks_and_bans_pause_what_people_set_up(tmp_path: Path) -> None:
+    old = sqlite3.connect(tmp_path / "old.db")
+    old.executescript((GOLDEN / "0050_maintenance.sql").read_text("utf-8"))
+    old.execute("UPDATE applications SET owner_id = ?", (BOB,))  # The dump has a ban of bob.
+    old.execute("INSERT INTO users (id, username, bot, flags) VALUES (7, 'kicked', 0, 0)")
+    old.execute("UPDATE audit_log SET action_type = 20, target_id = 7")
+    old.execute("CREATE TEMP TABLE copy AS SELECT * FROM members WHERE user_id = ?", (BOB,))
+    old.execute("UPDATE copy SET user_id = ?", (BOT,))
+    old.execute("INSERT INTO members SELECT * FROM copy")
+    old.commit()
+    old.close()
+    directory = await SqlDirectory.open(tmp_path / "old.db")
+    departures = await directory.departures(GUILD, [7, ANN, BOB])
+    assert [(row.user_id, row.expelled) for row in departures] == [(7, True), (BOB, True)]
+    snapshot = await directory.guild(GUILD)
+    assert snapshot is not None
+    assert snapshot.members[BOT].holds == Hold.OWNER_EXPELLED
     await directory.close()

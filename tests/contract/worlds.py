@@ -37,7 +37,7 @@ from hearth.core.models.interactions import EphemeralMessage, Interaction
 from hearth.core.models.invites import Invite
 from hearth.core.models.mail import Digest, KnownDevice, MailAddress, QueuedLetter
 from hearth.core.models.maintenance import Figures, StoredSettings
-from hearth.core.models.members import Member
+from hearth.core.models.members import Departure, Member
 from hearth.core.models.mentions import Mention
 from hearth.core.models.notifying import Decision, Decisions
 from hearth.core.models.oauth import AccessToken, Authorization, AuthorizationCode, SigningKey
@@ -46,7 +46,7 @@ from hearth.core.models.private import Recipient
 from hearth.core.models.request_log import Refusal, RequestLog
 from hearth.core.models.roles import Role
 from hearth.core.models.saved import SavedMessage
-from hearth.core.models.scheduled import ScheduledMessage
+from hearth.core.models.scheduled import ScheduledLogin, ScheduledMessage
 from hearth.core.models.settings import (
     ChannelOverride,
     DismissedMention,
@@ -311,6 +311,7 @@ saved_message = SavedMessage(
     told=True,
     pushed=False,
 )
+scheduled_login = ScheduledLogin(scheduled_id=1009, login=b"\x01\xff")
 scheduled_message = ScheduledMessage(
     id=1009,
     user_id=ANN,
@@ -448,6 +449,15 @@ harvest = Harvest(
     status=3,
     completed_at_ms=1_760_000_000_010,
 )
+departure = Departure(
+    guild_id=GUILD,
+    user_id=BOB,
+    expelled=True,
+    queued=True,
+    mute=True,
+    deaf=True,
+    timeout_until_ms=1 << 42,
+)
 ban_sweep = BanSweep(guild_id=GUILD, user_id=BOB, oldest=1, newest=1 << 62, action_id=950)
 
 alert = Alert(key="disk", text="It is full.", remedy="Free it.", raised_at_ms=5, mailed_at_ms=6)
@@ -559,6 +569,7 @@ WORLD: list[Struct] = [
     harvest,
     guild_export,
     ban_sweep,
+    departure,
     *DESKS,
     *AUTHORS,
     *MAIL,
@@ -586,6 +597,7 @@ WORLD: list[Struct] = [
     dismissed,
     saved_message,
     scheduled_message,
+    scheduled_login,
     pin_ack,
     notification_settings,
     setting,
@@ -692,6 +704,7 @@ async def everything(directory: Directory) -> list[Struct]:
     found += [await directory.command(961), *await directory.command_permissions(GUILD)]
     found += [await directory.interaction(981), await directory.ephemeral_message(982)]
     found += await directory.scheduled_messages(ANN)
+    found += [*await directory.scheduled_logins(ANN), *await directory.departures(GUILD, [BOB])]
     found += await stored_events(directory)
     found += await directory.guild_exports()
     found += [*await directory.harvests(), *await directory.ban_sweeps()]

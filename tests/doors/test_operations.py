@@ -471,6 +471,11 @@ async def news_to_follow(house: House) -> dict[str, Any]:
     return {"channel_id": await house.channel(type=5), "json": {"webhook_channel_id": house.text}}
 
 
+async def a_follower(house: House) -> dict[str, Any]:
+    news, target = await house.channel(type=5), await house.channel()
+    return await house.do("POST", f"/channels/{news}/followers", webhook_channel_id=target)
+
+
 async def a_report(house: House) -> dict[str, Any]:
     """Return the victim's report about a message of the member, where `blind` cannot look."""
     await house.target()
@@ -766,6 +771,9 @@ REST: dict[str, Row] = {
     "get_answer_voters": Row(in_channel(200), READ, prepare=a_poll),
     "poll_expire": Row(in_channel(50005, 50005) | {"owner": 200}, prepare=a_poll),
     "follow_channel": Row(in_channel(200), P.MANAGE_WEBHOOKS, prepare=news_to_follow),
+    "list_channel_followers": Row(in_channel(200), P.MANAGE_WEBHOOKS, prepare=a_follower),
+    "delete_channel_follower": Row(in_channel(204), P.MANAGE_WEBHOOKS, prepare=a_follower),
+    "get_my_verification": Row(in_guild(200, 200)),
     "crosspost_message": Row(in_channel(200), SEND | P.MANAGE_MESSAGES, prepare=some_news),
     "list_sticker_packs": Row(signed_in(200)),
     # This server has no packs. test_sticker_packs.py compares a pack with the schema.

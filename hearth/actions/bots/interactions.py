@@ -30,7 +30,6 @@ from hearth.actions.people.presences import presence_of
 from hearth.core.components.uses import Use, check_submission, check_use
 from hearth.core.errors import (
     MISSING_ACCESS,
-    MISSING_PERMISSIONS,
     NOT_A_TEXT_CHANNEL,
     UNKNOWN_APPLICATION,
     UNKNOWN_INTERACTION,
@@ -68,6 +67,7 @@ from hearth.core.wire import encode
 from hearth.world.gate import call
 from hearth.world.interactions import Waiting
 from hearth.world.languages import known_locale
+from hearth.world.paused import is_application_paused
 from hearth.world.scopes import AsPerson, InMessages
 
 RATE = Rate(50, per=5)
@@ -193,20 +193,18 @@ def _send(
 
 async def _reachable(here: InMessages, application_id: int) -> Application:
     """Return an application that the caller may interact with in this channel."""
-    world, member = here.world, here.member
+    world = here.world
     if here.channel.type not in TEXT_CHANNELS:
         raise Refused(NOT_A_TEXT_CHANNEL)
     installed = is_installed(here.snapshot, application_id)
     application = await world.applications.find(application_id) if installed else None
     if application is None:
         raise Refused(UNKNOWN_APPLICATION)
-    if is_capped_out(here, application_id):
+    paused = await is_application_paused(world, here.snapshot, application)
+    if paused or is_capped_out(here, application_id):
         raise Refused(MISSING_ACCESS)
     if here.snapshot.guild is None:
         await require_reachable(here)
-    # Buttons work in channels that members can only read, but not during a timeout or hold.
-    if member and member.only_reads(world.wall_ms()) and not here.may(P.ADMINISTRATOR):
-        raise Refused(MISSING_PERMISSIONS)
     return application
 
 

@@ -8,7 +8,6 @@ from hearth.actions.community.scheduled_events import EVENT
 from hearth.actions.voice.event_changes import event_of
 from hearth.core.errors import (
     EVENT_FINISHED,
-    MISSING_PERMISSIONS,
     UNKNOWN_SCHEDULED_EVENT,
     USERS_ONLY,
     Refused,
@@ -149,8 +148,6 @@ async def answer_scheduled_event_occurrence(
 async def _answerable(here: InGuild) -> ScheduledEvent:
     if here.member is None or here.who.kind != "user":
         raise Refused(USERS_ONLY)
-    if here.member.only_reads(here.world.wall_ms()):
-        raise Refused(MISSING_PERMISSIONS)
     event = await event_of(here)
     if not event.is_open:
         raise Refused(EVENT_FINISHED)

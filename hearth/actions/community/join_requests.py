@@ -177,8 +177,7 @@ async def submit_join_request(here: AtTheDoor, body: Application) -> JoinRequest
         request = replace(request, status=APPROVED)
         member = replace(here.member, holds=here.member.holds & ~Hold.RULES)
         await here.commit(save=[member], delete=[request], tell=[GuildMemberUpdate(member)])
-        if not member.holds:
-            await greet(here, member)
+        await greet(here, member)
     await world.load_users([me])
     return join_request_object(request, world.user(me))
 

@@ -12,7 +12,6 @@ from hearth.actions.community.welcome_settings import (
     welcome_of,
 )
 from hearth.core.errors import (
-    MISSING_PERMISSIONS,
     ONBOARDING_EMPTY,
     USERS_ONLY,
     Refused,
@@ -100,8 +99,6 @@ async def get_onboarding_responses(here: InGuild) -> AnswersObject:
 async def put_onboarding_responses(here: InGuild, body: AnswersPut) -> AnswersObject:
     """Choose answers. The caller gets their roles, and loses those of answers taken back."""
     member, welcome = _person(here), await welcome_of(here)
-    if member.only_reads(here.world.wall_ms()) and not here.may(P.ADMINISTRATOR):
-        raise Refused(MISSING_PERMISSIONS)
     chosen = tuple(dict.fromkeys(body.onboarding_responses))
     if problems := list(_bad_answers(welcome, chosen)):
         raise invalid_form(*problems)

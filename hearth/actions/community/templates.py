@@ -26,6 +26,7 @@ from hearth.core.permissions import P
 from hearth.core.templates import content_of, guild_form
 from hearth.core.wire import timestamp
 from hearth.world.gate import call
+from hearth.world.paused import is_paused
 from hearth.world.scopes import InGuild, Open, SignedIn
 from hearth.world.world import World
 
@@ -38,7 +39,7 @@ _OF_GUILD = "/guilds/{guild_id}/templates"
 @operation("GET", "/guilds/templates/{code}")
 async def get_guild_template(here: Open, code: str) -> TemplateObject:
     """Return a template. Anybody with its code can ask."""
-    return await _shown(here.world, await _template(here.world, code))
+    return await _shown(here.world, await _usable(here.world, code))
 
 
 @operation(
@@ -50,7 +51,7 @@ async def get_guild_template(here: Open, code: str) -> TemplateObject:
 )
 async def create_guild_from_template(here: SignedIn, code: str, body: TemplateUse) -> GuildObject:
     """Create a guild with the roles, channels and settings of a template. The caller owns it."""
-    template = await _template(here.world, code)
+    template = await _usable(here.world, code)
     plain = OPERATIONS["create_my_guild"]
     here.limit(plain.bucket, plain.rate)
     guild = await create_my_guild(here, guild_form(template.content, body))
@@ -103,6 +104,8 @@ async def create_guild_template(here: InGuild, body: TemplateCreate) -> Template
 async def sync_guild_template(here: InGuild, code: str) -> TemplateObject:
     """Give a template the present roles, channels and settings of its guild."""
     template = await _own(here, code)
+    if await is_paused(here.world, here.snapshot, template.creator_id, P.MANAGE_GUILD):
+        template = replace(template, creator_id=here.who.user_id)
     template = replace(
         template,
         content=_content(here),
@@ -135,6 +138,15 @@ async def delete_guild_template(here: InGuild, code: str) -> TemplateObject:
 async def _template(world: World, code: str) -> Template:
     template = await world.directory.template(code) if code.isalnum() else None
     if template is None:
+        raise Refused(UNKNOWN_GUILD_TEMPLATE)
+    return template
+
+
+async def _usable(world: World, code: str) -> Template:
+    """Return a template, unless a sanction of its creator pauses it."""
+    template = await _template(world, code)
+    snapshot = (await world.home(template.guild_id)).snapshot
+    if snapshot is None or await is_paused(world, snapshot, template.creator_id, P.MANAGE_GUILD):
         raise Refused(UNKNOWN_GUILD_TEMPLATE)
     return template
 

@@ -46,6 +46,7 @@ from hearth.core.operations import Principal, operation
 from hearth.core.outsiders import open_to_all
 from hearth.core.patch import Change
 from hearth.core.permissions import P, resolve
+from hearth.world.paused import is_invite_paused
 from hearth.world.scopes import Audit, InChannel, InGuild, Open, Params
 from hearth.world.world import World
 
@@ -158,14 +159,14 @@ async def create_channel_invite(here: InChannel, body: InviteCreate) -> InviteOb
     return await _shown(here, invite)
 
 
-@operation("GET", "/channels/{channel_id}/invites", needs=P.MANAGE_CHANNELS, anywhere=True)
+@operation("GET", "/channels/{channel_id}/invites", needs=P.MANAGE_CHANNELS)
 async def list_channel_invites(here: InChannel) -> list[InviteObject]:
     """Return the invites to a channel with their number of uses."""
     alive = await _alive(here)
     return [await _shown(here, each) for each in alive if each.channel_id == here.channel.id]
 
 
-@operation("GET", "/guilds/{guild_id}/invites", anywhere=True)
+@operation("GET", "/guilds/{guild_id}/invites")
 async def list_guild_invites(here: InGuild) -> list[InviteObject]:
     """Return the invites of a guild. The number of uses needs MANAGE_GUILD."""
     if not here.permissions & (P.MANAGE_GUILD | P.VIEW_AUDIT_LOG):
@@ -241,7 +242,9 @@ async def find_invite(world: World, code: str) -> tuple[Invite, Snapshot, Vanity
         return landing, snapshot, vanity
     if snapshot is None or invite is None or invite.lapsed(world.wall_ms()):
         raise Refused(UNKNOWN_INVITE)
-    if invite.channel_id not in snapshot.channels:
+    if invite.channel_id not in snapshot.channels or await is_invite_paused(
+        world, snapshot, invite
+    ):
         raise Refused(UNKNOWN_INVITE)
     return invite, snapshot, None
 
@@ -332,7 +335,9 @@ async def _alive(here: InGuild) -> list[Invite]:
 
 
 async def _shown(here: InGuild, invite: Invite, *, with_metadata: bool = True) -> InviteObject:
-    return await _object(here.world, invite, here.snapshot, with_metadata=with_metadata)
+    shown = await _object(here.world, invite, here.snapshot, with_metadata=with_metadata)
+    shown.paused = await is_invite_paused(here.world, here.snapshot, invite) or UNSET
+    return shown
 
 
 async def _object(

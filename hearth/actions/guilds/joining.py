@@ -10,7 +10,8 @@ from hearth.actions.guilds.raid_alarm import count_join, is_alarmed, waiting_in
 from hearth.actions.messages.automod import screen_profile
 from hearth.core.commits import Noun
 from hearth.core.errors import BANNED, INVITES_PAUSED, MAX_GUILDS, MAX_MEMBERS, Refused
-from hearth.core.events.guilds import GuildMemberAdd
+from hearth.core.events.base import Event
+from hearth.core.events.guilds import ChannelUpdate, GuildMemberAdd, GuildUpdate
 from hearth.core.events.messages import MessageCreate
 from hearth.core.ids import created_ms
 from hearth.core.models.channels import TEXT_CHANNELS
@@ -27,6 +28,7 @@ from hearth.core.models.messages import Message, MessageType
 from hearth.core.models.raids import MOST_WAITING
 from hearth.core.models.welcome import APPROVAL, APPROVED, GATE, ONBOARDING, JoinRequest
 from hearth.core.permissions import P, outranks, resolve
+from hearth.core.personal_access import without_access
 from hearth.core.ports.message_log import Entry, Kind
 from hearth.core.record import encode
 from hearth.core.wire import parse_timestamp
@@ -71,7 +73,9 @@ async def join(here: InGuild, user_id: int, way: Way) -> Member | None:
         await _start_request(here, user_id, way)
         return None
     holds = 0
-    if not way.approved and not way.expected and await count_join(here, user_id):
+    departure = await world.standing.departure(here.guild.id, user_id)
+    screened = not way.approved and not way.expected
+    if screened and (await count_join(here, user_id) or (departure and departure.queued)):
         holds |= Hold.QUEUE
     now, features = world.wall_ms(), here.guild.features
     member = way.member or Member(
@@ -86,21 +90,33 @@ async def join(here: InGuild, user_id: int, way: Way) -> Member | None:
     flags = member.flags | (STARTED_ONBOARDING if ONBOARDING in features else 0)
     member = replace(member, holds=member.holds | holds, flags=flags)
     member = replace(member, communication_disabled_until_ms=await _running_timeout(here, user_id))
+    if departure is not None:
+        member = replace(
+            member, mute=member.mute or departure.mute, deaf=member.deaf or departure.deaf
+        )
     await world.load_users([user_id])
     here.tell((), save=[world.user(user_id)])
     member = await screen_profile(here, member)
     arrival = Arrival(
         guild_id=member.guild_id, user_id=user_id, code=way.invite_code, inviter_id=way.inviter_id
     )
+    save: list[Noun] = [member]
+    tell: list[Event] = [GuildMemberAdd(member)]
+    if holds & Hold.QUEUE and not here.guild.raid_detected_at_ms:
+        # Moderators see the queue only while the guild has this time.
+        save.append(replace(here.guild, raid_detected_at_ms=now))
+        tell.append(GuildUpdate())
+    if stale := without_access(here.snapshot.channels.values(), {user_id}):
+        # Older versions and restored channels keep the personal access of former members.
+        await here.commit(save=stale, tell=[*map(ChannelUpdate, stale)])
     await here.commit(
-        save=[member],
+        save=save,
         delete=way.delete,
         beside=[arrival, *way.beside],
         audit=way.audit,
-        tell=[GuildMemberAdd(member)],
+        tell=tell,
     )
-    if not member.holds:
-        await greet(here, member)
+    await greet(here, member)
     return member
 
 
@@ -174,7 +190,7 @@ async def greet(here: InGuild, member: Member) -> None:
     channel = here.snapshot.channels.get(guild.system_channel_id or 0)
     if channel is None or channel.type not in TEXT_CHANNELS:
         return
-    if guild.system_channel_flags & NO_JOIN_MESSAGES:
+    if guild.system_channel_flags & NO_JOIN_MESSAGES or member.only_reads(world.wall_ms()):
         return
     message = Message(
         id=world.make_id(),

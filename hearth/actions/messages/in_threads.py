@@ -51,7 +51,7 @@ def may_invite(here: InChannel, thread: Channel) -> bool:
     return thread.invitable or thread.owner_id == here.who.user_id or here.may(P.MANAGE_THREADS)
 
 
-def joining_by(here: InChannel, thread: Channel, message: Message) -> list[int]:
+async def joining_by(here: InChannel, thread: Channel, message: Message) -> list[int]:
     """Return the author of a message and those whom it mentions, as far as they can join."""
     snapshot = here.snapshot
     wanted = [message.author_id] if here.member is not None else []
@@ -62,7 +62,7 @@ def joining_by(here: InChannel, thread: Channel, message: Message) -> list[int]:
         if roles := set(message.mention_roles):
             named = [i for i, each in snapshot.members.items() if not roles.isdisjoint(each.roles)]
             wanted += named if len(named) <= MOST_BY_ROLES else ()
-    return can_join(snapshot, thread, wanted)
+    return await here.world.ties.not_blocking(message.author_id, can_join(snapshot, thread, wanted))
 
 
 def can_join(snapshot: Snapshot, thread: Channel, user_ids: Iterable[int]) -> list[int]:
@@ -82,7 +82,9 @@ async def before_message(here: InChannel, message: Message) -> None:
     """Prepare a thread for a message. This takes the guild's lock only if the thread changes."""
     require_unlocked(here)
     thread = here.thread
-    user_ids = joining_by(here, thread.channel, message)[: MOST_MEMBERS - len(thread.members)]
+    user_ids = (await joining_by(here, thread.channel, message))[
+        : MOST_MEMBERS - len(thread.members)
+    ]
     if user_ids or thread.channel.archived:
         body = Joining(user_ids, here.may(P.MANAGE_THREADS))
         params: dict[str, int | str] = {"channel_id": thread.channel.id}

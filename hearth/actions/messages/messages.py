@@ -347,8 +347,6 @@ async def compose_edit(
         here.require(P.MANAGE_MESSAGES)
     if edits:
         refuse_edit(before)
-        if here.member is not None and here.member.holds:
-            here.require(P.SEND_MESSAGES)  # Otherwise raiders write through their old messages.
         if before.poll is not None:
             raise Refused(POLL_STAYS)
     require_bot(here, body)

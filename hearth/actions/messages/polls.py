@@ -17,7 +17,6 @@ from hearth.actions.messages.reading import (
     votes_in,
 )
 from hearth.core.errors import (
-    MISSING_PERMISSIONS,
     NOT_A_POLL,
     NOT_THE_AUTHOR,
     POLL_EXPIRED,
@@ -77,8 +76,6 @@ async def create_poll_vote(here: InMessages, message_id: int, body: Vote) -> Non
     """Replace your votes in a poll. An empty list takes them back. Bots cannot vote."""
     if here.who.kind != "user" or here.member is None:
         raise Refused(USERS_ONLY)
-    if here.member.only_reads(here.world.wall_ms()):
-        raise Refused(MISSING_PERMISSIONS)
     here.require_unarchived()
     require_unlocked(here)
     # The votes of one person run one after the other. Otherwise, two could choose two answers.

@@ -1,5 +1,7 @@
 """Rules for messages in private channels: who may write to whom, and who sees the channel."""
 
+from collections.abc import Iterable
+
 from msgspec import Struct
 
 from hearth.core.errors import CANNOT_MESSAGE_USER, Refused
@@ -11,6 +13,7 @@ from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.permissions import P, resolve
 from hearth.core.reach import Acquaintance, may_message
 from hearth.world.gate import call
+from hearth.world.sanctions import sanction_of
 from hearth.world.scopes import InChannel
 from hearth.world.world import World
 
@@ -41,10 +44,13 @@ async def may_write_to(world: World, writer: User, reader: User, channel_id: int
 
 
 async def _meet_in_a_guild(world: World, writer: User, reader: User) -> bool:
-    """Return whether a common guild allows a DM. Pauses and holds spare bots and moderators."""
+    """Return whether a common guild allows a DM. Bots and moderators are always within reach."""
     now = world.wall_ms()
     guilds = await world.directory.shared_guilds(writer.id, reader.id, now)
-    if any(guilds.values()) or (guilds and (writer.bot or reader.bot)):
+    if writer.bot:
+        return await is_unsanctioned_in(world, writer.id, guilds)
+    unpaused = [guild_id for guild_id, allows_dms in guilds.items() if allows_dms]
+    if (guilds and reader.bot) or await is_unsanctioned_in(world, writer.id, unpaused):
         return True
     for guild_id in guilds:
         snapshot = (await world.home(guild_id)).snapshot
@@ -52,6 +58,16 @@ async def _meet_in_a_guild(world: World, writer: User, reader: User) -> bool:
             member = None if snapshot is None else snapshot.members.get(user.id)
             if snapshot and member and resolve(snapshot, member, None, now) & MODERATOR:
                 return True
+    return False
+
+
+async def is_unsanctioned_in(world: World, user_id: int, guild_ids: Iterable[int]) -> bool:
+    """Return whether a user may do more than read in at least one of these guilds."""
+    for guild_id in guild_ids:
+        snapshot = (await world.home(guild_id)).snapshot
+        member = snapshot and snapshot.members.get(user_id)
+        if snapshot and member and not await sanction_of(world, snapshot, member):
+            return True
     return False
 
 

@@ -5,7 +5,6 @@ from hearth.actions.messages.reading import fetch_message, message_of
 from hearth.core.emoji import CUSTOM, spelled
 from hearth.core.errors import (
     MAX_REACTIONS,
-    MISSING_PERMISSIONS,
     REACTION_BLOCKED,
     UNKNOWN_EMOJI,
     UNKNOWN_MESSAGE,
@@ -56,8 +55,6 @@ async def add_my_message_reaction(here: InMessages, message_id: int, emoji_name:
         # Everybody may join an existing reaction, even with the emoji of another guild.
         emoji = await _existing(here, message_id, emoji) or await usable_emoji(here, emoji.id)
     may_add = here.may(P.ADD_REACTIONS)
-    if not may_add and member.only_reads(world.wall_ms()):
-        raise Refused(MISSING_PERMISSIONS)  # also when joining an existing reaction
     guild = here.snapshot.guild
     told = ReactionAdd(
         here.channel.id,

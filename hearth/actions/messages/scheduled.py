@@ -8,7 +8,7 @@ them their message.
 
 import asyncio
 import logging
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from msgspec import UNSET, Struct
 from msgspec.structs import replace
@@ -19,7 +19,8 @@ from hearth.actions.messages.reading import all_readable
 from hearth.actions.messages.schedule_nonces import Nonces
 from hearth.actions.messages.stickers import stickers_of
 from hearth.core.commits import Noun
-from hearth.core.errors import SLOWMODE, UNKNOWN_MESSAGE, Refused, invalid_form
+from hearth.core.errors import INVALID_TOKEN, SLOWMODE, UNKNOWN_MESSAGE, Refused, invalid_form
+from hearth.core.events.base import Event
 from hearth.core.events.scheduled import (
     ScheduledMessageDelete,
     ScheduledMessageRefused,
@@ -34,6 +35,7 @@ from hearth.core.models.scheduled import (
     EMPTY,
     MOST_SCHEDULED,
     ScheduleCreate,
+    ScheduledLogin,
     ScheduledMessage,
     ScheduledMessageObject,
     ScheduleEdit,
@@ -176,8 +178,34 @@ async def _keep(
     """Store a message with files and nonce, and delete the uploads that became these files."""
     now = shown(here.world, message)
     tell = [ScheduledMessageUpdate(message.user_id, now)]
+    if here.who.token:
+        more = [*more, ScheduledLogin(scheduled_id=message.id, login=here.who.token)]
     await here.world.commit(here.home, [], used, tell, [message, *more])
     return now
+
+
+async def hold_scheduled(
+    world: World, user_id: int, trusted: Mapping[bytes, bytes]
+) -> tuple[list[Noun], list[Event]]:
+    """Return the rows and events that hold messages for review when sessions are revoked.
+
+    An intruder may have scheduled them. `trusted` maps the token hashes of the sessions that go on
+    to their next ones. Their messages stay scheduled.
+    """
+    logins = {
+        row.scheduled_id: row.login for row in await world.directory.scheduled_logins(user_id)
+    }
+    rows: list[Noun] = []
+    events: list[Event] = []
+    for message in await world.directory.scheduled_messages(user_id):
+        if login := trusted.get(logins.get(message.id, b"")):
+            rows.append(ScheduledLogin(scheduled_id=message.id, login=login))
+        elif message.error_code is None and message.tried_at_ms is None:
+            text = "The session that scheduled this message has ended"
+            held = replace(message, error_code=INVALID_TOKEN.code, error=text)
+            rows.append(held)
+            events.append(ScheduledMessageUpdate(user_id, shown(world, held)))
+    return rows, events
 
 
 def shown(world: World, message: ScheduledMessage) -> ScheduledMessageObject:

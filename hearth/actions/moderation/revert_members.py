@@ -9,9 +9,10 @@ from hearth.core.effects import holder_spot, removal_spot, spots_of
 from hearth.core.ids import created_ms
 from hearth.core.models.audit import AuditAction
 from hearth.core.models.members import Member
-from hearth.core.models.undo import BanChanged, FieldChanged, MembersRemoved
+from hearth.core.models.undo import BanChanged, FieldChanged, MembersRemoved, OverwriteChanged
 from hearth.core.models.undo_forms import HOUR_S, Outlook
 from hearth.core.permissions import P
+from hearth.core.personal_access import with_access
 from hearth.core.wire import timestamp
 
 TIMEOUT = "communication_disabled_until_ms"
@@ -50,9 +51,12 @@ def return_members(step: Step, effect: MembersRemoved) -> None:
     Nothing is kept of bots, of deleted accounts, and of people who came back and left on their own.
     """
     users: defaultdict[Outlook, list[int]] = defaultdict(list)
+    lost: defaultdict[int, list[OverwriteChanged]] = defaultdict(list)
+    for change in effect.overwrites:
+        lost[change.id].append(change)
     for user_id in effect.user_ids:
         kept = step.members.get(user_id)
-        users["gone" if kept is None else _return(step, kept)].append(user_id)
+        users["gone" if kept is None else _return(step, kept, lost[user_id])].append(user_id)
     step.report_users("removed", users, step.action.target_id or step.action.guild_id)
     for path, asset in step.pictures.items():
         member = step.draft.members.get(asset.user_id or 0)
@@ -60,12 +64,19 @@ def return_members(step: Step, effect: MembersRemoved) -> None:
             step.draft.pictures.put(path, asset)
 
 
-def _return(step: Step, kept: Member) -> Outlook:
+def _return(step: Step, kept: Member, lost: list[OverwriteChanged]) -> Outlook:
     draft, action, user_id = step.draft, step.action, kept.user_id
     now = draft.members.get(user_id)
     roles = [role for id in kept.roles if (role := draft.roles.get(id))]
     missing = [role for role in roles if now is None or role.id not in now.roles]
-    if now is not None and not missing:
+    channels = [
+        after
+        for change in lost
+        if change.old
+        and (channel := draft.channel(change.channel_id))
+        and (after := with_access(channel, change.old)) != channel
+    ]
+    if now is not None and not missing and not channels:
         return "done"
     if now is None and kept.temporary and not roles:
         return "gone"
@@ -76,10 +87,11 @@ def _return(step: Step, kept: Member) -> Outlook:
     age_ms = step.here.world.wall_ms() - created_ms(action.id)
     own = action.user_id == step.here.who.user_id and age_ms < HOUR_S * 1000
     needs = P.BAN_MEMBERS if action.action_type == AuditAction.MEMBER_BAN_ADD else P.KICK_MEMBERS
-    if missing and not own:
+    if (missing or channels) and not own:
         needs |= P.MANAGE_ROLES
     stored = [draft.roles.stored.get(role.id, role) for role in missing]
     spots = [removal_spot(user_id), *(holder_spot(role.id, user_id) for role in missing)]
+    spots += [spot for change in lost for spot in spots_of(change)]
     outlook = step.outlook(
         allowed=step.may(needs) and all(map(step.outranks, [*missing, *stored])),
         changed=step.collides(spots),
@@ -87,6 +99,8 @@ def _return(step: Step, kept: Member) -> Outlook:
     if outlook == "ready":
         held = tuple(sorted({*(now.roles if now else ()), *(role.id for role in roles)}))
         draft.members.put(user_id, replace(now or kept, roles=held, joined_at_ms=kept.joined_at_ms))
+        for channel in channels:
+            draft.put_channel(channel)
     return outlook
 
 

@@ -43,6 +43,7 @@ from hearth.core.models.webhooks import in_channel
 from hearth.core.models.welcome import GATE
 from hearth.core.patch import Change
 from hearth.core.threads import rows_of
+from hearth.world.offboarding import pardon
 from hearth.world.recording import record
 from hearth.world.scopes import Audit, InGuild
 
@@ -65,6 +66,8 @@ class UndoCommit(Struct):
     tell: list[Event] = []
     joined: dict[int, set[int]] = {}
     """The people who return, by the threads that they had joined."""
+    pardoned: set[int] = set()
+    """The users whose kick or ban is undone."""
 
     async def add(self, step: Step) -> None:
         """Add the open step. The undo itself is recorded as an action of the caller."""
@@ -84,6 +87,8 @@ class UndoCommit(Struct):
             for thread_id, user_id in effect.threads if isinstance(effect, MembersRemoved) else ():
                 if user_id in back:
                     self.joined.setdefault(thread_id, set()).add(user_id)
+        if action.action_type in (A.MEMBER_KICK, A.MEMBER_BAN_ADD) and action.target_id:
+            self.pardoned.add(action.target_id)
         if step.finished:
             self.beside.append(replace(action, undone=True))
         if action.action_type != A.MEMBER_PRUNE:
@@ -116,13 +121,15 @@ class UndoCommit(Struct):
                 draft.roles.get(asset.role_id or 0) or draft.members.get(asset.user_id or 0)
             ):
                 (self.beside if asset.blob else self.delete).append(asset)
+        pardoned = {id for id in self.pardoned if draft.bans.get(id) is None}
+        more = await pardon(here.world, here.snapshot, self.save, pardoned)
         await here.commit(
-            save=self.save,
+            save=[*self.save, *more.save],
             delete=self.delete,
             hide=self.hide,
-            beside=self.beside,
+            beside=[*self.beside, *more.beside],
             audit=self.audit,
-            tell=self.tell,
+            tell=[*self.tell, *more.tell],
             recorded=True,
         )
         for each in threads:

@@ -31,7 +31,7 @@ from hearth.core.events.integrations import (
 )
 from hearth.core.models.audit import AuditAction
 from hearth.core.models.integrations import BOT, COMMANDS, Install, Integration
-from hearth.core.models.members import Member
+from hearth.core.models.members import Hold, Member
 from hearth.core.models.roles import MOST_ROLES, Role
 from hearth.core.models.users import Application
 from hearth.core.operations import OPERATIONS, Principal, operation
@@ -163,6 +163,7 @@ def _member(here: InGuild, bot_id: int, role: Role | None) -> Member:
     member = here.snapshot.members.get(bot_id) or Member(
         guild_id=here.guild.id, user_id=bot_id, joined_at_ms=here.world.wall_ms()
     )
+    member = replace(member, holds=member.holds & ~Hold.OWNER_EXPELLED)
     if role is None:
         return member
     return replace(member, roles=tuple(sorted({*member.roles, role.id})))

@@ -26,6 +26,7 @@ from hearth.core.models.users import Application
 from hearth.core.operations import operation
 from hearth.core.patch import Change
 from hearth.core.permissions import P, resolve
+from hearth.world.offboarding import Consequences
 from hearth.world.scopes import Audit, InGuild
 from hearth.world.world import World
 
@@ -59,7 +60,7 @@ async def _bots(here: InGuild, applications: list[Application]) -> list[GuildBot
             continue
         has = own = 0
         if member is not None:
-            has = resolve(snapshot, member, None, now)
+            has = 0 if snapshot.is_stranded(bot_id) else resolve(snapshot, member, None, now)
             own = resolve(snapshot, member, None, now, capped=False)
         is_member = member is not None
         shown = shown_integration(world, application, stored.get(bot_id), is_member=is_member)
@@ -152,10 +153,12 @@ async def take_over_guild_bot(here: InGuild, user_id: int) -> None:
         user_id=here.who.user_id,
         scopes=(COMMANDS, BOT),
     )
-    if after != here.snapshot.integrations.get(user_id):
+    resumed = Consequences()
+    resumed.set_paused([here.snapshot.members[user_id]], paused=False)
+    if resumed.save or after != here.snapshot.integrations.get(user_id):
         shown = shown_integration(here.world, application, after, is_member=True)
         await here.commit(
-            save=[after],
+            save=[after, *resumed.save],
             audit=[integration_audit(AuditAction.INTEGRATION_UPDATE, application)],
-            tell=[IntegrationUpdate(shown), GuildIntegrationsUpdate()],
+            tell=[IntegrationUpdate(shown), *(resumed.tell or [GuildIntegrationsUpdate()])],
         )

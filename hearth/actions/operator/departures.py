@@ -12,6 +12,7 @@ from hearth.actions.operator.operator_log import person_of, write_down
 from hearth.actions.people.accounts import links_made_by
 from hearth.actions.people.auth import prove
 from hearth.actions.people.ended_sessions import ended
+from hearth.actions.webhooks.webhooks import revoke_webhook
 from hearth.core.commits import Noun
 from hearth.core.errors import (
     ACCOUNT_DISABLED,
@@ -35,6 +36,7 @@ from hearth.core.models.users import Credential, User
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
 from hearth.world.gate import call
 from hearth.world.home import Home
+from hearth.world.paused import is_invite_paused, is_webhook_paused
 from hearth.world.scopes import AsOperator, AsPerson, InChannel, InGuild, OfUser
 from hearth.world.world import World
 
@@ -137,7 +139,9 @@ async def delete_user(here: AsOperator, body: UserDelete) -> None:
 async def erase_user(here: OfUser) -> None:
     """Delete a user, under the lock of the user's home."""
     keep_one = bool(here.params.get("keep_one"))
-    await _delete(here.world, here.home, int(here.params["user_id"]), keep_one=keep_one)
+    await _delete(
+        here.world, here.home, int(here.params["user_id"]), keep_one=keep_one, by_operator=True
+    )
 
 
 @operation()
@@ -174,9 +178,33 @@ async def _disable(world: World, home: Home, user_id: int, state: int) -> None:
     beside = [replace(account, disabled=state), *ended(world, tokens)]
     links = [] if state == ACTIVE else await links_made_by(world, user_id)
     await world.commit(home, [], [*tokens, *links], [], beside)
+    if SUSPENDED in (account.disabled, state):
+        # The bots' tokens stay stored, so that enabling the owner needs no new ones.
+        for application in await world.directory.applications_of(user_id):
+            paused = await world.directory.tokens_of(application.bot_id)
+            if state == SUSPENDED:
+                world.publish(home, delete=paused)
+            else:
+                world.publish(home, save=paused)
 
 
-async def _delete(world: World, home: Home, user_id: int, *, keep_one: bool = False) -> None:
+async def _revoke_paused(world: World, user_id: int, *, all_invites: bool) -> None:
+    """Delete paused invites and webhooks, which would resume once the account is gone."""
+    for invite in await world.directory.invites_by(user_id):
+        snapshot = (await world.home(invite.guild_id)).snapshot
+        if all_invites or (snapshot and await is_invite_paused(world, snapshot, invite)):
+            with suppress(Refused):  # Its channel is deleted, so only the row is left.
+                await call(world, OPERATIONS["invite_revoke"], SYSTEM, {"code": invite.code})
+            await world.write([], [invite])
+    for webhook in await world.directory.webhooks_by(user_id):
+        snapshot = (await world.home(webhook.guild_id)).snapshot
+        if snapshot and await is_webhook_paused(world, snapshot, webhook):
+            await revoke_webhook(world, webhook)
+
+
+async def _delete(
+    world: World, home: Home, user_id: int, *, keep_one: bool = False, by_operator: bool = False
+) -> None:
     """Delete an account in three steps: its access, its memberships, its data.
 
     After a crash, the next start continues. With `keep_one`, the last operator is refused.
@@ -194,6 +222,8 @@ async def _delete(world: World, home: Home, user_id: int, *, keep_one: bool = Fa
     void += await links_made_by(world, user_id)
     tokens = [token for each in gone for token in await world.directory.tokens_of(each)]
     async with operators_locked(world, user_id, keep_one=keep_one):
+        for each in gone:
+            await _revoke_paused(world, each, all_invites=by_operator)
         await world.commit(home, [], [*void, *tokens], [], [*marked, *ended(world, tokens)])
     for each in bots:  # Under the bot's lock, so that no running change brings its data back.
         await call(world, OPERATIONS["forget_user"], SYSTEM, {"user_id": each})

@@ -10,6 +10,7 @@ from typing import Annotated, Any
 from msgspec import Meta, Struct
 
 from hearth.actions.bots.owners import new_token
+from hearth.actions.messages.scheduled import hold_scheduled
 from hearth.actions.operator.admin import GuildNamed, TokenMade, UserNamed, find_guild_id, find_user
 from hearth.actions.operator.operator_log import write_down
 from hearth.actions.people.accounts import links_made_by
@@ -234,7 +235,9 @@ async def end_sessions_of(here: OfUser, body: SessionsOf) -> Ended:
     if body.session is not None and not gone:
         raise invalid_form((("session",), "INVALID_SESSION", "There is no such session."))
     links = await links_made_by(world, user_id)
-    await world.commit(here.home, [], [*gone, *links], [], ended(world, gone))
+    trusted = {token.hash: token.hash for token in tokens if token not in gone}
+    held, tell = await hold_scheduled(world, user_id, trusted)
+    await world.commit(here.home, [], [*gone, *links], tell, [*ended(world, gone), *held])
     return Ended(len(gone))
 
 

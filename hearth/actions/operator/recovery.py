@@ -2,6 +2,7 @@
 
 from msgspec import Struct
 
+from hearth.actions.messages.scheduled import hold_scheduled
 from hearth.actions.operator.admin import LinkMade, UserNamed, find_user, tell_of_reset
 from hearth.actions.operator.operator_log import person_of, write_down
 from hearth.actions.people.accounts import links_made_by, mailed_resets, make_link
@@ -68,4 +69,5 @@ async def remove_ways_in(here: OfUser, body: Removal) -> None:
         gone += await mailed_resets(world, user_id)
         if (address := await directory.mail_address(user_id)) is not None:
             gone.append(address)
-    await world.commit(here.home, [], gone, [], beside)
+    held, tell = await hold_scheduled(world, user_id, {})
+    await world.commit(here.home, [], gone, tell, [*beside, *held])

@@ -8,6 +8,7 @@ import msgspec
 from msgspec.structs import replace
 
 from hearth.actions.guilds.invites import check_new_account
+from hearth.actions.messages.scheduled import hold_scheduled
 from hearth.actions.people.auth import (
     attempt,
     give_token,
@@ -426,4 +427,5 @@ async def set_password(here: OfUser, body: NewPassword) -> None:
     beside = [credential, *ended(world, tokens)]
     granted = await world.directory.authorizations(user_id)
     links = await password_links_of(world, user_id) + await links_made_by(world, user_id)
-    await world.commit(here.home, [], [*links, *tokens, *granted], [], beside)
+    held, tell = await hold_scheduled(world, user_id, {})
+    await world.commit(here.home, [], [*links, *tokens, *granted], tell, [*beside, *held])

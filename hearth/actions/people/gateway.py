@@ -106,6 +106,8 @@ async def start_session(here: AsBot) -> None:
     """
     here.limit(f"start_session {int(here.params['shard']) % MAX_CONCURRENCY}", IDENTIFIES)
     here.limit(_DAY_BUCKET, DAY)
+    # Sanction checks need the owner, and the bot must be able to post during a database outage.
+    await here.world.applications.find(here.who.user_id)
 
 
 @operation(op=8, rate=Rate(60, per=60))

@@ -8,8 +8,10 @@ from collections import Counter
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from hearth.actions.messages.reach import is_unsanctioned_in
 from hearth.actions.people.presences import presence_of
 from hearth.actions.people.settings import friend_sources
+from hearth.actions.voice.calls import hang_up_on
 from hearth.core.account_errors import (
     BOTS_ASK_NOBODY,
     FRIENDS_ALREADY,
@@ -119,9 +121,10 @@ async def _may_ask(
         raise Refused(NO_FRIEND_REQUESTS)
     sources = await friend_sources(world, user_id)
     directory = world.directory
+    guilds = await directory.shared_guilds(me, user_id, world.wall_ms())
     if not (
         sources.all
-        or (sources.mutual_guilds and await directory.share_a_guild(me, user_id))
+        or (sources.mutual_guilds and await is_unsanctioned_in(world, me, guilds))
         or (sources.mutual_friends and await directory.share_a_friend(me, user_id))
     ):
         raise Refused(NO_FRIEND_REQUESTS)
@@ -169,6 +172,7 @@ async def _block(
         delete.append(theirs)
         tell.append(RelationshipRemove(user_id, me, theirs.type, theirs.nickname))
     await here.commit(save=[after], delete=delete, tell=tell)
+    await hang_up_on(world, me, user_id)
 
 
 @operation("PATCH", "/users/@me/relationships/{user_id}", status=204, commits=True)

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from hearth.actions.messages.scheduled import hold_scheduled
 from hearth.actions.people.accounts import links_made_by
 from hearth.actions.people.auth import make_token, prove
 from hearth.actions.people.ended_sessions import ended
@@ -65,7 +66,8 @@ async def logout_auth_sessions(here: AsPerson, body: AuthSessionsLogout) -> None
     if body.password is not UNSET and body.password is not None:
         await prove(here, body.password)
     wanted = {*body.session_id_hashes}
-    gone = [each for each in await world.directory.tokens_of(me) if id_hash(each.hash) in wanted]
+    tokens = await world.directory.tokens_of(me)
+    gone = [each for each in tokens if id_hash(each.hash) in wanted]
     if len(gone) < len(wanted):
         known = {id_hash(each.hash) for each in gone}
         raise invalid_form(
@@ -77,7 +79,9 @@ async def logout_auth_sessions(here: AsPerson, body: AuthSessionsLogout) -> None
         )
     ends_others = any(each.hash != here.who.token for each in gone)
     links = await links_made_by(world, me) if ends_others else []
-    await world.commit(here.home, [], [*gone, *links], [], ended(world, gone))
+    trusted = {token.hash: token.hash for token in tokens if token not in gone}
+    held, tell = await hold_scheduled(world, me, trusted) if ends_others else ((), ())
+    await world.commit(here.home, [], [*gone, *links], tell, [*ended(world, gone), *held])
 
 
 async def renew_token(
@@ -107,9 +111,10 @@ async def renew_token(
     ]
     changed = AuthSessionChange(me, here.who.token, new.hash, id_hash(new.hash))
     others = ended(world, [each for each in old if each is not mine])
-    beside = [*beside, new, *devices, *others]
+    held, updates = await hold_scheduled(world, me, {here.who.token: new.hash})
+    beside = [*beside, new, *devices, *others, *held]
     links = await links_made_by(world, me)
-    await world.commit(here.home, save, [*delete, *old, *links], [changed, *tell], beside)
+    await world.commit(here.home, save, [*delete, *old, *links], [changed, *tell, *updates], beside)
     return text
 
 

@@ -51,7 +51,7 @@ async def open_post(here: InChannel, post: NewPost) -> PostObject:
         here,
         thread,
         starter_id=thread.id,
-        user_ids=joining_by(here, thread, message),
+        user_ids=await joining_by(here, thread, message),
         # The files were stored as those of the forum, because the thread did not exist.
         beside=rows_of_message(None, thread.id, message.author_id, message.attachments),
     )

@@ -10,7 +10,6 @@ from hearth.actions.messages.in_threads import (
 from hearth.core.errors import (
     MAX_THREAD_MEMBERS,
     MISSING_ACCESS,
-    MISSING_PERMISSIONS,
     UNKNOWN_MEMBER,
     Refused,
     lacking,
@@ -86,11 +85,10 @@ async def _add(here: InChannel, user_id: int) -> None:
     thread = here.thread
     here.require_unarchived()
     here.member_of(user_id)
-    if here.member is not None and here.member.only_reads(here.world.wall_ms()):
-        raise Refused(MISSING_PERMISSIONS)
     if user_id in thread.members:
         return
-    if not can_join(here.snapshot, thread.channel, [user_id]):
+    willing = await here.world.ties.not_blocking(here.who.user_id, [user_id])
+    if not can_join(here.snapshot, thread.channel, willing):
         raise Refused(MISSING_ACCESS)
     if len(thread.members) >= MOST_MEMBERS:
         raise Refused(MAX_THREAD_MEMBERS)

@@ -17,12 +17,14 @@ from hearth.core.events.private import PrivateChannelCreate
 from hearth.core.events.voice import CallCreate, CallUpdate
 from hearth.core.limits import Rate
 from hearth.core.models.messages import CallRecord, MessageType
+from hearth.core.models.private import pair_of
 from hearth.core.models.voice import Call, CallPatch, Ring, Ringable, UpdateVoiceState
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.voice import CALLED
 from hearth.core.wire import Snowflake
 from hearth.world.gate import call
 from hearth.world.scopes import InChannel
+from hearth.world.voicing import change
 from hearth.world.world import World
 
 
@@ -119,7 +121,9 @@ async def ring_call(here: InChannel, body: Ring) -> None:
     if body.recipients is not None:
         wanted = tuple(i for i in wanted if i in body.recipients)
     inside = here.snapshot.voice_states
-    rung = [i for i in wanted if i not in inside]
+    rung = [
+        i for i in await here.world.ties.not_blocking(here.who.user_id, wanted) if i not in inside
+    ]
     _ring(here, made, {*made.ringing, *rung})
     end_ringing_later(here.world, here.home.key, Rung(made.message_id, rung))
 
@@ -152,6 +156,19 @@ async def stop_ringing(here: InChannel, body: Ring) -> None:
     made = here.snapshot.calls.get(here.channel.id)
     if made is not None:
         _ring(here, made, {*made.ringing} - {*(body.recipients or [here.who.user_id])})
+
+
+async def hang_up_on(world: World, user_id: int, blocked_id: int) -> None:
+    """End the call in the DM of two users, if there is one."""
+    if channel_id := await world.directory.dm_of(pair_of(user_id, blocked_id)):
+        await call(world, OPERATIONS["end_call"], SYSTEM, {"home_id": channel_id})
+
+
+@operation(commits=True)
+async def end_call(here: InHome) -> None:
+    """Disconnect everybody from the call of a private channel, which also stops its ringing."""
+    if states := here.snapshot.voice_states:
+        change(here.world, here.home, [(state, None) for state in states.values()])
 
 
 def _ring(here: InChannel | InHome, made: Call, ringing: set[int]) -> None:

@@ -25,6 +25,7 @@ from hearth.core.ports.failures import StorageFull
 from hearth.core.ports.message_log import Entry, JournalRow, Kind
 from hearth.core.record import encode
 from hearth.world.gate import call
+from hearth.world.paused import is_webhook_paused
 from hearth.world.scopes import InChannel
 from hearth.world.world import World
 
@@ -114,8 +115,10 @@ async def _follower(here: InChannel, webhook_id: int) -> Webhook | None:
     world, webhook = here.world, here.snapshot.webhooks.get(webhook_id)
     if webhook is None or webhook.source_guild_id is None or is_beyond_cap(here, webhook):
         return None
+    if await is_webhook_paused(world, here.snapshot, webhook):
+        return None
     source = (await world.home(webhook.source_guild_id)).snapshot
-    return None if source_of(source, webhook, world.wall_ms()) is None else webhook
+    return None if await source_of(world, source, webhook) is None else webhook
 
 
 async def _posted_before(here: InChannel, row: Crosspost) -> int | None:

@@ -8,18 +8,20 @@ from hearth.actions.messages.reading import load_named, message_of, referenced_b
 from hearth.actions.messages.system_messages import write_system_message
 from hearth.actions.webhooks.pictures import asset_of
 from hearth.actions.webhooks.sources import source_of
-from hearth.actions.webhooks.webhooks import require_room, webhook_audit
+from hearth.actions.webhooks.webhooks import require_room, revoke_webhook, webhook_audit
 from hearth.core.errors import (
     ALREADY_CROSSPOSTED,
     INVALID_MESSAGE_TYPE,
     MAX_GUILD_WEBHOOKS,
+    UNKNOWN_WEBHOOK,
     WRONG_CHANNEL_TYPE,
     Refused,
     invalid_form,
 )
 from hearth.core.events.webhooks import WebhooksUpdate
 from hearth.core.limits import Rate
-from hearth.core.models.announcements import Crosspost, Follow, FollowerObject
+from hearth.core.models.announcements import Crosspost, Follow, FollowerObject, ListedFollowerObject
+from hearth.core.models.audit import AuditAction
 from hearth.core.models.channels import ChannelType
 from hearth.core.models.messages import (
     WRITTEN,
@@ -29,11 +31,19 @@ from hearth.core.models.messages import (
     MessageReference,
     MessageType,
 )
-from hearth.core.models.webhooks import MOST_IN_GUILD, NAME_LENGTH, Webhook, in_channel
+from hearth.core.models.users import user_object
+from hearth.core.models.webhooks import (
+    MOST_IN_GUILD,
+    NAME_LENGTH,
+    SourceGuildObject,
+    Webhook,
+    in_channel,
+)
 from hearth.core.operations import OPERATIONS, operation
+from hearth.core.patch import Change
 from hearth.core.permissions import P
 from hearth.world.gate import call
-from hearth.world.scopes import InChannel, InMessages
+from hearth.world.scopes import Audit, InChannel, InMessages
 
 PUBLISH_RATE = Rate(10, per=3600)
 """Maximum messages that one member publishes in a guild. Refused calls do not count."""
@@ -109,6 +119,39 @@ async def add_follower(here: InChannel, body: Followed) -> FollowerObject:
 
 
 @operation(
+    "GET", "/channels/{channel_id}/followers", needs=P.MANAGE_WEBHOOKS, rate=Rate(10, per=10)
+)
+async def list_channel_followers(here: InChannel) -> list[ListedFollowerObject]:
+    """Return the guilds that follow a channel, each with the person who set that up."""
+    world = here.world
+    webhooks = await world.directory.followers(here.channel.id)
+    await world.load_users(webhook.user_id for webhook in webhooks if webhook.user_id)
+    await world.load_homes({webhook.guild_id for webhook in webhooks})
+    return [
+        ListedFollowerObject(
+            webhook_id=str(webhook.id),
+            guild=SourceGuildObject(str(guild.id), guild.name, guild.icon),
+            user=user_object(world.user(webhook.user_id or 0)),
+            paused=await source_of(world, here.snapshot, webhook) is None,
+        )
+        for webhook in webhooks
+        if (target := (await world.home(webhook.guild_id)).snapshot) and (guild := target.guild)
+    ]
+
+
+@operation("DELETE", "/channels/{channel_id}/followers/{webhook_id}", needs=P.MANAGE_WEBHOOKS)
+async def delete_channel_follower(here: InChannel, webhook_id: int) -> None:
+    """Remove a follower of a channel. Its earlier copies stay."""
+    followers = await here.world.directory.followers(here.channel.id)
+    webhook = next((follower for follower in followers if follower.id == webhook_id), None)
+    if webhook is None:
+        raise Refused(UNKNOWN_WEBHOOK)
+    await revoke_webhook(here.world, webhook)
+    change = Change("followers", len(followers), len(followers) - 1)
+    await here.write_audit(Audit(AuditAction.CHANNEL_UPDATE, here.channel.id, [change]))
+
+
+@operation(
     "POST",
     "/channels/{channel_id}/messages/{message_id}/crosspost",
     needs=P.SEND_MESSAGES,
@@ -131,7 +174,7 @@ async def crosspost_message(here: InMessages, message_id: int) -> MessageObject:
             after_id=world.make_id(),
         )
         for webhook in await world.directory.followers(here.channel.id)
-        if source_of(here.snapshot, webhook, world.wall_ms()) is not None
+        if await source_of(world, here.snapshot, webhook) is not None
     ]
     # The rows come first. They do nothing until the journal has the message with its flag.
     if copies:

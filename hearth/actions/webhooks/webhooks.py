@@ -17,6 +17,7 @@ from hearth.core.errors import (
     MISSING_ACCESS,
     MISSING_PERMISSIONS,
     UNKNOWN_CHANNEL,
+    UNKNOWN_WEBHOOK,
     WEBHOOK_WITHOUT_TOKEN,
     WRONG_CHANNEL_TYPE,
     Refused,
@@ -38,11 +39,13 @@ from hearth.core.models.webhooks import (
     in_channel,
     webhook_object,
 )
-from hearth.core.operations import operation
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.patch import Change, changes
 from hearth.core.permissions import P
 from hearth.core.seal import NONCE_BYTES, seal, unseal
 from hearth.core.wire import timestamp
+from hearth.world.gate import call
+from hearth.world.paused import is_webhook_paused
 from hearth.world.scopes import Audit, InChannel, InGuild
 from hearth.world.world import World
 
@@ -144,10 +147,15 @@ async def update_webhook(here: OfWebhook, body: WebhookPatch) -> WebhookObject:
 
 @operation("POST", "/webhooks/{webhook_id}/token", needs=P.MANAGE_WEBHOOKS, commits=True)
 async def replace_webhook_token(here: OfWebhook) -> WebhookObject:
-    """Give a webhook a new address. The old one stops working at once."""
+    """Give a webhook a new address. The old one stops working at once.
+
+    The caller takes over a paused webhook, which resumes it.
+    """
     if here.webhook.source_channel_id is not None:
         raise Refused(WEBHOOK_WITHOUT_TOKEN)
     after = _with_new_token(here.world, here.webhook)
+    if await is_webhook_paused(here.world, here.snapshot, after):
+        after = replace(after, user_id=here.who.user_id or None, application_id=None)
     await here.commit(
         save=[after],
         audit=[Audit(AuditAction.WEBHOOK_UPDATE, after.id, [Change("token_replaced", new=True)])],
@@ -184,6 +192,16 @@ async def update_webhook_by_token(here: ByWebhook, body: WebhookLook) -> Webhook
 async def delete_webhook_by_token(here: ByWebhook) -> None:
     """Delete the webhook that a token belongs to. Its messages stay."""
     await _delete(here)
+
+
+async def revoke_webhook(world: World, webhook: Webhook) -> None:
+    """Delete a webhook in the server's name. The caller must not hold the lock of its guild."""
+    try:
+        await call(world, OPERATIONS["delete_webhook"], SYSTEM, {"webhook_id": webhook.id})
+    except Refused as refused:
+        if refused.error.code != UNKNOWN_WEBHOOK.code:
+            raise
+        await world.write([], [webhook])  # Its channel is deleted, but could be restored.
 
 
 def require_room(here: InGuild, channel: Channel) -> None:
@@ -290,6 +308,7 @@ async def _shown(here: InGuild, webhooks: Sequence[Webhook]) -> list[WebhookObje
         if webhook.user_id:
             shown.user = user_object(world.user(webhook.user_id))
         shown.last_used_at = timestamp(uses[webhook.id]) if webhook.id in uses else None
+        shown.paused = await is_webhook_paused(world, here.snapshot, webhook) or UNSET
         await add_source(world, shown, webhook)
         found.append(shown)
     return found

@@ -2,6 +2,8 @@
 
 from msgspec import Struct
 
+from hearth.core.models.users import UserObject
+from hearth.core.models.webhooks import SourceGuildObject
 from hearth.core.wire import Snowflake
 
 DELETED_TEXT = "[Original Message Deleted]"
@@ -33,3 +35,12 @@ class FollowerObject(Struct, gc=False, kw_only=True):
 
     channel_id: str
     webhook_id: str
+
+
+class ListedFollowerObject(Struct, gc=False, kw_only=True):
+    """A follower as the channel's managers see it. It is `paused` if `user` lost access."""
+
+    webhook_id: str
+    guild: SourceGuildObject
+    user: UserObject
+    paused: bool

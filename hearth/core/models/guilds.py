@@ -10,7 +10,7 @@ from hearth.core.models.automod import AutomodRule
 from hearth.core.models.channels import Channel
 from hearth.core.models.emojis import Emoji, EmojiObject, emoji_object
 from hearth.core.models.integrations import Integration
-from hearth.core.models.members import Member
+from hearth.core.models.members import Hold, Member
 from hearth.core.models.presence import Showing
 from hearth.core.models.private import Recipient
 from hearth.core.models.raids import IncidentsObject
@@ -153,12 +153,20 @@ class Snapshot(Struct, kw_only=True):
             return {}
         return {bot_id: each.user_id for bot_id, each in self.integrations.items()}
 
+    def is_vouched_for(self, bot_id: int, owner_id: int) -> bool:
+        """Return whether somebody other than its owner added a bot or took it over."""
+        added = self.integrations.get(bot_id)
+        return added is not None and added.user_id != owner_id
+
     def is_stranded(self, bot_id: int) -> bool:
-        """Return whether a member is a capped bot whose sponsor has left."""
+        """Return whether a member is a paused bot, or a capped bot whose sponsor has left."""
+        member = self.members.get(bot_id)
+        if member is not None and member.holds & Hold.OWNER_EXPELLED:
+            return True
         added = self.integrations.get(bot_id)
         if added is None or not self.the_guild.bots_capped:
             return False
-        return bot_id in self.members and added.user_id not in self.members
+        return member is not None and added.user_id not in self.members
 
     def admits(self, user_id: int) -> bool:
         """Return whether a user may read the guild: a member, but no stranded bot."""

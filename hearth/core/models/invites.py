@@ -115,6 +115,8 @@ class InviteObject(Struct, gc=False, kw_only=True):
     temporary: bool | UnsetType = UNSET
     created_at: str | UnsetType = UNSET
     guild_scheduled_event: ScheduledEventObject | UnsetType = UNSET
+    paused: bool | UnsetType = UNSET
+    """True while the inviter is sanctioned. Discord lacks this field."""
     new_member: bool | UnsetType = UNSET
     show_verification_form: bool | UnsetType = UNSET
     """Whether the person has to fill in the guild's form next."""

@@ -36,6 +36,8 @@ class Hold:
     """The member joined during a raid and waits for a moderator."""
     AUTOMOD: Final = 1 << 2
     """An automod rule blocks the member's profile."""
+    OWNER_EXPELLED: Final = 1 << 3
+    """The member is a bot whose owner was kicked or banned. It cannot even read."""
 
 
 class Member(Struct, frozen=True, gc=False, kw_only=True):
@@ -67,8 +69,24 @@ class Member(Struct, frozen=True, gc=False, kw_only=True):
 
     def only_reads(self, wall_ms: int) -> bool:
         """Return whether the member is held back or timed out. Administrators are exempt."""
-        until_ms = self.communication_disabled_until_ms
-        return bool(self.holds) or (until_ms is not None and until_ms > wall_ms)
+        return bool(self.holds) or self.is_timed_out(wall_ms)
+
+    def is_timed_out(self, wall_ms: int) -> bool:
+        """Return whether a timeout is running."""
+        return (self.communication_disabled_until_ms or 0) > wall_ms
+
+
+class Departure(Struct, frozen=True, gc=False, kw_only=True):
+    """The sanctions that a member had when they last left a guild."""
+
+    guild_id: int
+    user_id: int
+    expelled: bool = False
+    """Whether the user was ever kicked or banned. Only an undo clears this."""
+    queued: bool = False
+    mute: bool = False
+    deaf: bool = False
+    timeout_until_ms: int | None = None
 
 
 class PartialMemberObject(Struct, gc=False, kw_only=True):

@@ -42,6 +42,13 @@ class ScheduledMessage(Struct, frozen=True, gc=False, kw_only=True):
     pushed: bool = True
 
 
+class ScheduledLogin(Struct, frozen=True, gc=False, kw_only=True):
+    """The login session that last wrote a scheduled message. `login` is the hash of its token."""
+
+    scheduled_id: int
+    login: bytes
+
+
 class SendError(Struct, gc=False):
     """The reason why a message could not be sent."""
 

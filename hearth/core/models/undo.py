@@ -75,6 +75,8 @@ class MembersRemoved(Struct, frozen=True, tag="removed", omit_defaults=True):
     user_ids: tuple[int, ...]
     threads: tuple[tuple[int, int], ...] = ()
     """The threads that they had joined, as pairs of a thread's and a user's ID."""
+    overwrites: tuple[OverwriteChanged, ...] = ()
+    """The personal channel permissions that they lost."""
 
 
 class BanChanged(Struct, frozen=True, tag="ban"):

@@ -80,6 +80,8 @@ class WebhookObject(Struct, gc=False, kw_only=True):
     token: str | UnsetType = UNSET
     url: str | UnsetType = UNSET
     last_used_at: str | UnsetType | None = UNSET
+    paused: bool | UnsetType = UNSET
+    """True while the creator is sanctioned. Discord lacks this field."""
     source_guild: SourceGuildObject | UnsetType = UNSET
     source_channel: SourceChannelObject | UnsetType = UNSET
 

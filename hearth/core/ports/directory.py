@@ -29,6 +29,7 @@ from hearth.core.ports.overview import Overview
 from hearth.core.ports.people import People
 from hearth.core.ports.polls import Polls
 from hearth.core.ports.reports import Reports
+from hearth.core.ports.sanctions import Sanctions
 from hearth.core.ports.saved import Saved
 from hearth.core.ports.scheduled import Scheduled
 from hearth.core.ports.sign_in import SignIn
@@ -59,6 +60,7 @@ class Directory(
     People,
     Reports,
     Polls,
+    Sanctions,
     Saved,
     Scheduled,
     SignIn,

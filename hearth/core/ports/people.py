@@ -56,10 +56,6 @@ class People(Protocol):
         """Return the ID of two users' DM (`models.private.pair_of`)."""
         ...
 
-    async def share_a_guild(self, one: int, other: int) -> bool:
-        """Return whether two users are in the same guild, which does not hold `one` back."""
-        ...
-
     async def shared_guilds(self, one: int, other: int, wall_ms: int) -> dict[int, bool]:
         """Return the guilds of both users, each with whether it lets `one` begin DMs.
 

@@ -2,7 +2,7 @@
 
 from typing import Protocol
 
-from hearth.core.models.scheduled import ScheduledMessage
+from hearth.core.models.scheduled import ScheduledLogin, ScheduledMessage
 
 
 class Scheduled(Protocol):
@@ -18,4 +18,8 @@ class Scheduled(Protocol):
 
     async def unpushed_refusals(self) -> set[int]:
         """Return the people whose devices do not know yet that a message was refused."""
+        ...
+
+    async def scheduled_logins(self, user_id: int) -> list[ScheduledLogin]:
+        """Return the sessions that wrote a person's scheduled messages, where they are known."""
         ...

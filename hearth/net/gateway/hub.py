@@ -239,6 +239,8 @@ class Hub:
         for noun in commit.save:
             if isinstance(noun, Integration) and snapshot.is_stranded(noun.bot_id):
                 self._suspend(noun.bot_id, home)
+            elif isinstance(noun, Member) and snapshot.is_stranded(noun.user_id):
+                self._suspend(noun.user_id, home)
         assert home.views is not None
         # A session that loses a channel sees the channel's old settings, never the new ones.
         known, guild.known = guild.known, snapshot

@@ -12,6 +12,7 @@ from hearth.core.models.accounts import (
 )
 from hearth.core.models.users import Credential, Token, User
 from hearth.store.directory.queries import Queries
+from hearth.store.directory.sanctions import suspended
 from hearth.store.directory.tables import Table
 from hearth.store.directory.users import USERS
 from hearth.store.sql.database import Connection
@@ -39,6 +40,7 @@ class AccountQueries(Queries):
 
         def read(connection: Connection) -> set[bytes]:
             condition, ids = connection.among("user_id", wanted)
+            condition += f" AND NOT {suspended('tokens.user_id')}"
             rows = connection.all(f"SELECT hash FROM tokens WHERE {condition}", (ids,))  # noqa: S608
             return {row[0] for row in rows}
 

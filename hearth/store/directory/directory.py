@@ -39,6 +39,7 @@ from hearth.store.directory.polls import PollQueries
 from hearth.store.directory.private import PrivateQueries
 from hearth.store.directory.reads import ReadQueries
 from hearth.store.directory.reports import ReportQueries
+from hearth.store.directory.sanctions import SanctionQueries
 from hearth.store.directory.saved import SavedQueries
 from hearth.store.directory.scheduled import ScheduledQueries
 from hearth.store.directory.scheduled_events import ScheduledEventQueries
@@ -92,6 +93,7 @@ class SqlDirectory(
     PrivateQueries,
     ReadQueries,
     ReportQueries,
+    SanctionQueries,
     SavedQueries,
     ScheduledEventQueries,
     ScheduledQueries,

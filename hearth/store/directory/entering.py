@@ -15,6 +15,7 @@ from hearth.store.directory.accounts import ACCOUNTS
 from hearth.store.directory.mail import MAIL_ADDRESSES
 from hearth.store.directory.private import private_channels
 from hearth.store.directory.queries import Queries
+from hearth.store.directory.sanctions import suspended
 from hearth.store.directory.social import personal, watchers
 from hearth.store.sql.database import KEYS, Connection
 
@@ -55,6 +56,7 @@ _AUDIENCE = [_LISTED[_GUILDS], _flag(_TIES, ["relationships", "recipients"])]
 _CALLERS = (
     "FROM tokens t LEFT JOIN applications a ON a.bot_id = t.user_id"
     " LEFT JOIN second_factors f ON f.user_id = t.user_id WHERE t.hash IN ({})"
+    f" AND NOT {suspended('t.user_id')}"
 )
 
 Kinds = dict[int, list[int]]

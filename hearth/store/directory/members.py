@@ -69,13 +69,6 @@ class MemberQueries(Queries):
             "guild_id", "FROM members WHERE user_id = ? ORDER BY guild_id", user_id
         )
 
-    async def share_a_guild(self, one: int, other: int) -> bool:
-        statement = (
-            "SELECT 1 FROM members a JOIN members b ON b.guild_id = a.guild_id AND b.user_id = ?"
-            " WHERE a.user_id = ? AND a.holds = 0 LIMIT 1"
-        )
-        return await self._value(statement, other, one) is not None
-
     async def shared_guilds(self, one: int, other: int, wall_ms: int) -> dict[int, bool]:
         statement = (
             "SELECT g.id, a.holds, g.dms_disabled_until_ms FROM members a"

@@ -1,10 +1,11 @@
 """Scheduled messages in SQL."""
 
-from hearth.core.models.scheduled import ScheduledMessage
+from hearth.core.models.scheduled import ScheduledLogin, ScheduledMessage
 from hearth.store.directory.queries import Queries
 from hearth.store.directory.tables import Table
 
 SCHEDULED_MESSAGES = Table(ScheduledMessage, "scheduled_messages", ids=["id"])
+SCHEDULED_LOGINS = Table(ScheduledLogin, "scheduled_logins", ["scheduled_id"])
 
 
 class ScheduledQueries(Queries):
@@ -20,3 +21,7 @@ class ScheduledQueries(Queries):
 
     async def unpushed_refusals(self) -> set[int]:
         return {*await self._ids("user_id", "FROM scheduled_messages WHERE pushed = 0")}
+
+    async def scheduled_logins(self, user_id: int) -> list[ScheduledLogin]:
+        rest = "WHERE scheduled_id IN (SELECT id FROM scheduled_messages WHERE user_id = ?)"
+        return await self._few(SCHEDULED_LOGINS, rest, user_id)

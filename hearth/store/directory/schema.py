@@ -48,8 +48,9 @@ from hearth.store.directory.private import RECIPIENTS
 from hearth.store.directory.reads import MENTIONS, READ_STATES
 from hearth.store.directory.reports import APPEALS, REPORTS
 from hearth.store.directory.roles import ROLES
+from hearth.store.directory.sanctions import DEPARTURES
 from hearth.store.directory.saved import SAVED_MESSAGES
-from hearth.store.directory.scheduled import SCHEDULED_MESSAGES
+from hearth.store.directory.scheduled import SCHEDULED_LOGINS, SCHEDULED_MESSAGES
 from hearth.store.directory.scheduled_events import ATTENDANCES, SCHEDULED_EVENTS
 from hearth.store.directory.sign_in import IDENTITIES, PASSKEYS, USED_CHALLENGES
 from hearth.store.directory.social import (
@@ -114,6 +115,7 @@ TABLES: tuple[Table[Any], ...] = (
     CROSSPOSTS,
     BANS,
     BAN_SWEEPS,
+    DEPARTURES,
     AUTOMOD_RULES,
     REPORTS,
     APPEALS,
@@ -136,6 +138,7 @@ TABLES: tuple[Table[Any], ...] = (
     DISMISSED_MENTIONS,
     SAVED_MESSAGES,
     SCHEDULED_MESSAGES,
+    SCHEDULED_LOGINS,
     SCHEDULED_EVENTS,
     ATTENDANCES,
     TEMPLATES,
