@@ -1,15 +1,26 @@
-// Emoji that are typed by name, such as ":tada:", in messages that are about to be sent.
+// Emoji that are typed by name, such as ":tada:".
+import { createSignal } from "solid-js";
 import { hasNames, emojiTag, namesToEmoji } from "../core/emoji/names.ts";
 import type { Id } from "../core/types.ts";
 import { emojiGuilds } from "../store/channels.ts";
 
 type Table = typeof import("../core/emoji/index.ts");
-let table: Table | null = null;
+const [table, setTable] = createSignal<Table>();
 
 /** Load the table of all emoji once. */
 export async function loadEmoji(): Promise<Table> {
-  table ??= await import("../core/emoji/index.ts");
-  return table;
+  return table() ?? setTable(await import("../core/emoji/index.ts"));
+}
+
+/** Return a text for display, with the names that bots and webhooks send as emoji. It updates once the table is loaded. */
+export function withEmoji(text: string): string {
+  if (!hasNames(text)) return text;
+  const find = (name: string) => {
+    if (!table()) loadEmoji().catch(() => null);
+    return table()?.emojiNamed(name.toLowerCase());
+  };
+  // Alerts have MAC addresses such as fe:ab:01, and names such as std::x::y.
+  return namesToEmoji(text, find, /[0-9A-Za-z:]/);
 }
 
 /** Replace the names that are known by now: those of communities, and all others once the table is loaded. */
@@ -19,7 +30,7 @@ export function nameEmoji(text: string, guildId: Id | undefined): string {
   return namesToEmoji(text, (name) => {
     const low = name.toLowerCase();
     const one = own.find((each) => each.name === name) ?? own.find((each) => each.name?.toLowerCase() === low);
-    return one ? emojiTag(one) : table?.emojiNamed(low);
+    return one ? emojiTag(one) : table()?.emojiNamed(low);
   });
 }
 

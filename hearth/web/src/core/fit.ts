@@ -1,8 +1,11 @@
 // How well a name matches what somebody types to find it.
+import { fold } from "./words.ts";
 
 /** Return 0 for no match. A higher number is a better match: all, beginning, beginning of a word, part, letters in order. */
 export function fit(name: string, query: string): number {
-  const [text, wanted] = [name.toLowerCase(), query.trim().toLowerCase()];
+  // A lone accent would fold to nothing, and match every name.
+  const folded = fold(query).trim();
+  const [text, wanted] = folded ? [fold(name), folded] : [name, query.trim()];
   if (!wanted) return 1;
   if (text === wanted) return 5;
   if (text.startsWith(wanted)) return 4;

@@ -1,4 +1,8 @@
 // Quiet hours and keywords, as the server reads them too.
+import { textOf } from "./components.ts";
+import { isBlock, type Node, parse } from "./markdown.ts";
+import type { Message } from "./types.ts";
+import { fold, stems, UNSPACED } from "./words.ts";
 
 /** A period that begins on these days; 0 is Monday. If `end` is not after `start`, it ends on the next day. */
 export interface QuietHours {
@@ -32,20 +36,43 @@ function localTime(timeZone: string, wallMs: number): [day: number, clock: strin
   return [(date.getUTCDay() + 6) % 7, `${parts.hour}:${parts.minute}`];
 }
 
-const ALONE = String.raw`\p{Script=Han}\p{Script=Hiragana}\p{Script=Katakana}\p{Script=Thai}\p{Script=Lao}\p{Script=Khmer}\p{Script=Myanmar}`;
-/** Words. In scripts without spaces, each character is one. */
-const WORDS = new RegExp(String.raw`[${ALONE}]|[^${ALONE}\P{L}]+|\p{N}+`, "gu");
-const LINKS = /https?:\/\/\S+|<[@#:a][^>\s]*>/g;
+/** Words. In scripts without spaces, each character is one, and so is a gap between Korean words. */
+const WORDS = new RegExp(String.raw`[${UNSPACED}]|(?:(?![${UNSPACED}])[\p{L}\p{M}\p{N}])+|¶`, "gu");
+const KOREAN_GAP = /(?<=[가-힣])[^\p{L}\p{N}]+(?=[가-힣])/gu;
 
-/** Return the words of a text between spaces, without case, accents and links. */
-function folded(text: string): string {
-  const plain = text.replace(LINKS, " ").normalize("NFKD").replace(/\p{M}+/gu, "").toLowerCase();
-  return ` ${(plain.match(WORDS) ?? []).join(" ")} `;
+/** Return the text of a tree without URLs, mentions and custom emoji. */
+function prose(nodes: Node[]): string {
+  const one = (node: Node): string => {
+    if (node.type === "list") return node.items.map(prose).join(" ");
+    return "children" in node ? prose(node.children) : "text" in node ? node.text.replace(/https?:\/\/\S+/g, " ") : " ";
+  };
+  return nodes.map((node) => (isBlock(node) ? ` ${one(node)} ` : one(node))).join("");
+}
+
+/** Return the words that readers see, without case and accents. */
+function wordsOf(text: string): string[] {
+  return fold(prose(parse(text))).replace(KOREAN_GAP, "¶").match(WORDS) ?? [];
+}
+
+/** Return the texts of a message in which keywords count. */
+export function keywordTexts(message: Message): string[] {
+  const shown = { ...message, ...message.message_snapshots?.[0]?.message };
+  const embeds = shown.embeds.filter((embed) => (embed.type ?? "rich") === "rich");
+  return [
+    textOf(shown),
+    ...embeds.flatMap((embed) => [embed.title, embed.description, embed.author?.name, embed.footer?.text]),
+    ...embeds.flatMap((embed) => embed.fields ?? []).flatMap((field) => [field.name, field.value]),
+    shown.poll?.question.text,
+    ...(shown.poll?.answers ?? []).map((answer) => answer.poll_media.text),
+    ...shown.attachments.flatMap((file) => [file.title ?? file.filename, file.description]),
+    ...(shown.sticker_items ?? []).map((sticker) => sticker.name),
+  ].filter((text) => typeof text === "string");
 }
 
 /** Return whether a text has one of the keywords as a whole word. A keyword that is only a link is never found. */
 export function hasKeyword(text: string, keywords: string[]): boolean {
   if (!keywords.length) return false;
-  const words = folded(text);
-  return keywords.map(folded).some((keyword) => keyword.trim() !== "" && words.includes(keyword));
+  const words = wordsOf(text);
+  const spaced = ` ${[...words, "¶", ...words.flatMap(stems)].join(" ")} `;
+  return keywords.map(wordsOf).some((keyword) => keyword.length > 0 && spaced.includes(` ${keyword.join(" ")} `));
 }

@@ -1,6 +1,7 @@
 // A search in messages: words and filters, the query that they make, and the words to highlight.
 import { idAt } from "./snowflake.ts";
 import type { Id } from "./types.ts";
+import { fold, stems, UNSPACED } from "./words.ts";
 
 export const KINDS = ["from", "mentions", "in", "has", "before", "after", "pinned"] as const;
 export type Kind = (typeof KINDS)[number];
@@ -95,13 +96,11 @@ export function queryOf(text: string, filters: Filter[], sort: Sort, page: numbe
 }
 
 /** Signs that nobody sees stand inside words: soft hyphens, joiners, marks. */
-const WORD = /[\p{L}\p{N}\p{M}\p{Cf}]+/gu;
+const WORD = new RegExp(String.raw`[${UNSPACED}][${UNSPACED}\p{M}]*|(?:(?![${UNSPACED}])[\p{L}\p{N}\p{M}\p{Cf}])+`, "gu");
 /** Scripts without spaces between words: a search finds any part of a run of them. */
-const RUN = /[\p{Script=Han}\p{Script=Hiragana}\p{Script=Katakana}\p{Script=Thai}\p{Script=Lao}\p{Script=Myanmar}\p{Script=Khmer}]/u;
+const RUN = new RegExp(`[${UNSPACED}]`, "u");
 /** Letters from which on the last word also finds longer words. */
 const PREFIX = 3;
-
-const fold = (word: string) => word.normalize("NFKD").replace(/[\p{M}\p{Cf}]/gu, "").toLowerCase();
 
 /** Return a function that cuts a text into pieces, each with whether it is a search result. */
 export function marker(query: string): (text: string) => [piece: string, hit: boolean][] {
@@ -110,8 +109,8 @@ export function marker(query: string): (text: string) => [piece: string, hit: bo
   const whole = new Set(wanted.filter((word) => !RUN.test(word)));
   const runs = wanted.filter((word) => RUN.test(word));
   const hit = (word: string) => {
-    const folded = fold(word);
-    return whole.has(folded) || (last.length >= PREFIX && !RUN.test(last) && folded.startsWith(last));
+    const forms = [fold(word), ...stems(fold(word))];
+    return forms.some((form) => whole.has(form) || (last.length >= PREFIX && !RUN.test(last) && form.startsWith(last)));
   };
   return (text) => {
     const pieces: [string, boolean][] = [];

@@ -1,6 +1,7 @@
 // Webhooks, their addresses, and the search among them.
 import { P } from "./permissions.ts";
 import type { Channel, Id, Role, User } from "./types.ts";
+import { fold } from "./words.ts";
 
 export interface Webhook {
   id: Id;
@@ -30,8 +31,8 @@ export function addressOf(webhook: Pick<Webhook, "id" | "token">, origin: string
 
 /** Return whether a search finds a webhook: by one of its `names`, its ID, or any address that it ever had. */
 export function isFound(webhook: Pick<Webhook, "id">, names: string[], query: string): boolean {
-  const wanted = query.trim().toLowerCase();
-  return wanted.includes(webhook.id) || names.some((name) => name.toLowerCase().includes(wanted));
+  const wanted = fold(query.trim());
+  return wanted.includes(webhook.id) || names.some((name) => fold(name).includes(wanted));
 }
 
 /** Return whether webhooks can mention @everyone in a channel. The server has the same rule. */

@@ -1,5 +1,6 @@
 // Embeds: the cards that bots and links add to a message.
 import { createMemo, createSignal, For, type JSX, Show } from "solid-js";
+import { withEmoji } from "../actions/emojiNames.ts";
 import { hereUrl } from "../core/cdn.ts";
 import { fit } from "../core/files.ts";
 import { spoilerLinks } from "../core/links.ts";
@@ -77,7 +78,7 @@ function Card(props: { embed: Embed; guildId?: string }): JSX.Element {
         <Show when={embed.title}>
           {(title) => (
             <p class={styles.title} dir="auto">
-              <Linked url={embed.url}>{title()}</Linked>
+              <Linked url={embed.url}>{fromPage ? title() : withEmoji(title())}</Linked>
             </p>
           )}
         </Show>
@@ -95,7 +96,7 @@ function Card(props: { embed: Embed; guildId?: string }): JSX.Element {
             <For each={embed.fields}>
               {(field) => (
                 <div classList={{ [styles.wide as string]: !field.inline }}>
-                  <dt dir="auto">{field.name}</dt>
+                  <dt dir="auto">{withEmoji(field.name)}</dt>
                   <dd>
                     <Markdown text={field.value} guildId={props.guildId} />
                   </dd>

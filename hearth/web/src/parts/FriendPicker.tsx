@@ -1,6 +1,7 @@
 // A list of friends to choose from, with a search field.
 import { createSignal, For, type JSX, Show } from "solid-js";
 import { type Id, RelationshipType } from "../core/types.ts";
+import { fold } from "../core/words.ts";
 import { dialogs } from "../i18n/dialogs.ts";
 import { nameIn } from "../store/guilds.ts";
 import { relationships } from "../store/relationships.ts";
@@ -19,7 +20,7 @@ export function FriendPicker(props: { chosen: Id[]; onChange: (chosen: Id[]) => 
       .map((one) => ({ id: one.id, name: nameIn(undefined, one.id), username: users[one.id]?.username ?? "" }));
   const found = () =>
     all()
-      .filter((one) => [one.name, one.username].some((name) => name.toLowerCase().includes(query().toLowerCase())))
+      .filter((one) => [one.name, one.username].some((name) => fold(name).includes(fold(query()))))
       .sort((a, b) => a.name.localeCompare(b.name))
       .map((one) => one.id);
   const toggle = (id: Id) => props.onChange(props.chosen.includes(id) ? props.chosen.filter((one) => one !== id) : [...props.chosen, id]);

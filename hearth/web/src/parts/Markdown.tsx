@@ -1,5 +1,6 @@
 // Markdown as elements. Text that people write becomes elements only here, and never HTML.
 import { createMemo, createSignal, For, type JSX, Match, Show, Switch, untrack } from "solid-js";
+import { withEmoji } from "../actions/emojiNames.ts";
 import { meetThread } from "../actions/meeting.ts";
 import { emojiUrl } from "../core/cdn.ts";
 import { linkedApplication, linkedPlace, shorten } from "../core/links.ts";
@@ -26,7 +27,8 @@ interface How {
 }
 
 export function Markdown(props: How & { text: string; class?: string }): JSX.Element {
-  const tree = createMemo(() => parse(props.text));
+  const source = createMemo(() => withEmoji(props.text));
+  const tree = createMemo(() => parse(source()));
   return (
     <div data-text data-blocks={tree().some(isBlock) ? "" : undefined} dir="auto" class={`${styles.text} ${props.class ?? ""} ${onlyEmoji(tree()) ? styles.big : ""}`}>
       {each(tree(), props)}

@@ -1,5 +1,6 @@
 // A grid of pictures to choose from, with a search field. Arrow keys move in the grid.
 import { createMemo, createSignal, For, type JSX, onCleanup, onMount, Show } from "solid-js";
+import { fold } from "../core/words.ts";
 import { pickers } from "../i18n/pickers.ts";
 import { backCloses } from "../ui/back.ts";
 import { type Box, putBeside } from "../ui/beside.ts";
@@ -54,7 +55,7 @@ export function Picker(props: {
     if (!words.length) return [...(props.first ?? []), ...props.groups].filter(([, list]) => list.length > 0);
     if (props.search) return [[pickers.found, props.search(words.join(" "))] as Group].filter(([, list]) => list.length > 0);
     return props.groups
-      .map(([name, list]): Group => [name, list.filter((one) => words.every((word) => one.words.includes(word)))])
+      .map(([name, list]): Group => [name, list.filter((one) => words.every((word) => fold(one.words).includes(fold(word))))])
       .filter(([, list]) => list.length > 0);
   });
 

@@ -4,6 +4,7 @@ import { emojiUrl } from "../core/cdn.ts";
 import { isForum } from "../core/threads.ts";
 import { type Channel, type Id } from "../core/types.ts";
 import { emojiTag } from "../core/emoji/names.ts";
+import { fold } from "../core/words.ts";
 import { composer } from "../i18n/composer.ts";
 import { channelName, channels, emojiGuilds, isPrivate, isWritten } from "../store/channels.ts";
 import { members, nameIn, rolesOf } from "../store/guilds.ts";
@@ -40,10 +41,11 @@ export function begunAt(text: string, caret: number): Begun | null {
 
 /** Return the entries that fit a query: names that begin with it, then names that contain it. */
 export function best<T>(list: T[], query: string, words: (one: T) => string[]): T[] {
+  const wanted = fold(query);
   const rank = (one: T) => {
-    const all = words(one).map((word) => word.toLowerCase());
-    if (all.some((word) => word.startsWith(query))) return 0;
-    return all.some((word) => word.includes(query)) ? 1 : 2;
+    const all = words(one).map(fold);
+    if (all.some((word) => word.startsWith(wanted))) return 0;
+    return all.some((word) => word.includes(wanted)) ? 1 : 2;
   };
   return list
     .map((one) => ({ one, rank: rank(one) }))

@@ -1,4 +1,5 @@
 // Messages as plain text with the names of people, roles and channels: for previews, labels and announcements.
+import { withEmoji } from "../actions/emojiNames.ts";
 import { brief } from "../core/brief.ts";
 import { type Node, parse, plain } from "../core/markdown.ts";
 import { styled } from "../core/time.ts";
@@ -9,7 +10,7 @@ import { nameIn, roles } from "../store/guilds.ts";
 
 /** Return a text without its marks. Every place that shows plain text uses this function. */
 export function plainText(text: string, guildId: Id | undefined): string {
-  return plain(parse(text), (node) => nameOf(node, guildId));
+  return plain(parse(withEmoji(text)), (node) => nameOf(node, guildId));
 }
 
 /** Return a message in one line: its first line that has text, or words for what it has instead. */

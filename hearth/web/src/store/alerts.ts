@@ -1,7 +1,6 @@
 // Decides which new messages an open page notifies of. The server has the same rules for people who are away.
-import { textOf } from "../core/components.ts";
 import { createStore, reconcile } from "solid-js/store";
-import { hasKeyword, isQuiet, type QuietHours } from "../core/quiet.ts";
+import { hasKeyword, isQuiet, keywordTexts, type QuietHours } from "../core/quiet.ts";
 import { isThread } from "../core/threads.ts";
 import { type Id, type Message, MessageFlag } from "../core/types.ts";
 import { channels, isPrivate } from "./channels.ts";
@@ -65,7 +64,7 @@ export function alertOf(message: Message, wallMs: number): "mention" | "message"
   if (isPrivate(channel)) return level === Level.ALL ? "mention" : null;
   const held = memberOf(guildId, myId())?.roles ?? [];
   if (message.mention_roles.some((id) => held.includes(id)) && !suppressed(guildId, "roles")) return "mention";
-  if (hasKeyword(textOf(message), preferences.keywords)) return "mention";
+  if (preferences.keywords.length && keywordTexts(message).some((text) => hasKeyword(text, preferences.keywords))) return "mention";
   // The first message of a post has its ID, and is news for the whole forum.
   if (isThread(channel) && !channel.member && message.id !== channel.id) return null;
   if (message.mention_everyone && !suppressed(guildId, "everyone")) return "mention";

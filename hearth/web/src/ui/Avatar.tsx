@@ -25,9 +25,14 @@ export function hueOf(id: string): number {
 /** Return the first letters of the first and last word. */
 export function initials(name: string): string {
   const words = name.split(/[\s_.-]+/).filter(Boolean);
-  const first = [...(words[0] ?? "?")][0] ?? "?";
-  const second = words.length > 1 ? ([...(words.at(-1) as string)][0] ?? "") : "";
+  const first = firstGrapheme(words[0] ?? "?");
+  const second = words.length > 1 ? firstGrapheme(words.at(-1) as string) : "";
   return (first + second).toUpperCase();
+}
+
+/** Return the first letter with its marks, or the whole first emoji. */
+function firstGrapheme(word: string): string {
+  return /^(?:\p{RI}{2}|.(?:[\p{Gr_Ext}\p{M}\p{EMod}]|\u200d.)*)/u.exec(word.normalize("NFC"))?.[0] ?? "";
 }
 
 /** The shape of an online status, hidden from screen readers. */

@@ -48,7 +48,7 @@ export default function Email(): JSX.Element {
       >
         <h2>{text.title}</h2>
         <p class="soft">{text.intro}</p>
-        <TextField label={text.label} type="email" autocomplete="email" maxlength="254" hint={hint()} error={errors().email} value={address()} onInput={(event) => address.set(event.currentTarget.value)} />
+        <TextField label={text.label} inputmode="email" autocapitalize="none" spellcheck={false} autocomplete="email" maxlength="254" hint={hint()} error={errors().email} value={address()} onInput={(event) => address.set(event.currentTarget.value)} />
         <Show
           when={address.changed()}
           fallback={

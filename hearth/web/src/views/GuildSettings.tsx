@@ -5,6 +5,7 @@ import { ownAuthority } from "../actions/setup.ts";
 import { iconUrl } from "../core/cdn.ts";
 import { inviteLink } from "../core/setup.ts";
 import type { Id, Invite } from "../core/types.ts";
+import { fold } from "../core/words.ts";
 import { community as text } from "../i18n/community.ts";
 import { locale } from "../i18n/index.ts";
 import { settings } from "../i18n/settings.ts";
@@ -194,9 +195,9 @@ function Invites(props: { guildId: Id }): JSX.Element {
   const [authority] = createResource(ownAuthority);
   const [query, setQuery] = createSignal("");
   const found = () => {
-    const wanted = query().trim().toLowerCase();
+    const wanted = fold(query().trim());
     return (list.latest ?? []).filter((one) =>
-      [one.code, `#${one.channel?.name}`, userName(one.inviter)].some((text) => text.toLowerCase().includes(wanted)),
+      [one.code, `#${one.channel?.name}`, userName(one.inviter)].some((text) => fold(text).includes(wanted)),
     );
   };
   return (

@@ -4,6 +4,7 @@ import { changeRole, createRole, moveRole } from "../actions/guilds.ts";
 import { P } from "../core/permissions.ts";
 import { changes, type Look, lookOf } from "../core/roleDraft.ts";
 import type { Id, Role } from "../core/types.ts";
+import { fold } from "../core/words.ts";
 import { community } from "../i18n/community.ts";
 import { sight } from "../i18n/sight.ts";
 import { afterDryRun, effectsOf } from "../parts/desk/dryRun.tsx";
@@ -39,8 +40,8 @@ export default function Roles(props: { guildId: Id }): JSX.Element {
   const role = () => roles[props.guildId]?.[chosen()] ?? roles[props.guildId]?.[props.guildId];
   const nameOf = (one: Role) => (one.id === props.guildId ? "@everyone" : one.name);
   const found = () => {
-    const wanted = query().trim().toLowerCase();
-    return rolesOf(props.guildId).filter((one) => nameOf(one).toLowerCase().includes(wanted));
+    const wanted = fold(query().trim());
+    return rolesOf(props.guildId).filter((one) => fold(nameOf(one)).includes(wanted));
   };
   const add = () => attempt(async () => setChosen((await createRole(props.guildId, { name: text.fresh })).id));
   return (

@@ -16,8 +16,8 @@ export function hasNames(text: string): boolean {
   return /:[\w+-]{1,64}:/.test(text);
 }
 
-/** Replace names by what `find` gives for them. Code, links and unknown names stay as they are. */
-export function namesToEmoji(text: string, find: (name: string) => string | undefined): string {
+/** Replace names by what `find` gives for them. Code, links, unknown names and names behind `notAfter` stay. */
+export function namesToEmoji(text: string, find: (name: string) => string | undefined, notAfter = /\d/): string {
   const marks = new Marks(text);
   let out = "";
   let at = 0;
@@ -36,7 +36,7 @@ export function namesToEmoji(text: string, find: (name: string) => string | unde
       NAME.lastIndex = at;
       const name = NAME.exec(text);
       // "1:100:2" is a ratio.
-      const found = name && !/\d/.test(text[at - 1] ?? "") ? find(name[1] as string) : undefined;
+      const found = name && !notAfter.test(out.at(-1) ?? "") ? find(name[1] as string) : undefined;
       if (name && found) {
         out += found;
         at += name[0].length;

@@ -2,6 +2,7 @@
 import { createEffect, createResource, createSignal, type JSX, on, Show } from "solid-js";
 import { listBans, unban } from "../../actions/guilds.ts";
 import type { Id } from "../../core/types.ts";
+import { fold } from "../../core/words.ts";
 import { community as text } from "../../i18n/community.ts";
 import { PersonName } from "../../parts/desk/PersonName.tsx";
 import { dialog } from "../../parts/dialogs.ts";
@@ -18,9 +19,9 @@ export default function Bans(props: { guildId: Id }): JSX.Element {
   createEffect(on(dialog, (open) => open || void refetch(), { defer: true }));
   const [query, setQuery] = createSignal("");
   const found = () => {
-    const wanted = query().trim().toLowerCase();
+    const wanted = fold(query().trim());
     return (list.latest ?? []).filter((one) =>
-      [one.user.username, one.user.global_name ?? "", one.user.id, one.reason ?? ""].some((text) => text.toLowerCase().includes(wanted)),
+      [one.user.username, one.user.global_name ?? "", one.user.id, one.reason ?? ""].some((text) => fold(text).includes(wanted)),
     );
   };
   return (
