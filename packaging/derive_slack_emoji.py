@@ -15,8 +15,10 @@ from hearth.core.emoji import spelled
 from hearth.core.text.shortcodes import by_rule
 
 TARGET = Path(__file__).resolve().parent.parent / "hearth/core/text/emoji_names.py"
+CLIENT = TARGET.parents[2] / "web/src/core/emoji/data.json"
+"""The names that the web client displays as emoji. Those that Slack lacks are added."""
 
-HEAD = '''"""Slack's names of emoji that no rule gives, each with its hexadecimal code points.
+HEAD = '''"""Names of emoji that no rule gives, each with its hexadecimal code points.
 
 packaging/derive_slack_emoji.py derives them from emojibase-data (MIT License).
 """
@@ -33,6 +35,14 @@ def main(folder: Path) -> None:
         emoji = spelled("".join(chr(int(each, 16)) for each in points))
         named = [names] if isinstance(names, str) else names
         pairs += (f"{n}={'+'.join(points)}" for n in named if emoji and by_rule(n) != emoji)
+    taken = {pair.partition("=")[0] for pair in pairs}
+    for group in json.loads(CLIENT.read_text()).values():
+        for line in group:
+            emoji, *named = line.partition("|")[0].split()
+            codes = "+".join(f"{ord(each):x}" for each in emoji if each != "\ufe0f")
+            pairs += (
+                f"{n}={codes}" for n in named if spelled(emoji) and not (n in taken or by_rule(n))
+            )
     lines = textwrap.wrap(" ".join(sorted(pairs)), 100, break_on_hyphens=False)
     TARGET.write_text(HEAD + "\n".join(lines) + '\n"""\n')
 

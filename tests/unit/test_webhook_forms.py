@@ -173,3 +173,20 @@ def test_long_texts_are_cut_and_hidden_notes_are_left_out() -> None:
     embed = github("issues", delivery("opened", issue=issue))
     assert embed is not None
     assert (len(embed.title or ""), embed.description) == (256, f"{'b' * 499}…")
+
+
+def test_slack_keeps_emoji_buttons_tables_and_videos() -> None:
+    url = "https://example.org/a"
+    rich = {"type": "rich_text_section", "elements": [{"type": "text", "text": "9"}]}
+    row = [{"type": "raw_text", "text": "CPU"}, {"type": "rich_text", "elements": [rich]}]
+    blocks = [
+        {"type": "section", "text": {"type": "mrkdwn", "text": ":x: `:x:` fe:ab:01"}},
+        {"type": "markdown", "text": "*italic*"},
+        {"type": "table", "rows": [row]},
+        {"type": "video", "title": {"type": "plain_text", "text": "Demo"}, "video_url": url},
+    ]
+    actions = [{"type": "button", "text": "Open", "url": url}, {"type": "button", "text": "Ack"}]
+    made = slack(blocks=blocks, attachments=[{"title": ":x: Down", "actions": actions}])
+    assert made["content"] == f"❌ `:x:` fe:ab:01\n*italic*\nCPU | 9\n[Demo](<{url}>)"
+    (embed,) = made["embeds"]
+    assert (embed["title"], embed["description"]) == ("❌ Down", f"[Open](<{url}>)")

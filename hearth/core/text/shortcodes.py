@@ -1,4 +1,4 @@
-"""Turns Slack's names of emoji, such as `tada` or `+1::skin-tone-3`, into Unicode."""
+"""Turns Slack's and Discord's names of emoji, such as `tada` or `+1::skin-tone-3`, into Unicode."""
 
 import re
 import unicodedata
@@ -37,15 +37,16 @@ def by_rule(name: str) -> str | None:
         return None
 
 
-_SHORTCODE = re.compile(r"(?<![0-9]):(?=([\w+-]{1,64}(?:::skin-tone-[2-6])?):)", re.ASCII)
-"""The start of a name. After a digit it is a ratio or a time, such as `1:100:2`."""
+_SHORTCODE = re.compile(r"(?<![0-9A-Za-z]):(?=([\w+-]{1,64}(?:::skin-tone-[2-6])?):)", re.ASCII)
+"""The start of a name. Inside a word it is something else, such as `1:100:2` or `fe:ab:01`."""
 
 
 def with_emoji(text: str) -> str:
     """Replace names such as `:warning:` in a text that has no code and no URLs."""
     pieces, end = list[str](), 0
     for found in _SHORTCODE.finditer(text) if ":" in text else ():
-        if found.start() >= end and (emoji := emoji_named(found[1].lower())):
+        is_scope = text.endswith(":", end, found.start())  # As in `std::x::y`.
+        if found.start() >= end and not is_scope and (emoji := emoji_named(found[1].lower())):
             pieces += text[end : found.start()], emoji
             end = found.end(1) + 1
     return "".join(pieces) + text[end:]

@@ -22,6 +22,7 @@ from hearth.core.models.embeds import (
     EmbedMedia,
     url_problem,
 )
+from hearth.core.text.unicode import ellipsize
 
 MAX_URL = 2048
 """Maximum characters of an address."""
@@ -32,10 +33,7 @@ MAX_FIELDS = 25
 
 def cut(text: str | None, most: int) -> str:
     """Return a text without outer white space; a longer one than `most` ends with an ellipsis."""
-    text = (text or "").strip()
-    if len(text) <= most:
-        return text
-    return f"{text[: most - 1].rstrip()}…" if most > 0 else ""
+    return ellipsize((text or "").strip(), most)
 
 
 def address(url: str | None) -> str | None:

@@ -5,6 +5,7 @@
 
 import re
 from collections.abc import Iterator, Sequence
+from itertools import takewhile
 
 from msgspec import Struct
 
@@ -13,6 +14,7 @@ from hearth.core.markdown_writer import link
 from hearth.core.models.embeds import Embed, EmbedAuthor, EmbedField, EmbedFooter, EmbedMedia
 from hearth.core.models.messages import AllowedMentions
 from hearth.core.models.webhooks import NAME_LENGTH, WebhookExecute
+from hearth.core.text.shortcodes import with_emoji
 from hearth.core.webhooks.fitting import MAX_FIELDS, address, cut, fitted
 from hearth.core.webhooks.slack_text import (
     MAX_READ,
@@ -32,8 +34,19 @@ MAX_BLOCKS = 50
 
 COLORS = {"good": 0x2EB67D, "warning": 0xECB22E, "danger": 0xE01E5A}
 
+_SHOWN_BLOCKS = frozenset(
+    ("section", "header", "context", "actions", "divider", "image", "video", "table", "rich_text")
+)
+
 _BLANK = "\u200b"
 """Stands for the name or the value of a field that has only the other."""
+
+
+class SlackCell(Struct, kw_only=True):
+    """A cell of a table, with plain or rich text."""
+
+    text: str | int | float | None = None
+    elements: list[SlackPart] | None = None
 
 
 class SlackBlock(Struct, kw_only=True):
@@ -46,6 +59,10 @@ class SlackBlock(Struct, kw_only=True):
     accessory: SlackElement | None = None
     image_url: str | None = None
     alt_text: str | None = None
+    title: str | SlackText | None = None
+    title_url: str | None = None
+    video_url: str | None = None
+    rows: list[list[SlackCell | None]] | None = None
 
 
 class SlackField(Struct, kw_only=True):
@@ -56,6 +73,13 @@ class SlackField(Struct, kw_only=True):
     value: str | int | float | bool | None = None
     short: bool | None = None
     inline: bool | None = None
+
+
+class SlackAction(Struct, kw_only=True):
+    """A button of an attachment."""
+
+    text: str | SlackText | None = None
+    url: str | None = None
 
 
 class SlackAttachment(Struct, kw_only=True):
@@ -73,6 +97,7 @@ class SlackAttachment(Struct, kw_only=True):
     fields: list[SlackField] | None = None
     blocks: list[SlackBlock] | None = None
     image_url: str | None = None
+    actions: list[SlackAction] | None = None
     thumb_url: str | None = None
     footer: str | None = None
     footer_icon: str | None = None
@@ -112,23 +137,26 @@ def embed_of(reader: "SlackReader", sent: SlackAttachment) -> Embed:
     description = "\n".join(filter(None, (reader.markdown(sent.text), reader.blocks(sent.blocks))))
     if not (description or sent.title or sent.fields or sent.pretext):
         description = reader.markdown(sent.fallback)
+    actions = (sent.actions or [])[:MAX_BLOCKS]
+    if links := " · ".join(filter(None, (reader.link(each.text, each.url) for each in actions))):
+        description = f"{description}\n{links}".strip()
     fields = [
         EmbedField(
-            name=_plain(each.title or each.name).strip() or _BLANK,
+            name=reader.label(each.title or each.name).strip() or _BLANK,
             value=reader.markdown("" if each.value is None else str(each.value)) or _BLANK,
             inline=each.short or each.inline,
         )
         for each in (sent.fields or [])[:MAX_FIELDS]
     ]
-    author = _plain(sent.author_name)
+    author = reader.label(sent.author_name)
     return Embed(
-        title=_plain(sent.title),
+        title=reader.label(sent.title),
         url=sent.title_link,
         description=description,
         color=_color(sent.color or ""),
         timestamp=_time(sent.ts),
         author=EmbedAuthor(name=author, url=sent.author_link, icon_url=sent.author_icon),
-        footer=EmbedFooter(text=_plain(sent.footer), icon_url=sent.footer_icon),
+        footer=EmbedFooter(text=reader.label(sent.footer), icon_url=sent.footer_icon),
         image=EmbedMedia(url=sent.image_url),
         thumbnail=EmbedMedia(url=sent.thumb_url),
         fields=fields,
@@ -150,10 +178,6 @@ def _time(seconds: float | str | None) -> str | None:
     return timestamp(whole * 1000) if 0 < whole < 1 << 35 else None
 
 
-def _plain(text: str | None) -> str:
-    return plain_text((text or "")[:MAX_READ])
-
-
 class SlackReader(SlackConverter):
     """Converts the blocks of one message to Markdown."""
 
@@ -163,6 +187,12 @@ class SlackReader(SlackConverter):
         return "\n".join(filter(None, lines))
 
     def _lines(self, block: SlackBlock) -> Iterator[str]:
+        if block.type == "markdown" and isinstance(block.text, str):
+            yield self._take(block.text)
+            return
+        self.skipped += block.type not in _SHOWN_BLOCKS
+        yield from map(self._row, takewhile(lambda _: self._spend(), block.rows or ()))
+        yield self.link(block.title, block.title_url or block.video_url)
         text, elements = self._text(block.text), (block.elements or [])[:MAX_BLOCKS]
         yield f"### {text}" if block.type == "header" and text else text
         yield from (self._text(each) for each in (block.fields or [])[:MAX_BLOCKS])
@@ -175,11 +205,31 @@ class SlackReader(SlackConverter):
         if block.image_url and address(block.image_url):
             yield link(block.alt_text, block.image_url)
 
+    def label(self, text: str | None) -> str:
+        """Return a text for a place without Markdown, such as a title."""
+        text = plain_text((text or "")[:MAX_READ])
+        return with_emoji(text) if ":" in text and self._take(text) else text
+
+    def link(self, label: str | SlackText | None, url: str | None) -> str:
+        """Return a link, or nothing without a valid URL."""
+        if not (url and self._spend() and address(url)):
+            return ""
+        return link(self.plain(label.text if isinstance(label, SlackText) else label), url)
+
+    def _row(self, cells: Sequence[SlackCell | None]) -> str:
+        """Return a table row as one line, because Markdown in messages has no tables."""
+        texts = (
+            self.rich_text(cell.elements or ())
+            or self.literal("" if cell.text is None else str(cell.text))
+            for cell in cells[:MAX_BLOCKS]
+            if cell is not None
+        )
+        return " | ".join(texts).replace("\n", " ")
+
     def _element(self, element: SlackElement) -> str:
         """Return a text, or a button that is a link. Nothing would answer other buttons."""
-        if element.url and address(element.url):
-            label = element.text.text if isinstance(element.text, SlackText) else element.text
-            return link(self.plain(label), element.url)
+        if linked := self.link(element.text, element.url):
+            return linked
         text = element.text
         return self._text(SlackText(type=element.type, text=text)) if isinstance(text, str) else ""
 

@@ -18,6 +18,7 @@ from hearth.core.markdown_writer import (
     code_block,
     write_line,
 )
+from hearth.core.text.shortcodes import emoji_named
 from hearth.core.webhooks.fitting import address
 
 MAX_READ = 8000
@@ -84,7 +85,7 @@ class SlackPart(SlackElement, kw_only=True):
 
 
 _ANGLED = r"<(?P<target>!date\^[^<>|\n]+|[^<>|\s]{1,2048})(?:\|(?P<label>[^<>]*))?>"
-_EMOJI = r"(?<![0-9]):(?P<emoji>[\w+'-]{1,80}(?:::skin-tone-[2-6](?:-[2-6])?)?):"
+_EMOJI = r"(?<![0-9])(?<!\b[0-9a-f]{2}):(?P<emoji>[\w+'-]{1,80}(?:::skin-tone-[2-6](?:-[2-6])?)?):"
 _URL = r"https?://[^\s<`]*[^\s<`*_~.,:;!?)]"
 _MRKDWN = rf"{_ANGLED}|`(?P<code>[^`\n]+)`|{_EMOJI}|{_URL}|(?P<mark>[*_~])(?P=mark)*"
 _MARKDOWN = (
@@ -179,7 +180,7 @@ class SlackConverter:
 
     def emoji(self, name: str) -> str | None:
         """Return the emoji with a name, or None to leave the name as text."""
-        return None
+        return emoji_named(name)
 
     def words_of(self, span: Span) -> str:
         """Return what stands for a span where Markdown has no effect."""

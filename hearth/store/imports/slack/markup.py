@@ -5,7 +5,6 @@ from collections.abc import Callable, Mapping
 
 from hearth.core.imports.foreign import ForeignUser
 from hearth.core.markdown_writer import Span
-from hearth.core.text.shortcodes import emoji_named
 from hearth.core.webhooks.slack import SlackReader
 from hearth.core.webhooks.slack_text import unescaped
 
@@ -44,10 +43,6 @@ class Markup(SlackReader):
             return super().mention(sign, id, label or self._labels.get(id, unknown))
         self._names[tag] = sign + name
         return Span(tag, "raw")
-
-    def emoji(self, name: str) -> str | None:
-        """Return a standard emoji. The export lacks the workspace's own."""
-        return emoji_named(name)
 
     def words_of(self, span: Span) -> str:
         """Return the name of a mention, or the text of any other span."""
