@@ -6,6 +6,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from hearth.actions.messages.assets import PICTURE_BODY_BYTES, PictureChange, set_picture
+from hearth.actions.messages.automod import screen_texts
 from hearth.actions.voice.event_changes import (
     commit_event,
     event_changes,
@@ -111,6 +112,7 @@ async def create_guild_scheduled_event(here: InGuild, body: EventCreate) -> Sche
         unused = [row for each in known if each.channel_id not in places for row in rows_of(each)]
         if not unused:
             raise Refused(MAX_SCHEDULED_EVENTS)
+    await _screen(here, None, event)
     cover = await _cover(here, event, body)
     event = timed(None, replace(event, image=cover.hash), world.wall_ms())
     await here.commit(
@@ -144,6 +146,7 @@ async def update_guild_scheduled_event(here: InGuild, body: EventPatch) -> Sched
     switches_stage = after.entity_type == STAGE and ACTIVE in {before.status} ^ {after.status}
     if switches_stage:
         _in_channel(here, after).require(MODERATES_STAGE)  # It may need a second factor.
+    await _screen(here, before, after)
     cover = await _cover(here, before, body)
     after = replace(after, image=cover.hash)
     if after != before:
@@ -176,6 +179,13 @@ async def delete_guild_scheduled_event(here: InGuild) -> None:
 def rows_of(event: ScheduledEvent) -> list[Noun]:
     """Return the rows to delete for an event: the event and its cover."""
     return [event, Asset(path=_cover_path(event), hash=None, blob=b"", type="")]
+
+
+async def _screen(here: InGuild, before: ScheduledEvent | None, after: ScheduledEvent) -> None:
+    """Let automod check the changed texts of an event."""
+    old = (before.name, before.description, before.location) if before else ()
+    channel = here.snapshot.channel(after.channel_id or 0)
+    await screen_texts(here, channel, after.name, after.description, after.location, old=old)
 
 
 def _described(event: ScheduledEvent, body: EventCreate | EventPatch) -> ScheduledEvent:

@@ -12,7 +12,7 @@ from hearth.actions.guilds.departing_bots import belongings
 from hearth.actions.guilds.former_names import former_names
 from hearth.actions.guilds.roles import check_role_change, role_audit
 from hearth.actions.messages.assets import PICTURE_BODY_BYTES, set_picture
-from hearth.actions.messages.automod import screen_profile
+from hearth.actions.messages.automod import screen_profile, screen_texts
 from hearth.actions.voice.voice import Moderated
 from hearth.core.commits import Noun
 from hearth.core.errors import (
@@ -175,6 +175,7 @@ async def update_my_guild_member(here: InGuild, body: MyMemberPatch) -> MemberOb
     if body.nick is not UNSET:
         values["nick"] = body.nick or None
     if body.bio is not UNSET:
+        await screen_texts(here, None, body.bio, old=[_me(here).bio])
         values["bio"] = body.bio or None
     beside: list[Noun] = []
     delete: list[Noun] = []
@@ -260,7 +261,7 @@ async def members_named(here: InGuild, start: str, most: int) -> list[Member]:
 
     Other work runs in between, because a large guild takes tens of milliseconds.
     """
-    start = fold(start)
+    start = fold(start) or start  # An invisible query must not list everybody.
     found: list[Member] = []
     # A copy, because members can join and leave meanwhile.
     for number, member in enumerate(list(here.snapshot.members.values()), 1):

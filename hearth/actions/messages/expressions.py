@@ -5,6 +5,7 @@ from typing import Generic, TypeVar
 
 from msgspec import Struct
 
+from hearth.actions.messages.automod import screen_texts
 from hearth.core.errors import Error, Refused
 from hearth.core.events.base import Event
 from hearth.core.models.assets import Asset
@@ -77,6 +78,8 @@ class Expressions(ExpressionRules[E], frozen=True, kw_only=True):
         action = created if before is None else deleted if after is None else updated
         changed = after or before
         assert changed is not None
+        old, new = ([getattr(each, key, None) for key in self.audited] for each in (before, after))
+        await screen_texts(here, None, *new, old=old)
         await here.commit(
             save=[] if after is None else [after],
             delete=[changed] if after is None else [],

@@ -4,6 +4,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from hearth.actions.messages.assets import keep
+from hearth.actions.messages.automod import screen_texts
 from hearth.actions.messages.expressions import ExpressionRules
 from hearth.core.default_sounds import DEFAULT_SOUNDS
 from hearth.core.emoji import spelled
@@ -75,6 +76,7 @@ async def create_guild_soundboard_sound(here: InGuild, body: SoundCreate) -> Sou
     user_id = here.who.user_id or None
     blank = Sound(id=here.world.make_id(), guild_id=here.guild.id, name=body.name, user_id=user_id)
     sound = _with_fields(here, blank, body)
+    await screen_texts(here, None, sound.name)
     await here.commit(
         save=[sound],
         beside=[await _file(here.world, sound, body.sound)],
@@ -92,6 +94,7 @@ async def update_guild_soundboard_sound(
     before = SOUNDS.get_to_change(here, sound_id)
     after = _with_fields(here, replace(before, name=body.name or before.name), body)
     if after != before:
+        await screen_texts(here, None, after.name, old=[before.name])
         audit = _audit(AuditAction.SOUNDBOARD_SOUND_UPDATE, before, after)
         await here.commit(save=[after], audit=[audit], tell=[SoundUpdated(after)])
     return (await _shown(here, after))[0]

@@ -3,6 +3,7 @@
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from hearth.actions.messages.automod import screen_texts
 from hearth.actions.messages.system_messages import write_system_message
 from hearth.actions.voice.event_changes import commit_event, event_changes, require_host
 from hearth.core.errors import (
@@ -59,6 +60,7 @@ async def open_stage(here: InChannel, body: StageCreate) -> StageInstanceObject:
     if here.channel.id in here.snapshot.stages:
         raise Refused(STAGE_OPEN)
     event = _event(here, body.guild_scheduled_event_id)
+    await screen_texts(here, here.channel, body.topic, old=[event and event.name])
     stage = StageInstance(
         id=here.world.make_id(),
         guild_id=here.guild.id,
@@ -88,6 +90,7 @@ async def update_stage_instance(here: InChannel, body: StagePatch) -> StageInsta
     """Change the topic of a stage, and announce it in its chat."""
     before = after = _stage(here)
     if body.topic is not UNSET:
+        await screen_texts(here, here.channel, body.topic, old=[before.topic])
         after = replace(after, topic=body.topic)
     if body.privacy_level is not UNSET:
         after = replace(after, privacy_level=body.privacy_level)

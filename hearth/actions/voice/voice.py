@@ -6,6 +6,7 @@ import secrets
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from hearth.actions.messages.automod import screen_texts
 from hearth.core.commits import Noun
 from hearth.core.errors import (
     MISSING_ACCESS,
@@ -347,6 +348,7 @@ async def update_voice_channel_status(here: InChannel, body: VoiceStatusPut) -> 
     known = here.snapshot.voice_channels.get(channel.id) or VoiceChannel(channel_id=channel.id)
     if known.status == status:
         return
+    await screen_texts(here, channel, status)
     options = {"channel_id": str(channel.id)}
     if status is None:
         audit = Audit(AuditAction.VOICE_CHANNEL_STATUS_DELETE, channel.id, options=options)
