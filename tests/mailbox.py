@@ -51,7 +51,7 @@ class Mailbox:
     ) -> str:
         """Keep a letter."""
         raw = cast(bytes, envelope.original_content)
-        if not raw.isascii():
+        if not raw.isascii() and not envelope.smtp_utf8:
             return "554 This server accepts no 8-bit text"
         self.letters.append(email.message_from_bytes(raw, policy=policy.default))
         self.recipients += envelope.rcpt_tos

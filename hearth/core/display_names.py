@@ -52,4 +52,5 @@ def fault(name: str, least: int, most: int) -> tuple[str, str] | None:
 
 def text_channel_name(name: str) -> str:
     """Return the name of a text channel: in lower case, and with a hyphen for each space."""
-    return _DASHES.sub("-", name.lower())
+    # Python would turn Turkish İ into an i with a second dot.
+    return _DASHES.sub("-", name.lower().replace("i\u0307", "i"))

@@ -7,6 +7,8 @@ import re
 from unicodedata import category, normalize
 from urllib.parse import quote
 
+from hearth.core.text.unicode import truncate, truncate_bytes
+
 MAX_ADDRESS_NAME = 128
 MAX_WRITTEN_NAME = 1024
 """Maximum lengths in characters."""
@@ -87,9 +89,7 @@ def download_name(filename: str, title: str | None) -> str:
         name = f"_{name}"
     ending = _ending(name)
     stem = name.removesuffix(ending)
-    while len(f"{stem}{ending}".encode()) > MAX_DOWNLOAD_BYTES:
-        stem = stem[:-1]
-    return stem + ending
+    return truncate_bytes(stem, MAX_DOWNLOAD_BYTES - len(ending.encode())) + ending
 
 
 def dated_name(subject: str, date: str, ending: str) -> str:
@@ -97,7 +97,7 @@ def dated_name(subject: str, date: str, ending: str) -> str:
     stem = _NO_FILE_NAME.sub("_", clean_title(subject)).lstrip(".- ")
     rest = f" {date}{ending}"
     # One byte stays free for the mark before a reserved name.
-    stem = stem.encode()[: MAX_DOWNLOAD_BYTES - len(rest) - 1].decode(errors="ignore")
+    stem = truncate_bytes(stem, MAX_DOWNLOAD_BYTES - len(rest) - 1)
     return (stem.rstrip() + rest).lstrip()
 
 
@@ -117,4 +117,4 @@ def _ending(name: str) -> str:
 def _shortened(name: str, length: int) -> str:
     """Return a name of at most `length` characters that keeps its ending."""
     ending = _ending(name)
-    return name if len(name) <= length else name[: length - len(ending)] + ending
+    return name if len(name) <= length else truncate(name, length - len(ending)) + ending

@@ -7,6 +7,8 @@ that look alike have the same `skeleton`, and only one of them can be used.
 import re
 import unicodedata
 
+from hearth.core import display_names
+from hearth.core.text.unicode import JOINERS
 from hearth.core.wire import Problem
 
 _NAME = re.compile(r"[a-z0-9._]{2,32}")
@@ -54,7 +56,9 @@ def spelling(text: str) -> str | None:
 def skeleton(name: str) -> str:
     """Return what a name looks like. Names that can be confused have the same skeleton."""
     parts = unicodedata.normalize("NFD", normal(name))
-    bare = "".join(each for each in parts if not unicodedata.combining(each))
+    bare = "".join(
+        each for each in parts if not unicodedata.combining(each) and each not in JOINERS
+    )
     return bare.translate(_ALIKE)
 
 
@@ -81,6 +85,11 @@ def problem(name: str, *, by_operator: bool = False) -> Problem | None:
     return None
 
 
+def _is_allowed(character: str) -> bool:
+    """Return whether a bot's name may have a character. Emoji can be newer than Python's tables."""
+    return character.isprintable() or character in JOINERS or 0x1F300 <= ord(character) <= 0x1FAFF
+
+
 def bot_problem(name: str, *, by_operator: bool = False) -> Problem | None:
     """Return what is wrong with a bot's name in normal form, or None. All scripts are allowed.
 
@@ -89,7 +98,7 @@ def bot_problem(name: str, *, by_operator: bool = False) -> Problem | None:
     at = ("username",)
     if not 2 <= len(name) <= 32:
         return _BAD_LENGTH
-    if not name.isprintable():
+    if display_names.fault(name, 2, 32) or not all(map(_is_allowed, name)):
         return at, "USERNAME_INVALID_CHARACTERS", "Username cannot contain control characters."
     reserved = _EVERYBODY if by_operator else _RESERVED
     if skeleton(name) in reserved or name.startswith("deleted_user"):

@@ -11,6 +11,8 @@ from urllib.parse import urljoin
 
 from msgspec import Struct
 
+from hearth.core.text.unicode import ellipsize
+
 HEAD_BYTES = 2 << 20
 """Maximum size of a page that was compressed."""
 
@@ -142,7 +144,7 @@ def _text(data: bytes, content_type: str) -> str:
 def _line(text: str, most: int) -> str:
     """Return a text as one line without control characters, shortened to `most` characters."""
     text = "".join(each for each in " ".join(text.split()) if each >= " " and each != "\x7f")
-    return text if len(text) <= most else text[: most - 1].rstrip() + "…"
+    return ellipsize(text, most)
 
 
 def _joined(url: str, relative: str) -> str:

@@ -43,10 +43,10 @@ async def box(house: House) -> AsyncGenerator[Mailbox]:
         yield made
 
 
-async def confirmed(house: House, box: Mailbox, name: str = "dan") -> str:
+async def confirmed(house: House, box: Mailbox, name: str = "dan", address: str = ADDRESS) -> str:
     """Register a person with a confirmed address, and return the token."""
     token = await join(house, name)
-    await do(house, token, "update_my_user", {"email": ADDRESS, "password": PASSWORD})
+    await do(house, token, "update_my_user", {"email": address, "password": PASSWORD})
     await deliver(house.owner)
     link = link_in(await box.next("Confirm"))
     await do(house, None, "verify_email", {"token": link.partition("#verify=")[2]})
@@ -113,7 +113,10 @@ async def test_a_new_address_needs_the_password(house: House, box: Mailbox) -> N
         "dan@-x",
         ".a@x",
         "@x",
+        "=?utf-8?q?eve?=@x",
+        "d\u202ean@x",
     ):
+        house.clock.seconds += 60
         body = {"email": wrong, "password": PASSWORD}
         error = await refused(house, INVALID_FORM, token, "update_my_user", body)
         assert error.more["errors"]["email"]["_errors"][0]["code"] == "EMAIL_TYPE_INVALID_EMAIL"
@@ -337,3 +340,11 @@ async def test_a_letter_that_stays_in_the_queue_is_sent_once(house: House, box: 
     assert await deliver(house.owner) == 0
     assert await house.owner.directory.due_letters(1 << 60, 10) == []
     assert len(box.letters) == 1
+
+
+async def test_an_internationalized_domain_works_in_both_spellings(
+    house: House, box: Mailbox
+) -> None:
+    await confirmed(house, box, address="dan@Straße.test")
+    assert await forgotten(house, box, "dan@xn--strae-oqa.test")
+    assert box.recipients == ["dan@xn--strae-oqa.test"] * 2

@@ -12,6 +12,7 @@ import aiohttp
 import pytest
 
 from hearth.core.letters import Quote, one_line, written
+from hearth.core.models.mail import address_problem
 from hearth.core.ports.mailer import Letter
 from hearth.core.seal import ticket
 from hearth.net.outside import mail
@@ -211,3 +212,16 @@ async def test_the_command_sends_a_test_mail_or_says_why_not(box: Mailbox, tmp_p
     assert (done.returncode, done.stderr) == (0, "")
     assert "Set public_url in [http]" in done.stdout
     assert (await box.next("Test mail"))["To"] == "dan@mail.test"
+
+
+async def test_a_non_ascii_mailbox_needs_smtputf8(box: Mailbox) -> None:
+    letter = Letter(to="डाक@bücher.test", subject="Grüße", text="Grüße\n")
+    assert address_problem(letter.to) is None
+    smtp = smtp_at(box.port)
+    sent = await smtp.send(letter)
+    assert sent.result == "refused"
+    assert "SMTPUTF8" in sent.reason
+    assert (await smtp.send(HELLO)).result == "sent"
+    async with mailbox(enable_SMTPUTF8=True) as modern:
+        assert (await smtp_at(modern.port).send(letter)).result == "sent"
+        assert modern.recipients == [modern.letters[0]["To"]] == ["डाक@xn--bcher-kva.test"]

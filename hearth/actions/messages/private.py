@@ -53,6 +53,7 @@ from hearth.core.models.users import User
 from hearth.core.operations import operation
 from hearth.core.permissions import P
 from hearth.core.ports.failures import Conflict
+from hearth.core.text.unicode import truncate
 from hearth.world.bearers import grantor
 from hearth.world.scopes import InChannel, Scope, SignedIn
 from hearth.world.upkeep import purge
@@ -122,7 +123,7 @@ async def _gather(
         raise Refused(MAX_RECIPIENTS)
     wanted = [*{await _gathered(here, token): None for token in dict.fromkeys(tokens)}]
     here.limit("create_dm group", GROUPS_OF_BOTS)
-    named = ((id, clean(nicks.get(str(id)) or "")[:32]) for id in wanted)
+    named = ((id, truncate(clean(nicks.get(str(id)) or ""), 32)) for id in wanted)
     return await _open_group(here.world, here.who.user_id, wanted, [n for n in named if n[1]])
 
 

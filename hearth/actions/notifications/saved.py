@@ -28,6 +28,7 @@ from hearth.core.models.saved import (
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
 from hearth.core.permissions import P
 from hearth.core.ports.ways import Notice
+from hearth.core.text.unicode import truncate
 from hearth.core.wire import encode
 from hearth.world.gate import call
 from hearth.world.languages import texts_for
@@ -115,10 +116,12 @@ async def show_saved(here: InMessages, body: Wanted) -> list[Summary]:
     found = messages_of(here, body.message_ids)
     shown = await page(here, found, cold=True)
     texts = await texts_for(here.world, here.who.user_id)
-    told = [told_of(here.home, each, lambda id: _sees(here, id), texts) for each in found]
+    wishes = (await here.world.directory.wishes([here.who.user_id])).get(here.who.user_id)
+    zone = wishes.preferences.time_zone if wishes else "UTC"
+    told = [told_of(here.home, each, lambda id: _sees(here, id), texts, zone) for each in found]
     channel = here.channel.name or ""
     return [
-        Summary(each.message_id, message, each.author, channel, each.text[:SUMMARY])
+        Summary(each.message_id, message, each.author, channel, truncate(each.text, SUMMARY))
         for each, message in zip(told, shown, strict=True)
     ]
 

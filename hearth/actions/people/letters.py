@@ -17,6 +17,7 @@ from hearth.core.models.mail import QueuedLetter
 from hearth.core.models.users import User
 from hearth.core.ports.mailer import Letter
 from hearth.core.seal import keyed, seal, unseal
+from hearth.core.text.addresses import deliverable_email
 from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
@@ -40,8 +41,8 @@ LOOK_S = 15.0
 
 
 def address_hash(world: World, address: str) -> bytes:
-    """Return the keyed hash that finds an address. Letter case does not count."""
-    return keyed(world.settings.key, "mail address", address.lower().encode())
+    """Return the keyed hash that finds an address. Case and Punycode do not count."""
+    return keyed(world.settings.key, "mail address", deliverable_email(address).lower().encode())
 
 
 def may_post(world: World, user_id: int, kind: str, address: str) -> bool:

@@ -42,6 +42,7 @@ from hearth.core.models.webhooks import (
 from hearth.core.operations import OPERATIONS, operation
 from hearth.core.patch import Change
 from hearth.core.permissions import P
+from hearth.core.text.unicode import truncate
 from hearth.world.gate import call
 from hearth.world.scopes import Audit, InChannel, InMessages
 
@@ -67,7 +68,7 @@ async def follow_channel(here: InMessages, body: Follow) -> FollowerObject:
     if body.webhook_channel_id == here.channel.id:
         text = "A channel cannot follow itself."
         raise invalid_form((("webhook_channel_id",), "CHANNEL_FOLLOWS_ITSELF", text))
-    name = f"{here.guild.name} #{here.channel.name}"[:NAME_LENGTH].strip()
+    name = truncate(f"{here.guild.name} #{here.channel.name}", NAME_LENGTH).strip()
     followed = Followed(here.guild.id, here.channel.id, name)
     params = {"channel_id": body.webhook_channel_id}
     add = OPERATIONS["add_follower"]

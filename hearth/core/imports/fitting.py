@@ -7,6 +7,7 @@ from typing import Any, cast
 from hearth.core import display_names
 from hearth.core.ids import MAX_ID
 from hearth.core.imports.foreign import Loss
+from hearth.core.text.unicode import truncate
 from hearth.core.wire import parse_timestamp
 
 Json = dict[str, Any]
@@ -50,7 +51,7 @@ class Losses:
         """Return a text that can be stored, with at most `most` characters; None if it is empty."""
         if text and len(text) > most:
             self.add("text_cut", subject)
-        return storable(text[:most]) if text else None
+        return storable(truncate(text, most)) if text else None
 
     def name(self, name: str | None, most: int, otherwise: str, least: int = 1) -> str:
         """Return a name that the API would accept, or `otherwise` if nothing visible is left."""

@@ -12,6 +12,7 @@ from hearth.core.models.authors import Move, Origin
 from hearth.core.models.messages import Message
 from hearth.core.models.users import User
 from hearth.core.seal import keyed
+from hearth.core.text.unicode import truncate
 
 NAME_LENGTH = 32
 """Maximum characters of a name."""
@@ -48,7 +49,7 @@ def shown_name(text: str | None) -> str | None:
     """Return a foreign name as it can be shown, or None if nothing visible is left."""
     spaced = display_names.clean((text or "")[: NAME_LENGTH * 4])
     kept = (each for each in spaced if display_names.fault(f"a{each}", 0, 2) is None)
-    name = "".join(kept).encode(errors="replace").decode()[:NAME_LENGTH].strip()
+    name = truncate("".join(kept).encode(errors="replace").decode(), NAME_LENGTH).strip()
     return None if display_names.fault(name, 1, NAME_LENGTH) else name
 
 

@@ -305,7 +305,8 @@ def _is_word(name: str) -> bool:
         each in "-_'"
         or unicodedata.category(each)[0] in "LN"
         or unicodedata.name(each, "").startswith(("DEVANAGARI", "THAI"))
-        for each in name
+        or (at > 0 and (unicodedata.category(each) in ("Mn", "Mc") or each in "\u200c\u200d"))
+        for at, each in enumerate(name)
     )
 
 

@@ -13,7 +13,7 @@ from urllib.parse import unquote
 import msgspec
 from msgspec import UNSET, Meta, Raw, Struct, UnsetType
 
-from hearth.core.file_names import address_name
+from hearth.core.file_names import address_name, written_name
 from hearth.core.models.attachments import Attachment, AttachmentObject
 from hearth.core.models.roles import Color
 from hearth.core.wire import Problem, encode, parse_timestamp, timestamp
@@ -329,7 +329,7 @@ def _find(url: str, files: Sequence[F]) -> F | None:
     wanted = unquote(url.removeprefix(ATTACHMENT))
     names = {wanted, address_name(wanted), address_name(wanted, spoiler=True)}
     for file in files:
-        if str(file.id) == wanted or file.title == wanted:
+        if str(file.id) == wanted or file.title in (wanted, written_name(wanted)):
             return file
     return next((file for file in files if file.filename in names), None)
 

@@ -2,9 +2,11 @@
 
 import re
 from typing import Annotated
+from unicodedata import category
 
 from msgspec import Meta, Struct
 
+from hearth.core.text.addresses import deliverable_email
 from hearth.core.wire import Problem
 
 MOST_ADDRESS = 254
@@ -57,9 +59,14 @@ Email = Annotated[str, Meta(max_length=320)]
 
 def address_problem(text: str) -> Problem | None:
     """Return what is wrong with an e-mail address, or None."""
-    local = text.partition("@")[0]
+    local, _, domain = deliverable_email(text).partition("@")
     dots = local.startswith(".") or local.endswith(".") or ".." in local
-    if len(text) <= MOST_ADDRESS and not dots and _ADDRESS.fullmatch(text):
+    # Mail software decodes "=?…?=" (RFC 2047), and would write to another address.
+    is_encoded = "=?" in local
+    # Letters of all scripts are allowed (RFC 6531), and the limits count their bytes.
+    shape = "".join("a" * len(c.encode()) if category(c)[0] in "LMN" else c for c in local)
+    shape += f"@{domain}"
+    if len(shape) <= MOST_ADDRESS and not (dots or is_encoded) and _ADDRESS.fullmatch(shape):
         return None
     return ("email",), "EMAIL_TYPE_INVALID_EMAIL", "Not a well formed email address."
 

@@ -7,7 +7,6 @@ from hearth.core.components.stored import decode, files_in, nested
 from hearth.core.models.attachments import Attachment
 from hearth.core.models.embeds import EmbedObject, decode_embeds
 from hearth.core.models.messages import Message, MessageFlag
-from hearth.core.previews import TYPES as PREVIEW_TYPES
 from hearth.core.previews import own_files
 
 Kind = Literal["text", "url", "name", "preview"]
@@ -59,7 +58,7 @@ def _parts(kind: Kind, *texts: object) -> list[Part]:
 
 def _embed_parts(embed: EmbedObject) -> Iterator[Part]:
     author, footer = embed.author, embed.footer
-    kind = "preview" if embed.type in PREVIEW_TYPES else "text"
+    kind = "text" if embed.type == "rich" else "preview"
     yield from _parts(kind, embed.title, embed.description)
     for field in embed.fields or ():
         yield from _parts(kind, field.name, field.value)

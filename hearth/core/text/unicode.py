@@ -20,6 +20,9 @@ VOWEL_POINTS = (
 )
 """The optional marks of Hebrew, Arabic and Syriac, and the Arabic tatweel."""
 
+JOINERS = frozenset("\u180e\u200c\u200d") | frozenset(map(chr, range(0xE0061, 0xE0080)))
+"""Invisible characters that Mongolian, Persian, Indic scripts, emoji and regional flags need."""
+
 _CONTROLS = re.compile("[\x00-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069\ud800-\udfff]")
 
 
@@ -38,6 +41,11 @@ def truncate(text: str, length: int) -> str:
         return text[:length]
     last = unicode_pattern(r"\X").findall(head)[-1]
     return head.removesuffix(last) or text[:length]
+
+
+def truncate_bytes(text: str, size: int) -> str:
+    """Return at most `size` bytes of UTF-8, with whole graphemes."""
+    return truncate(text, len(text.encode()[:size].decode(errors="ignore")))
 
 
 def ellipsize(text: str, length: int) -> str:

@@ -12,6 +12,7 @@ from msgspec import Struct
 
 from hearth.core.ports.ways import Device, Notice, Sent
 from hearth.core.push_faults import FAULTS
+from hearth.core.text.unicode import truncate
 from hearth.core.wire import encode
 from hearth.net.outside.notification_text import TITLE_CHARS, TextRule
 from hearth.net.outside.services import Answer, Place, Services
@@ -172,7 +173,7 @@ def data_of(notice: Notice, *, text: bool) -> dict[str, str]:
     ids["message_id"] = notice.message_id
     data |= {name: str(id) for name, id in ids.items() if id}
     if text:
-        data |= {"title": notice.title[:TITLE_CHARS], "icon": notice.icon, "body": ""}
+        data |= {"title": truncate(notice.title, TITLE_CHARS), "icon": notice.icon, "body": ""}
         free = DATA_BYTES - sum(len(part.encode()) for item in data.items() for part in item)
         data["body"] = notice.body.encode()[: max(0, free)].decode(errors="ignore")
     return data

@@ -20,6 +20,7 @@ from aiosmtplib import (
     SMTPAuthenticationError,
     SMTPDataError,
     SMTPException,
+    SMTPHeloError,
     SMTPNotSupported,
     SMTPRecipientRefused,
     SMTPRecipientsRefused,
@@ -29,11 +30,13 @@ from aiosmtplib import (
 from msgspec import Struct
 
 from hearth.core.letters import one_line
+from hearth.core.models.mail import address_problem
 from hearth.core.models.operators import Problem
 from hearth.core.ports.mailer import Letter
 from hearth.core.ports.ways import Sent
 from hearth.core.retry import Failure
 from hearth.core.service_health import ServiceHealth
+from hearth.core.text.addresses import deliverable_email
 from hearth.net.outside.smtp_replies import LOGIN, QUOTA, classify
 
 logger = logging.getLogger(__name__)
@@ -123,12 +126,18 @@ class Smtp:
             # Writing the headers takes several milliseconds.
             message = await asyncio.to_thread(self.message, letter)
         except ValueError:
-            return Sent(result="refused", reason="The address is not a valid e-mail address.")
+            return _undeliverable("The address is not a valid e-mail address.")
+        to = deliverable_email(letter.to)
+        options = [] if to.isascii() else ["SMTPUTF8"]
         client = self._client(CONNECT_S)
         try:
             async with asyncio.timeout(WHOLE_S):
                 await client.connect()
-                await client.sendmail(self._settings.sender, [letter.to], message, timeout=REPLY_S)
+                if options and not await _has_smtputf8(client):
+                    return _undeliverable(f"{self.place} lacks SMTPUTF8, which this address needs.")
+                await client.sendmail(
+                    self._settings.sender, [to], message, mail_options=options, timeout=REPLY_S
+                )
         except (SMTPException, OSError, ValueError) as error:
             reply = error.recipients[0] if isinstance(error, SMTPRecipientsRefused) else error
             if isinstance(reply, SMTPResponseException) and _is_about_letter(reply):
@@ -157,7 +166,7 @@ class Smtp:
         sender = self._settings.sender
         message = EmailMessage(_ASCII)
         message["From"] = _address(sender, self._name)
-        message["To"] = _address(letter.to)
+        message["To"] = _address(to := deliverable_email(letter.to))
         message["Subject"] = one_line(letter.subject, 150)
         message["Date"] = formatdate()
         domain, name = sender.rpartition("@")[2], hashlib.sha256(letter.id.encode()).hexdigest()
@@ -169,7 +178,7 @@ class Smtp:
         message.set_content(letter.text)
         if letter.html:
             message.add_alternative(letter.html, subtype="html")
-        return message.as_bytes(policy=_HEADERS)
+        return message.as_bytes(policy=_HEADERS.clone(utf8=not to.isascii()))
 
     def _client(self, timeout_s: float) -> SMTP:
         settings = self._settings
@@ -293,10 +302,24 @@ def _kind_of(error: Exception) -> Failure:
 
 def _address(text: str, name: str = "") -> Address:
     """Return an address for a header. Raises ValueError; Python's parser has other errors too."""
+    if not text.isascii() and address_problem(text) is None:
+        return Address(name, *text.split("@"))  # The parser predates RFC 6532.
     try:
         return Address(name, addr_spec=text)
     except (HeaderParseError, IndexError, AttributeError) as error:
         raise ValueError("no e-mail address") from error
+
+
+def _undeliverable(reason: str) -> Sent:
+    logger.warning("letter refused kind=%s reason=%s", Failure.ITEM, reason)
+    return Sent(result="refused", reason=reason)
+
+
+async def _has_smtputf8(client: SMTP) -> bool:
+    if client.is_ehlo_or_helo_needed:
+        with suppress(SMTPHeloError):
+            await client.ehlo()
+    return client.supports_extension("smtputf8")
 
 
 async def _leave(client: SMTP) -> None:

@@ -4,6 +4,7 @@ from typing import Any, Literal
 
 from hearth.core.languages.choose import texts_in
 from hearth.core.ports.ways import Notice
+from hearth.core.text.unicode import truncate
 from hearth.core.wire import encode
 
 TextRule = Literal["always", "encrypted", "never"]
@@ -29,7 +30,7 @@ def declared(notice: Notice, origin: str, most_bytes: int, *, text: bool = True)
     """
     title, body = (notice.title, notice.body) if text else without_text(notice)
     shown: dict[str, Any] = {
-        "title": title[:TITLE_CHARS],
+        "title": truncate(title, TITLE_CHARS),
         "body": body,
         "navigate": origin + notice.path,
         "tag": notice.tag,
@@ -46,7 +47,7 @@ def declared(notice: Notice, origin: str, most_bytes: int, *, text: bool = True)
     while len(made) > most_bytes and body:
         # Characters take one to six bytes here.
         surplus = (len(made) - most_bytes) / len(encode(body))
-        body = body[: -int(len(body) * surplus) - 1]
+        body = truncate(body, max(0, len(body) - int(len(body) * surplus) - 1))
         shown["body"] = f"{body.rstrip()}…" if body else ""
         made = encode(content)
     if len(made) > most_bytes and shown["data"].pop("dismiss", None):
