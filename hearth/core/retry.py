@@ -13,7 +13,7 @@ MAX_RETRY_AFTER_S = 86_400.0
 
 
 class Failure(StrEnum):
-    """What a failed request means for the caller."""
+    """The meaning of a failed request for the caller."""
 
     TEMPORARY = "temporary"
     """The same request can succeed later. Keep the work and retry."""

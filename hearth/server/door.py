@@ -170,7 +170,9 @@ async def open_world(stack: AsyncExitStack, config: Config, line: Line, log: Mes
     stack.push_async_callback(blobs.close)
     cache = DiskBlobs(data / "cache", wall=clock.wall, reserve_bytes=reserve_bytes, draft=draft)
     stack.push_async_callback(cache.close)
-    pictures = ImagePool(blobs, cache, data / f"drafts-{number}", config.media.cache_bytes)
+    pictures = ImagePool(
+        blobs, cache, data / f"drafts-{number}", config.media.cache_bytes, reserve_bytes
+    )
     stack.push_async_callback(pictures.close)
     world = World(
         directory=directory,

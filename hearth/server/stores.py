@@ -119,7 +119,7 @@ async def opened(
         stack.push_async_callback(backups.close)
         cache = DiskBlobs(data / "cache", wall=clock.wall, reserve_bytes=reserve_bytes)
         stack.push_async_callback(cache.close)
-        pictures = ImagePool(blobs, cache, data / "drafts", config.media.cache_bytes)
+        pictures = ImagePool(blobs, cache, data / "drafts", config.media.cache_bytes, reserve_bytes)
         stack.push_async_callback(pictures.close)
         world = World(
             directory=directory,

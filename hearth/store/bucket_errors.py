@@ -192,7 +192,7 @@ class Fault(NamedTuple):
 
     @property
     def kind(self) -> Failure:
-        """What the failure means for the caller."""
+        """The meaning of the failure for the caller."""
         return CAUSES[self.cause].kind
 
     @property

@@ -18,8 +18,8 @@ import msgspec
 from PIL import Image, ImageFile, ImageOps, ImageSequence
 
 from hearth.core.images import MIME, ImageType, PictureType, sniff
-from hearth.core.media import HEAD_BYTES, FileContent, duration, is_boxed, read_headers, sound_type
-from hearth.core.metadata import parts, strip
+from hearth.core.media import HEAD_BYTES, FileContent, duration, read_headers, sound_type
+from hearth.core.metadata import file_type, parts, strip
 from hearth.core.pages import read_page
 from hearth.core.ports.pictures import MAX_JPEG_PIXELS, MAX_PIXELS, Banner
 from hearth.core.thumbhash import MOST_SIDE, thumbhash
@@ -109,7 +109,7 @@ def answer(request: dict[str, Any]) -> dict[str, Any]:
 def _strip(file: str, into: str) -> bool:
     """Write the file without its metadata; return False, and write nothing, if it has none."""
     with open(file, "rb") as source:
-        kind = "video" if is_boxed(source.read(HEAD_BYTES)) else _type_of(file)
+        kind = file_type(source.read(HEAD_BYTES)) or _type_of(file)
         data = mmap.mmap(source.fileno(), 0, access=mmap.ACCESS_READ)
     cleaned = parts(kind, data)
     whole, at = memoryview(data), 0

@@ -8,23 +8,28 @@ import asyncio
 import base64
 import hashlib
 import json
+import logging
 import os
 import secrets
 import sys
 from asyncio.subprocess import DEVNULL, PIPE, Process
-from collections.abc import AsyncIterator
-from contextlib import suppress
+from collections.abc import AsyncGenerator, AsyncIterable, AsyncIterator
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext, suppress
 from pathlib import Path
 from typing import Any
 
 import msgspec
 
-from hearth.core.images import ImageType
-from hearth.core.media import FileContent
+from hearth.core.images import ImageType, sniff
+from hearth.core.media import HEAD_BYTES, FileContent, may_be_media
+from hearth.core.metadata import file_type
 from hearth.core.pages import Page
-from hearth.core.ports.blobs import Blob, Blobs, NoBlob
+from hearth.core.ports.blobs import Blob, Blobs, NoBlob, TooLarge
 from hearth.core.ports.failures import StorageFull
 from hearth.core.ports.pictures import BadPicture, Banner
+from hearth.store.free_space import NO_ROOM, disk_full, free_bytes
+
+logger = logging.getLogger(__name__)
 
 WORKERS = 2
 REST_S = 60.0
@@ -48,7 +53,15 @@ PIECE_BYTES = 256 * 1024
 class ImagePool:
     """Implements the `Pictures` port. Workers write into `path`, which is emptied at the start."""
 
-    def __init__(self, blobs: Blobs, cache: Blobs, path: Path, cache_bytes: int = 2 << 30) -> None:
+    def __init__(
+        self,
+        blobs: Blobs,
+        cache: Blobs,
+        path: Path,
+        cache_bytes: int = 2 << 30,
+        reserve_bytes: int = 0,
+    ) -> None:
+        self._reserve_bytes = reserve_bytes
         self._blobs = blobs
         self._cache = cache
         self._path = path
@@ -70,27 +83,84 @@ class ImagePool:
         """See the port."""
         return self._cache
 
-    async def clean(self, hash: bytes) -> tuple[Blob, FileContent]:
+    async def store(
+        self, chunks: AsyncIterable[bytes], limit: int
+    ) -> tuple[Blob, FileContent | None]:
         """See the port."""
-        blob, described = await self._rewrite("clean", hash)
-        return blob, FileContent(**described)
+        head, chunks = await _peek(chunks)
+        if file_type(head) is None:
+            blob = await self._blobs.put(chunks, limit)
+        else:
+            async with self._draft() as original:
+                await self._receive(chunks, limit, original)
+                if (kind := sniff(head)) is not None:
+                    try:
+                        return await self._rewrite("clean", original)
+                    except BadPicture as bad:
+                        logger.info("no preview type=%s reason=%s", kind, bad)
+                blob, _ = await self._rewrite("strip", original)
+        return blob, await self.measure(blob.hash) if may_be_media(head) else None
 
-    async def strip(self, hash: bytes) -> Blob:
+    async def clean(
+        self,
+        chunks: AsyncIterable[bytes],
+        limit: int,
+        *,
+        side: int | None = None,
+        turn: AbstractAsyncContextManager[object] | None = None,
+    ) -> tuple[Blob, FileContent]:
         """See the port."""
-        blob, _ = await self._rewrite("strip", hash)
-        return blob
+        async with self._draft() as original, self._draft() as small:
+            await self._receive(chunks, limit, original)
+            async with turn or nullcontext():
+                if side is None:
+                    return await self._rewrite("clean", original)
+                await self._convert(
+                    "variant", original, small, type="webp", size=side, moving=False
+                )
+                return await self._rewrite("clean", small)
 
-    async def _rewrite(self, do: str, hash: bytes) -> tuple[Blob, dict[str, Any]]:
-        """Let a worker clean a blob; return the blob to use from now on, and what it says of it."""
-        into = self._path / secrets.token_hex(16)
+    @asynccontextmanager
+    async def _draft(self) -> AsyncGenerator[Path]:
+        """Return the path for a local file, which is deleted after the block."""
+        path = self._path / secrets.token_hex(16)
         try:
-            described = await self._ask(do, hash, into=str(into))
-            if described.pop("written"):
-                return await self._blobs.put(_pieces(into), sys.maxsize), described
-            await self._blobs.touch(hash)
-            return Blob(hash, await self._blobs.size(hash) or 0), described
+            yield path
         finally:
-            await asyncio.to_thread(into.unlink, missing_ok=True)
+            await asyncio.to_thread(path.unlink, missing_ok=True)
+
+    async def _receive(self, chunks: AsyncIterable[bytes], limit: int, path: Path) -> None:
+        waiting, size = bytearray(), 0
+        async for chunk in chunks:
+            if (size := size + len(chunk)) > limit:
+                raise TooLarge
+            waiting += chunk
+            if len(waiting) >= PIECE_BYTES:
+                await asyncio.to_thread(self._append, path, waiting)
+                waiting = bytearray()
+        await asyncio.to_thread(self._append, path, waiting)
+
+    def _append(self, path: Path, data: bytearray) -> None:
+        if free_bytes(self._path) < self._reserve_bytes:
+            raise disk_full(self._path, self._reserve_bytes)
+        try:
+            with path.open("ab") as file:
+                file.write(data)
+        except OSError as error:
+            if error.errno in NO_ROOM:
+                raise disk_full(self._path) from error
+            raise
+
+    async def _rewrite(self, do: str, original: Path) -> tuple[Blob, FileContent]:
+        """Let a worker clean a local file, and store the result."""
+        async with self._draft() as cleaned:
+            described = await self._convert(do, original, cleaned)
+            result = cleaned if described.pop("written") else original
+            return await self._blobs.put(_pieces(result), sys.maxsize), FileContent(**described)
+
+    async def _convert(self, do: str, file: Path, into: Path, **more: object) -> dict[str, Any]:
+        request = {"do": do, "file": str(file), "into": str(into), **more}
+        return await self._send(request, await asyncio.to_thread(os.path.getsize, file))
 
     async def measure(self, hash: bytes) -> FileContent | None:
         """See the port."""
@@ -219,6 +289,20 @@ async def _stop(worker: Process) -> None:
     if worker.returncode is None:
         worker.kill()
     await worker.communicate()
+
+
+async def _peek(chunks: AsyncIterable[bytes]) -> tuple[bytes, AsyncIterator[bytes]]:
+    """Return the first bytes of a file, and all of its chunks."""
+    rest, start = aiter(chunks), b""
+    while len(start) < HEAD_BYTES and (chunk := await anext(rest, None)) is not None:
+        start += chunk
+
+    async def whole() -> AsyncIterator[bytes]:
+        yield start
+        async for chunk in rest:
+            yield chunk
+
+    return start[:HEAD_BYTES], whole()
 
 
 async def _pieces(file: Path) -> AsyncIterator[bytes]:

@@ -16,7 +16,7 @@ from hearth.store import images
 from hearth.store.blobs_disk import DiskBlobs
 from hearth.store.images import ImagePool
 from tests import sounds
-from tests.contract.test_blobs import Wall, put, read
+from tests.contract.test_blobs import Wall, pieces, put, read
 from tests.pictures import (
     SECRET,
     first_of,
@@ -38,6 +38,9 @@ class Rig:
         self.drafts = path / "drafts"
         self.pool = ImagePool(self.blobs, self.cache, self.drafts)
 
+    async def clean(self, data: bytes):
+        return await self.pool.clean(pieces(data), len(data))
+
 
 @pytest.fixture
 async def rig(tmp_path: Path) -> AsyncIterator[Rig]:
@@ -52,7 +55,7 @@ async def rig(tmp_path: Path) -> AsyncIterator[Rig]:
 @pytest.mark.parametrize("kind", ["png", "jpeg", "gif", "webp"])
 async def test_images_without_metadata_stay_unchanged(rig: Rig, kind: str) -> None:
     hash = await put(rig.blobs, still(kind))
-    blob, found = await rig.pool.clean(hash)
+    blob, found = await rig.clean(still(kind))
     assert blob.hash == hash
     sides = (found.width, found.height, found.animated)
     assert (found.content_type, *sides) == (f"image/{kind}", 40, 20, False)
@@ -64,7 +67,7 @@ async def test_images_without_metadata_stay_unchanged(rig: Rig, kind: str) -> No
 async def test_images_are_rotated_and_lose_their_metadata(
     rig: Rig, kind: str, orientation: int
 ) -> None:
-    blob, found = await rig.pool.clean(await put(rig.blobs, photograph(kind, orientation)))
+    blob, found = await rig.clean(photograph(kind, orientation))
     data = await read(rig.blobs, blob.hash)
     assert SECRET not in data
     image = opened(data)
@@ -74,7 +77,7 @@ async def test_images_are_rotated_and_lose_their_metadata(
 
 @pytest.mark.parametrize("kind", ["gif", "webp"])
 async def test_animations_are_recognised(rig: Rig, kind: str) -> None:
-    blob, found = await rig.pool.clean(await put(rig.blobs, moving(kind)))
+    blob, found = await rig.clean(moving(kind))
     assert found.animated
     assert opened(await read(rig.blobs, blob.hash)).n_frames == 3
 
@@ -105,20 +108,20 @@ async def test_damaged_images_are_refused(rig: Rig, name: str) -> None:
     data, why = BAD[name]
     hash = await put(rig.blobs, data)
     with pytest.raises(BadPicture, match=why):
-        await rig.pool.clean(hash)
+        await rig.clean(data)
     with pytest.raises(BadPicture):
         await rig.pool.variant(hash, "png", 16, moving=False)
     if name != "no picture":
-        assert (await rig.pool.strip(hash)).size <= len(data) + 2
+        assert (await rig.pool.store(pieces(data), len(data)))[0].size <= len(data) + 2
     # The process is ready for the next image.
-    assert (await rig.pool.clean(await put(rig.blobs, still())))[1].width == 40
+    assert (await rig.clean(still()))[1].width == 40
 
 
 @pytest.mark.parametrize("turned", range(1, 9))
 async def test_phone_photos_are_rotated_and_not_animated(rig: Rig, turned: int) -> None:
     photo = phone_photo(turned)
     for data in (photo, first_of(photo), photo[: len(first_of(photo)) - 2]):
-        blob, found = await rig.pool.clean(await put(rig.blobs, data))
+        blob, found = await rig.clean(data)
         sides = (400, 300) if turned < 5 else (300, 400)
         assert (found.width, found.height, found.animated) == (*sides, False)
         image = opened(await read(rig.blobs, blob.hash))
@@ -132,7 +135,7 @@ async def test_photos_of_108_million_pixels_have_a_preview(rig: Rig, turned: int
     exif[0x013B] = SECRET.decode()
     out = BytesIO()
     Image.new("L", (12_000, 9_000), 200).save(out, "jpeg", exif=exif)
-    blob, found = await rig.pool.clean(await put(rig.blobs, out.getvalue()))
+    blob, found = await rig.clean(out.getvalue())
     upright = (12_000, 9_000) if turned == 1 else (9_000, 12_000)
     assert (found.width, found.height) == upright
     assert SECRET not in await read(rig.blobs, blob.hash)
@@ -141,13 +144,13 @@ async def test_photos_of_108_million_pixels_have_a_preview(rig: Rig, turned: int
 
 
 async def test_avif_is_read_and_shown_in_other_formats(rig: Rig) -> None:
-    blob, found = await rig.pool.clean(await put(rig.blobs, photograph("avif")))
+    blob, found = await rig.clean(photograph("avif"))
     sides = (found.width, found.height, found.animated)
     assert (found.content_type, *sides) == ("image/avif", 40, 20, False)
     assert SECRET not in await read(rig.blobs, blob.hash)
     key = await rig.pool.variant(blob.hash, "png", 20, moving=False)
     assert opened(await read(rig.cache, key)).size == (20, 10)
-    blob, found = await rig.pool.clean(await put(rig.blobs, moving("avif")))
+    blob, found = await rig.clean(moving("avif"))
     assert found.animated
     key = await rig.pool.variant(blob.hash, "gif", 20, moving=True)
     assert opened(await read(rig.cache, key)).n_frames == 3
@@ -192,29 +195,26 @@ async def test_audio_that_takes_too_long_to_read_has_no_length(
 
 async def test_missing_blobs_are_refused(rig: Rig) -> None:
     with pytest.raises(NoBlob):
-        await rig.pool.clean(bytes(32))
-    with pytest.raises(NoBlob):
         await rig.pool.variant(bytes(32), "png", 16, moving=False)
 
 
 async def test_a_crashed_process_affects_only_one_image(
     rig: Rig, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    hash = await put(rig.blobs, still())
-    await rig.pool.clean(hash)
+    await rig.clean(still())
     rig.pool._resting[0].kill()
     await rig.pool._resting[0].wait()
     with pytest.raises(BadPicture, match="memory or time"):
-        await rig.pool.clean(hash)
-    assert (await rig.pool.clean(hash))[1].width == 40
+        await rig.clean(still())
+    assert (await rig.clean(still()))[1].width == 40
     monkeypatch.setattr(images, "ANSWER_S", 0.0)
     with pytest.raises(BadPicture, match="memory or time"):
-        await rig.pool.clean(hash)
+        await rig.clean(still())
 
 
 async def test_memory_and_time_are_limited(rig: Rig) -> None:
     data = still()
-    await rig.pool.clean(await put(rig.blobs, data))
+    await rig.clean(data)
     limits = Path(f"/proc/{rig.pool._resting[0].pid}/limits").read_text()  # noqa: ASYNC240
     found = {line[:26].strip(): line[26:46].strip() for line in limits.splitlines()}
     assert int(found["Max address space"]) == (1536 << 20) + len(data)
@@ -281,7 +281,7 @@ async def test_the_cache_is_limited(tmp_path: Path) -> None:
 
 
 async def test_idle_workers_end(rig: Rig) -> None:
-    await rig.pool.clean(await put(rig.blobs, still()))
+    await rig.clean(still())
     worker = rig.pool._resting[0]
     assert worker.returncode is None
     rig.pool._part()

@@ -99,7 +99,8 @@ async def den(running: tuple[Server, Place]) -> AsyncIterator[Den]:
 
 async def test_a_direct_upload_is_cleaned_and_stored_under_its_hash(den: Den) -> None:
     photo = photograph("jpeg", 6)
-    place = await den.upload(photo, "p.jpg")
+    assert (await den.upload(photo, "p.jpg"))["upload_url"].startswith(den.server.url)
+    place = await den.upload(photo, "renamed.bin")
     assert place["upload_url"].startswith(den.place.endpoint)
     bob = den.server.person(f"{den.me.name}b")
     den.server.join(den.guild, bob.name)

@@ -57,7 +57,8 @@ async def test_files_go_straight_to_the_bucket_and_back(
     weed.set_cors(place, json.loads(told.stdout)["findings"][-1]["todo"])
     picture = still(width=400, height=300)
     bucket = f"{weed.url}/{place.bucket}/{place.prefix}"
-    assert await send("kiln.png", picture) == {f"PUT {bucket}", f"POST {server.url}"}
+    assert await send("b.wav", sounds.wav()) == {f"PUT {bucket}", f"POST {server.url}"}
+    assert await send("kiln.png", picture) == {f"PUT {server.url}"}
     small = page.get_by_role("article").get_by_role("img", name="kiln.png")
     await expect(small).to_have_js_property("naturalWidth", 400)
 

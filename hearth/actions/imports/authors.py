@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from hearth.actions.messages.assets import MOST_PICTURE_BYTES, keep, picture_type
+from hearth.actions.messages.assets import MOST_PICTURE_BYTES, as_chunks, picture_type
 from hearth.core import names
 from hearth.core.commits import Noun
 from hearth.core.ids import MAX_ID, first_id
@@ -300,8 +300,7 @@ class Authors:
                 data = b"".join([piece async for piece in fetch(url, MOST_PICTURE_BYTES)])
                 if sniff(data) is None:
                     raise BadPicture
-                stored = await keep(self._world, data)
-                blob, content = await self._world.pictures.clean(stored.hash)
+                blob, content = await self._world.pictures.clean(as_chunks(data), len(data))
         except (FileLost, BadPicture):
             self.lost_pictures += 1
             return None

@@ -100,8 +100,7 @@ class Converter:
     async def _picture(self, url: str, subject: str) -> Picture | None:
         world, most = self.world, MOST_PICTURE_BYTES
         try:
-            original = await world.blobs.put(self.source.file(url, most), most)
-            blob, content = await world.pictures.clean(original.hash)
+            blob, content = await world.pictures.clean(self.source.file(url, most), most)
         except FileLost as lost:
             self.losses.add(lost.reason, subject)
         except TooLarge:

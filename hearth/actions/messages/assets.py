@@ -23,14 +23,15 @@ PICTURE_BODY_BYTES = 12 << 20
 """Maximum size of a request with a picture. Base64 makes it a third larger."""
 
 
+async def as_chunks(data: bytes) -> AsyncIterator[bytes]:
+    """Yield bytes for a function that reads a stream."""
+    yield data
+
+
 async def keep(world: World, data: bytes) -> Blob:
-    """Store bytes as a blob; refuse with 503 if the disk is full."""
-
-    async def chunks() -> AsyncIterator[bytes]:
-        yield data
-
+    """Store bytes that are no photo or video as a blob; refuse with 503 if the disk is full."""
     try:
-        return await world.blobs.put(chunks(), len(data))
+        return await world.blobs.put(as_chunks(data), len(data))
     except StorageFull as error:
         raise error.refused() from error
 
@@ -46,9 +47,8 @@ async def picture(
     if data is None or sniff(data) is None:
         text = "Expected a data URI of a PNG, JPEG, GIF, WebP or AVIF picture."
         raise invalid_form(((field,), "IMAGE_INVALID", text))
-    blob = await keep(world, data)
     try:
-        return await world.pictures.clean(blob.hash)
+        return await world.pictures.clean(as_chunks(data), most)
     except BadPicture as bad:
         raise invalid_form(((field,), "IMAGE_INVALID", str(bad))) from None
     except StorageFull as error:

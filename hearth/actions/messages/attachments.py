@@ -1,6 +1,5 @@
 """Receives files, attaches them to messages, and renews their addresses."""
 
-import logging
 import mimetypes
 import re
 import secrets
@@ -21,9 +20,10 @@ from hearth.core.errors import (
 )
 from hearth.core.file_names import address_name, clean_title, title_of
 from hearth.core.ids import MAX_ID
-from hearth.core.images import MIME, PictureType, sniff
+from hearth.core.images import MIME, sniff
 from hearth.core.limits import Rate
-from hearth.core.media import HEAD_BYTES, content_of, is_boxed, may_be_media
+from hearth.core.media import HEAD_BYTES, FileContent, content_of
+from hearth.core.metadata import may_have_location
 from hearth.core.models.attachments import (
     DIRECT,
     MOST_FILES,
@@ -51,8 +51,6 @@ from hearth.world.gate import Check, Reader, Sent, call
 from hearth.world.scopes import InChannel, InMessages, OfUser, Open, SignedIn
 from hearth.world.world import World
 
-logger = logging.getLogger(__name__)
-
 _TYPE = re.compile(r"[a-z]+/[a-z0-9.+-]{1,100}")
 _ADDRESS = re.compile(r"^/(?:cdn|media)/attachments/(\d{1,20})/(\d{1,20})/[^/]+$")
 
@@ -74,7 +72,7 @@ async def receive(
 ) -> Upload:
     """Store a file that user `who` sends, and read its type, size and preview.
 
-    Pictures lose their metadata. A file that cannot be read is stored without a preview.
+    Photos and videos lose their metadata. A file that cannot be read is stored without a preview.
     `said` is the content type that the client named. Refuses files that are too large, of a type
     that this server does not allow, or beyond the user's limit per hour. `who` is None if the file
     was counted against this limit before.
@@ -88,63 +86,31 @@ async def receive(
 
     async def watched() -> AsyncIterator[bytes]:
         nonlocal head
+        size = 0
         async for chunk in chunks:
             if len(head) < HEAD_BYTES:
                 head += chunk[:HEAD_BYTES]
+            size += len(chunk)
             yield chunk
+        if who is not None:
+            await _count(world, who, size)
 
     try:
-        blob = await world.blobs.put(watched(), most)
-        if who is not None:
-            await _count(world, who, blob.size)
-        upload = Upload(
-            part=part,
-            filename=filename,
-            blob=blob.hash,
-            size=blob.size,
-            content_type=_type_of(filename, said),
-        )
-        kind = sniff(head)
-        if kind is None:
-            upload = await _measured(world, upload, head)
-        else:
-            upload = await _cleaned(world, upload, kind)
+        blob, content = await world.pictures.store(watched(), most)
     except TooLarge:
         raise Refused(FILE_TOO_LARGE) from None
-    except StorageFull as error:
-        raise error.refused() from error
-    _check_type(world, part, filename, upload.content_type)
-    return upload
-
-
-async def _cleaned(world: World, upload: Upload, kind: PictureType) -> Upload:
-    """Return a picture without its metadata, and with a preview if it can be decoded."""
-    try:
-        blob, content = await world.pictures.clean(upload.blob)
-    except BadPicture as bad:
-        logger.info("no preview type=%s reason=%s", kind, bad)
-    else:
-        return replace(upload, blob=blob.hash, size=blob.size, **content_of(content))
-    upload = await _stripped(world, upload)
-    return replace(upload, content_type=upload.content_type or MIME[kind])
-
-
-async def _stripped(world: World, upload: Upload) -> Upload:
-    """Return a file without its metadata, such as the place where it was taken."""
-    try:
-        blob = await world.pictures.strip(upload.blob)
     except BadPicture as bad:
         # Only a lack of memory or time ends here. Storing the file would reveal its metadata.
         raise Refused(STORAGE_FULL) from bad
-    return replace(upload, blob=blob.hash, size=blob.size)
-
-
-async def _measured(world: World, upload: Upload, head: bytes) -> Upload:
-    """Return a file with the length and size that its headers name, if it is a sound or video."""
-    if is_boxed(head):
-        upload = await _stripped(world, upload)
-    content = await world.pictures.measure(upload.blob) if may_be_media(head) else None
-    return upload if content is None else replace(upload, **content_of(content))
+    except StorageFull as error:
+        raise error.refused() from error
+    if content is None:
+        kind = sniff(head)
+        content = FileContent(content_type=_type_of(filename, said) or (kind and MIME[kind]))
+    _check_type(world, part, filename, content.content_type)
+    return Upload(
+        part=part, filename=filename, blob=blob.hash, size=blob.size, **content_of(content)
+    )
 
 
 def _check_type(world: World, field: str, filename: str, content_type: str | None) -> None:
@@ -363,12 +329,14 @@ async def create_attachments(here: InMessages, body: UploadsCreate) -> UploadPla
     direct = (
         world.direct if world.direct is not None and await world.direct.takes_uploads() else None
     )
-    if direct is not None:
+    # Photos and videos pass through the server, so that their location never reaches the bucket.
+    straight = [w for w in body.files if direct is not None and not may_have_location(w.filename)]
+    if straight:
         # The server does not see these bytes arrive, and the bucket keeps them for a day.
-        await _count(world, here.who.user_id, sum(wish.file_size for wish in body.files))
+        await _count(world, here.who.user_id, sum(wish.file_size for wish in straight))
     pending = [
         PendingUpload(
-            name=("" if direct is None else DIRECT) + secrets.token_urlsafe(24),
+            name=(DIRECT if wish in straight else "") + secrets.token_urlsafe(24),
             channel_id=here.channel.id,
             user_id=here.who.user_id,
             created_at_ms=world.wall_ms(),
@@ -382,7 +350,7 @@ async def create_attachments(here: InMessages, body: UploadsCreate) -> UploadPla
         attachments=[
             UploadPlace(
                 upload_url=f"{world.settings.origin}/upload/{each.name}"
-                if direct is None
+                if direct is None or wish not in straight
                 else direct.upload_url(each.name, each.size),
                 upload_filename=each.name,
                 id=UNSET if wish.id is None else wish.id,

@@ -100,13 +100,10 @@ class PageReader:
     async def _store(self, answer: Answer, *, small: bool) -> Attachment:
         """Store a picture without its metadata. `small` reduces it to the size that is shown."""
         world = self._world
-        blob = await world.blobs.put(answer.chunks, PICTURE_BYTES)
-        async with self._picture_turn:
-            if small:
-                pictures = world.pictures
-                key = await pictures.variant(blob.hash, "webp", PICTURE_SIDE, moving=False)
-                blob = await world.blobs.put(pictures.cache.read(key), PICTURE_BYTES)
-            blob, content = await world.pictures.clean(blob.hash)
+        side = PICTURE_SIDE if small else None
+        blob, content = await world.pictures.clean(
+            answer.chunks, PICTURE_BYTES, side=side, turn=self._picture_turn
+        )
         ending = (content.content_type or "").partition("/")[2]
         file = Attachment(
             id=0,

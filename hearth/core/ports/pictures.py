@@ -1,5 +1,7 @@
 """The port that reads pictures, sounds, videos and web pages."""
 
+from collections.abc import AsyncIterable
+from contextlib import AbstractAsyncContextManager
 from typing import Literal, Protocol
 
 from msgspec import Struct
@@ -34,25 +36,38 @@ class BadPicture(Exception):
 
 
 class Pictures(Protocol):
-    """Reads files and web pages in other processes, with limits on memory and time."""
+    """Reads files and web pages in other processes, with limits on memory and time.
+
+    Files from outside become blobs through `store` or `clean` only. Both work on the local disk, so
+    an original with its location never reaches a bucket or a backup.
+    """
 
     @property
     def cache(self) -> Blobs:
         """The pictures that `variant` made."""
         ...
 
-    async def clean(self, hash: bytes) -> tuple[Blob, FileContent]:
-        """Return a picture without metadata and turned upright, and its description.
+    async def store(
+        self, chunks: AsyncIterable[bytes], limit: int
+    ) -> tuple[Blob, FileContent | None]:
+        """Store any file without its metadata, and describe it if it can be read.
 
-        If nothing had to change, the result is the same blob. Animations stay animated.
-        Raises `BadPicture`, `NoBlob`, `StorageFull`.
+        Raises `BadPicture` if the machine lacks the memory or time to remove the metadata,
+        `TooLarge` after `limit` bytes, `StorageFull`, and every error of `chunks`.
         """
         ...
 
-    async def strip(self, hash: bytes) -> Blob:
-        """Return a picture or video without its metadata, even if it cannot be decoded.
+    async def clean(
+        self,
+        chunks: AsyncIterable[bytes],
+        limit: int,
+        *,
+        side: int | None = None,
+        turn: AbstractAsyncContextManager[object] | None = None,
+    ) -> tuple[Blob, FileContent]:
+        """Store a picture upright and without metadata. Raises `BadPicture` for other files too.
 
-        Raises `BadPicture` if the machine lacks memory or time, `NoBlob`, `StorageFull`.
+        With `side`, it becomes a still WebP of at most this size. Decoding holds `turn`.
         """
         ...
 

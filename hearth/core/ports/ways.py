@@ -62,7 +62,7 @@ class Sent(Struct, frozen=True, gc=False, kw_only=True):
     wait_s: float = 0.0
     reason: str = ""
     remedy: str = ""
-    """What the operator must do, if the service has refused the server and not the device."""
+    """Advice for the operator, if the service has refused the server and not the device."""
 
 
 class Way(Protocol):

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Self, TypeVar, cast
 
 import asyncssh
+from asyncssh.constants import DISC_BY_APPLICATION, DISC_TOO_MANY_CONNECTIONS
 from msgspec import Struct
 
 from hearth.store.retrying import Retrier, ServiceError
@@ -39,7 +40,7 @@ _TEMPORARY = (
 )
 """Errors after which a new connection can succeed. All others need the operator."""
 
-_TEMPORARY_DISCONNECTS = (asyncssh.DISC_BY_APPLICATION, asyncssh.DISC_TOO_MANY_CONNECTIONS)
+_TEMPORARY_DISCONNECTS = (DISC_BY_APPLICATION, DISC_TOO_MANY_CONNECTIONS)
 
 
 class _Interrupted(VaultFailed, ServiceError):

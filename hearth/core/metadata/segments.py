@@ -1,4 +1,4 @@
-"""Removes metadata from pictures and videos without decoding them: place, time, camera, comments.
+"""Copies the segments of a PNG, JPEG, GIF or WebP file that belong to the picture.
 
 Pixels, colour profiles and animation stay as they are. Only the orientation survives, because
 a photo would lie on its side without it. Data behind the end of a picture is dropped.
@@ -6,25 +6,16 @@ a photo would lie on its side without it. Data behind the end of a picture is dr
 Damaged files are no error. As decoders do, this file skips bytes that fit nowhere. A file that only
 begins as a picture and has no pixels stays as it is, up to the first trace of metadata in it.
 
-Sources: PNG (W3C, third edition), JPEG (ITU T.81), GIF89a, WebP container specification, Exif 2.32,
-ISO 14496-12 and ISO 23008-12 (HEIC and AVIF).
+Sources: PNG (W3C, third edition), JPEG (ITU T.81), GIF89a, WebP container specification, Exif 2.32.
 """
 
 import re
 import struct
 import zlib
-from collections.abc import Callable, Iterable, Iterator
-from contextlib import suppress
+from collections.abc import Callable, Iterator
 from enum import Enum
-from mmap import mmap
-from typing import Literal
 
-from hearth.core.images import PictureType
-
-Data = bytes | mmap
-
-FileType = PictureType | Literal["video"]
-"""Files that can have metadata. A video is an MP4 or QuickTime file."""
+from hearth.core.metadata.edits import Broken, Data
 
 
 class Fate(Enum):
@@ -53,20 +44,8 @@ _TRACE = re.compile(
 )
 """The beginning of Exif or XMP metadata, wherever it stands."""
 
-_NO_EXIF = b"\0\0\0\0MM\0*\0\0\0\x08\0\0\0\0\0\0"
-"""An Exif item of HEIC or AVIF that says nothing. Some decoders refuse an invalid one."""
 
-
-class Broken(ValueError):
-    """Nothing behind this place can be read."""
-
-
-def strip(type: FileType, data: Data) -> bytes:
-    """Return the file without its metadata."""
-    return b"".join(parts(type, data))
-
-
-def parts(type: FileType, data: Data) -> list[memoryview | bytes]:
+def parts(type: str, data: Data) -> list[memoryview | bytes]:
     """Return the file without its metadata, in parts that share the memory of `data`."""
     view = memoryview(data)
     kept: list[memoryview | bytes] = []
@@ -262,146 +241,9 @@ def _orientation(tiff: bytes) -> int:
     return 1
 
 
-# ISO base media files: metadata are overwritten in place, as other parts refer to positions
-
-Place = tuple[int, int, bytes]
-"""Start and end of metadata, and how the empty data in their place begins."""
-
-
-def _overwritten(data: Data, places: Iterable[Place]) -> Iterator[Segment]:
-    """Yield the whole file, with empty data in these places."""
-    reached = 0
-    for start, end, empty in sorted(places):
-        start, end = max(start, reached), min(end, len(data))
-        if start < end:
-            yield reached, start, PIXELS
-            yield start, end, empty.ljust(end - start, b"\0")[: end - start]
-            reached = end
-    yield reached, len(data), PIXELS
-
-
-def _video(data: Data) -> Iterator[Segment]:
-    """Clean an MP4 or QuickTime file. The title and cover of music stay."""
-    places: list[Place] = []
-    for name, start, end in _whole_boxes(data, 0, len(data)):
-        if name == b"moov":
-            places += _notes(data, start, end)
-        elif name == b"uuid" and data[start : start + 16] == _XMP:
-            places.append((start + 16, end, b""))
-    return _overwritten(data, places)
-
-
-_XMP = bytes.fromhex("be7acfcb97a942e89c71999491e3afac")
-"""The type of a `uuid` box with XMP (XMP specification, part 3)."""
-
-
-def _notes(data: Data, start: int, end: int, *, in_track: bool = False) -> Iterator[Place]:
-    """Yield the boxes in which phones note place and camera. They become free space.
-
-    Some programs move the notes of a phone (handler `mdta`) to the place of a song's title.
-    """
-    for name, inside, after in _whole_boxes(data, start, end):
-        if name == b"trak" and not in_track:
-            yield from _notes(data, inside, after, in_track=True)
-        elif name == b"udta":
-            for note, at, behind in _whole_boxes(data, inside, after):
-                if note in _PLACES or (note == b"meta" and b"mdta" in data[at : at + 32]):
-                    yield at - 4, behind, b"free"
-        elif name == b"meta" and data[inside - 4 : inside] == name:
-            yield inside - 4, after, b"free"
-
-
-_PLACES = frozenset({b"\xa9xyz", b"loci", b"\xa9mak", b"\xa9mod", b"\xa9swr", b"XMP_"})
-"""Boxes with the place (QuickTime, 3GPP, XMP), and with make, model and software of the camera."""
-
-
-def _item_based(data: Data) -> Iterator[Segment]:
-    """Clean a HEIC or AVIF picture: empty its Exif and XMP items."""
-    return _overwritten(data, list(_metadata_places(data)))
-
-
-def _metadata_places(data: Data) -> Iterator[Place]:
-    for name, start, end in _boxes(data, 0, len(data)):
-        if name == b"meta":
-            yield from _metadata_items(data, start + 4, end)
-        elif name == b"uuid":
-            yield start + 16, end, b""
-
-
-def _metadata_items(data: Data, start: int, end: int) -> Iterator[Place]:
-    """Yield where the metadata items of a `meta` box have their data."""
-    inside = {name: (at, after) for name, at, after in _boxes(data, start, end)}
-    if b"iinf" not in inside or b"iloc" not in inside:
-        return
-    at, after = inside[b"iinf"]
-    wide = data[at] > 0
-    wanted: dict[int, bytes] = {}
-    for name, info, _ in _boxes(data, at + (8 if wide else 6), after):
-        if name == b"infe" and data[info] >= 2:
-            id_bytes = 2 if data[info] == 2 else 4
-            kind = data[info + 6 + id_bytes : info + 10 + id_bytes]
-            if kind in (b"Exif", b"mime"):
-                item = int.from_bytes(data[info + 4 : info + 4 + id_bytes])
-                wanted[item] = _NO_EXIF if kind == b"Exif" else b""
-    stored = inside.get(b"idat", (0, 0))[0]
-    for item, in_idat, place, length in _locations(data, inside[b"iloc"][0]):
-        if item in wanted:
-            begin = place + (stored if in_idat else 0)
-            yield begin, begin + length if length else len(data), wanted[item]
-
-
-def _locations(data: Data, at: int) -> Iterator[tuple[int, bool, int, int]]:
-    """Yield item, whether its place counts from `idat`, place and length of each extent."""
-    version = data[at]
-    sizes = data[at + 4], data[at + 5]
-    offset_size, length_size, base_size = sizes[0] >> 4, sizes[0] & 15, sizes[1] >> 4
-    index_size = sizes[1] & 15 if version else 0
-    at += 6
-
-    def number(size: int) -> int:
-        nonlocal at
-        if at + size > len(data):
-            raise Broken
-        at += size
-        return int.from_bytes(data[at - size : at])
-
-    for _ in range(number(2 if version < 2 else 4)):
-        item = number(2 if version < 2 else 4)
-        in_idat = bool(version and number(2) & 15)
-        number(2)  # where the data is, if it is in another file
-        base = number(base_size)
-        for _ in range(number(2)):
-            number(index_size)
-            place = base + number(offset_size)
-            yield item, in_idat, place, number(length_size)
-
-
-def _boxes(data: Data, start: int, end: int) -> Iterable[tuple[bytes, int, int]]:
-    """Yield name, start and end of the content of each box."""
-    at = start
-    while at + 8 <= end:
-        length, name, inside = int.from_bytes(data[at : at + 4]), data[at + 4 : at + 8], at + 8
-        if length == 1:
-            length, inside = int.from_bytes(data[at + 8 : at + 16]), at + 16
-        after = end if length == 0 else at + length
-        if after < inside:
-            raise Broken
-        yield name, inside, min(after, end)
-        at = after
-
-
-def _whole_boxes(data: Data, start: int, end: int) -> Iterable[tuple[bytes, int, int]]:
-    """Yield the boxes up to the first damaged one. Damage must not keep a place in the file."""
-    with suppress(Broken):
-        yield from _boxes(data, start, end)
-
-
-_SEGMENTS: dict[FileType, Callable[[Data], Iterator[Segment]]] = {
+_SEGMENTS: dict[str, Callable[[Data], Iterator[Segment]]] = {
     "png": _png,
     "jpeg": _jpeg,
     "gif": _gif,
     "webp": _webp,
-    "avif": _item_based,
-    "heic": _item_based,
-    "video": _video,
 }

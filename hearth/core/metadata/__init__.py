@@ -1,0 +1,68 @@
+"""Removes location and other metadata from photos and videos without decoding them.
+
+Pixels, color profiles, orientation and animation stay. Damaged files are no error.
+"""
+
+import mimetypes
+import re
+from collections.abc import Callable, Iterable
+from typing import Literal
+
+from hearth.core.images import PictureType, sniff
+from hearth.core.metadata import embedded, isobmff, matroska, segments
+from hearth.core.metadata.edits import Data, Edit, overwritten
+
+FileType = PictureType | Literal["video", "jxl", "matroska", "tiff", "other"]
+"""Files that can have a location. A "video" is an MP4, QuickTime, 3GP or Canon CR3 file."""
+
+_SIGNATURES: dict[FileType, bytes] = {
+    "video": rb"....ftyp|\0...(moov|wide)|(?![ -~]{4})....mdat",
+    "jxl": rb"\0\0\0\x0c(JXL |jP  )\r\n",  # JPEG 2000 has the same boxes.
+    "matroska": rb"\x1a\x45\xdf\xa3",
+    "tiff": rb"II[*+U]\0|MM\0[*+]|IIR[OS]\x08\0|MMOR\0|II\xbc\x01",
+    "other": rb"FUJIFILMCCD-RAW|8BPS\0|RIFF....AVI |FLV\x01|\x30\x26\xb2\x75\x8e\x66",
+}
+
+_IN_PLACE: dict[FileType, Callable[[Data], Iterable[Edit]]] = {
+    "avif": isobmff.edits,
+    "heic": isobmff.edits,
+    "video": isobmff.edits,
+    "jxl": isobmff.edits,
+    "matroska": matroska.edits,
+    "tiff": embedded.tiff_edits,
+    "other": embedded.edits,
+}
+"""Formats whose parts refer to positions in the file, so that nothing may move."""
+
+_ENDINGS = re.compile(
+    r"\.(jfif|webp|avif|hei[cf]|hif|jx[lr]|jp2|psd|dng|cr[23]|nef|nrw|arw|orf|rw2|raf|pef|srw"
+    r"|m4[av]|mkv|3g[p2]|flv|wmv|lrv|ins[pv])$|^[^.]*$"
+)
+"""Names of photos and videos that Python's table may lack, and names that say nothing."""
+
+
+def file_type(head: bytes) -> FileType | None:
+    """Return the format of a file by its first bytes, or None if there is nothing to remove."""
+    matching: list[FileType] = [
+        name for name, start in _SIGNATURES.items() if re.match(start, head, re.DOTALL)
+    ]
+    return sniff(head) or (matching[0] if matching else None)
+
+
+def may_have_location(filename: str) -> bool:
+    """Return whether a file could be a photo or a video, judging by its name alone."""
+    name = filename.lower()
+    guessed = mimetypes.types_map.get(name[name.rfind(".") :], "")
+    return guessed.startswith(("image/", "video/")) or _ENDINGS.search(name) is not None
+
+
+def strip(type: FileType, data: Data) -> bytes:
+    """Return the file without its metadata."""
+    return b"".join(parts(type, data))
+
+
+def parts(type: FileType, data: Data) -> list[memoryview | bytes]:
+    """Return the file without its metadata, in parts that share the memory of `data`."""
+    if type in _IN_PLACE:
+        return overwritten(data, _IN_PLACE[type](data))
+    return segments.parts(type, data)

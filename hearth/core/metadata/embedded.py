@@ -1,0 +1,89 @@
+"""Finds the location in TIFF and raw photos, and in the Exif and XMP blocks of other files.
+
+The camera's name and its maker notes stay, because programs need them to develop a raw photo.
+Sources: TIFF 6.0, BigTIFF, Exif 2.32, ISO 6709.
+"""
+
+import re
+from collections.abc import Iterator
+from typing import Literal
+
+from hearth.core.metadata.edits import Data, Edit
+
+MAX_DIRECTORIES = 10_000
+
+TAG_BYTES = 64 << 10
+"""Length of the start of a video in which coordinates are looked for as text."""
+
+_GPS = 0x8825
+_NESTED = (0x014A, 0x8769)
+"""Tags that point to more directories: SubIFDs and Exif."""
+
+_PLACE_NAMES = (0x02BC, 0x83BB, 0x8649, 0xCD41)
+"""Tags with XMP, IPTC, Photoshop resources and content credentials."""
+
+_TYPE_BYTES = {3: 2, 8: 2, 4: 4, 9: 4, 11: 4, 13: 4, 5: 8, 10: 8, 12: 8, 16: 8, 17: 8, 18: 8}
+
+_EXIF = [
+    re.compile(start + rb"(?=II\*\0|MM\0\*)", re.DOTALL)
+    for start in (rb"Exif\0\0", rb"8BIM\x04\x22\0\0....")
+]
+_COORDINATES = re.compile(rb"(?:[+-]\0?(?:\d\0?){1,3}\.\0?(?:\d\0?){2,20}){2}")
+"""Latitude and longitude in ASCII or UTF-16, as converters copy them from a phone's video."""
+
+
+def tiff_edits(data: Data) -> Iterator[Edit]:
+    """Clean a TIFF file, and the JPEG previews in it."""
+    yield from directories(data, 0)
+    yield from blocks(data)
+
+
+def edits(data: Data) -> Iterator[Edit]:
+    """Clean a Fujifilm RAF, Photoshop, AVI, FLV or WMV file."""
+    yield from blocks(data)
+    for found in _COORDINATES.finditer(data, 0, TAG_BYTES):
+        yield found.start(), found.end(), re.sub(rb"\d", b"0", found[0])
+
+
+def blocks(data: Data) -> Iterator[Edit]:
+    """Clean Exif and XMP blocks, wherever they are."""
+    for pattern in _EXIF:
+        for found in pattern.finditer(data):
+            yield from directories(data, found.end())
+    at, closing = 0, b"</x:xmpmeta>"
+    while (start := data.find(b"<x:xmpmeta", at)) >= 0 and (at := data.find(closing, start)) >= 0:
+        at += len(closing)
+        yield start, at, b" " * (at - start)
+
+
+def directories(data: Data, base: int, *, is_gps: bool = False) -> Iterator[Edit]:
+    """Clean the TIFF structure at `base`. With `is_gps`, its first directory is the location."""
+    order: Literal["little", "big"] = "little" if data[base : base + 2] == b"II" else "big"
+
+    def number(at: int, size: int) -> int:
+        return int.from_bytes(data[at : at + size], order)
+
+    word, count_bytes = (8, 8) if number(base + 2, 2) == 43 else (4, 2)
+    entry_bytes = 4 + 2 * word
+    pending, seen = [(number(base + word, word), is_gps)], {0}
+    while pending and len(seen) < MAX_DIRECTORIES:
+        offset, is_gps = pending.pop()
+        if offset in seen:
+            continue
+        seen.add(offset)
+        first = base + offset + count_bytes
+        end = min(first + number(base + offset, count_bytes) * entry_bytes, len(data))
+        for entry in range(first, end, entry_bytes):
+            tag, unit = number(entry, 2), _TYPE_BYTES.get(number(entry + 2, 2), 1)
+            count, value = number(entry + 4, word), entry + 4 + word
+            if unit * count > word:
+                value = base + number(value, word)
+            if is_gps or tag in _PLACE_NAMES:
+                yield value, value + unit * count, b""
+            elif tag == _GPS or tag in _NESTED:
+                starts = range(value, value + unit * min(count, 64), unit)
+                pending += [(number(at, unit), tag == _GPS) for at in starts]
+        if is_gps:
+            yield base + offset, end, b""
+        else:
+            pending.append((number(end, word), False))
