@@ -17,7 +17,7 @@ from typing import Any
 import msgspec
 from msgspec import Struct
 
-from hearth.core.errors import INTERNAL, ROUTE_NOT_FOUND, Refused, invalid_form
+from hearth.core.errors import INTERNAL, ROUTE_NOT_FOUND, SHUTTING_DOWN, Refused, invalid_form
 from hearth.core.operations import OPERATIONS, OPERATOR
 from hearth.core.ports.failures import StorageFull
 from hearth.core.wire import decode
@@ -71,6 +71,32 @@ async def answer(world: World, raw: bytes, uid: int) -> bytes:
     except Exception:
         logger.exception("operator's call failed")
         return msgspec.json.encode({"error": Refused(INTERNAL).body})
+
+
+class OperatorCalls:
+    """Runs the operator's calls, so that long ones can be ended before the stores close."""
+
+    def __init__(self, world: World) -> None:
+        self._world = world
+        self._running: set[asyncio.Task[bytes]] = set()
+
+    async def __call__(self, raw: bytes, uid: int) -> bytes:
+        task = asyncio.create_task(answer(self._world, raw, uid))
+        self._running.add(task)
+        task.add_done_callback(self._running.discard)
+        await asyncio.wait([task])
+        if not task.cancelled():
+            return task.result()
+        text = "The server stopped before the command had finished. Run the command again."
+        return msgspec.json.encode({"error": Refused(SHUTTING_DOWN).body | {"message": text}})
+
+    async def close(self, grace_s: float = 2.0) -> None:
+        """Give running calls a moment to finish, then cancel them."""
+        if self._running:
+            _, late = await asyncio.wait(self._running, timeout=grace_s)
+            for task in late:
+                task.cancel()
+            await asyncio.gather(*late, return_exceptions=True)
 
 
 class AdminDoor:

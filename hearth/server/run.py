@@ -8,7 +8,6 @@ import signal
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AsyncExitStack
 from datetime import UTC, datetime
-from functools import partial
 from math import inf
 from typing import TYPE_CHECKING, TypeVar
 
@@ -24,7 +23,7 @@ from hearth.core.operations import Principal
 from hearth.edge.loop import run_loop
 from hearth.edge.metrics import Metrics
 from hearth.edge.tasks import Tasks
-from hearth.net.admin import AdminDoor, answer
+from hearth.net.admin import AdminDoor, OperatorCalls
 from hearth.net.certificates.challenges import Challenges
 from hearth.net.gateway import saved
 from hearth.net.gateway.connection import Gateway
@@ -178,7 +177,7 @@ async def serve(
         count_stores(metrics, world, rest)
         ways = open_ways(config, world)
         machine = world.machine = ThisMachine(live, world, whole.report)
-        operate = partial(answer, world)
+        operate = OperatorCalls(world)
         admin = AdminDoor(operate, data / "admin.sock")
         if member is None:
             await admin.open()
@@ -271,6 +270,7 @@ async def serve(
             await world.backup_schedule.close()
         if world.backups is not None:
             await world.backups.close()
+        await operate.close()
         # Closing the log delivers the last events, which belong to the sessions that are saved.
         await world.log.close()
         await world.end_commits(COMMITS_S)

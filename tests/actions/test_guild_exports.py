@@ -1,5 +1,6 @@
 """Exports of a community: who gets one, and what another server makes of it."""
 
+import asyncio
 import json
 import os
 import shutil
@@ -24,6 +25,7 @@ from hearth.core.models.members import Member
 from hearth.core.operations import ANONYMOUS, OPERATIONS, OPERATOR
 from hearth.core.permissions import P
 from hearth.core.ports.imports import Source
+from hearth.net.admin import OperatorCalls
 from hearth.store.imports.archive import Archive
 from hearth.store.imports.hearth_export import HearthExport
 from hearth.world.gate import call
@@ -319,3 +321,12 @@ async def test_an_export_survives_a_restart_and_expires(house: House, tmp_path: 
     await tidy_exports(world)
     assert await house.call("get_guild_export", ANN, guild_id=GUILD) is None
     assert not sizes(tmp_path)
+
+
+@one_world
+async def test_a_stop_ends_an_operators_export_with_advice(house: House, tmp_path: Path) -> None:
+    house.owner.settings.data, calls = tmp_path, OperatorCalls(house.owner)
+    request = json.dumps({"operation": "export_guild", "body": {"guild": str(GUILD)}}).encode()
+    async with house.owner.exporting:
+        reply, _ = await asyncio.gather(calls(request, 0), calls.close(grace_s=0.05))
+    assert "Run the command again" in json.loads(reply)["error"]["message"]
