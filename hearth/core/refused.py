@@ -57,9 +57,14 @@ def form_errors(*problems: tuple[tuple[str | int, ...], str, str]) -> dict[str, 
         for key in path:
             if "_errors" in node or key == "_errors":
                 break
-            node = node.setdefault(str(key), {})
+            node = node.setdefault(_shortened(str(key)), {})
         else:
             if "_errors" not in node:
                 node.clear()
-            node.setdefault("_errors", []).append({"code": code, "message": message})
+            node.setdefault("_errors", []).append({"code": code, "message": _shortened(message)})
     return tree
+
+
+def _shortened(text: str) -> str:
+    """Return a text without its middle if it is very long, as when it quotes the request."""
+    return text if len(text) <= 1000 else f"{text[:100]}…{text[-300:]}"

@@ -10,7 +10,7 @@ from msgspec import inspect
 
 from hearth.actions.all import MODULES
 from hearth.core import json_limits
-from hearth.core.errors import INVALID_FORM, Refused
+from hearth.core.errors import INVALID_FORM, Refused, invalid_form
 from hearth.core.json_limits import MAX_CONTAINERS, MAX_TEXT_BYTES, MAX_VALUES, check_json_size
 from hearth.core.models.command_forms import CommandCreate, CommandList
 from hearth.core.models.messages import MessageCreate
@@ -176,3 +176,10 @@ def test_expensive_forms_are_refused(part, limit):
 def test_a_huge_list_of_invited_users_is_refused_unread(part, limit):
     with pytest.raises(BadList, match="The file has"):
         read_user_ids(part * (limit + 1))
+
+
+def test_an_error_does_not_echo_a_long_value():
+    long = "a" * 100_000
+    reply = encode(invalid_form(((long,), "INVALID", f"{long} is no feature.")).body)
+    assert len(reply) < 1000
+    assert b"is no feature." in reply
