@@ -9,7 +9,7 @@ from typing import Protocol
 from hearth.core.ports.voice import MICROPHONE, PRIORITY, Kind, May, MediaListener, Stream
 from hearth.sfu.assign import assign_audio, assign_video, demands, published
 from hearth.sfu.bwe import Bandwidth
-from hearth.sfu.routing import RoutingInput
+from hearth.sfu.routing import routing_input
 from hearth.sfu.slot import Slot
 from hearth.sfu.speakers import Voice, loudest
 from hearth.sfu.track import AudioTrack, BotTransport
@@ -164,8 +164,8 @@ class Room:
 class Peer:
     """One connection of one user to one room: a browser by WebRTC, or a bot by Discord's UDP."""
 
-    may = RoutingInput[May]()
-    bot = RoutingInput[BotTransport | None]()
+    may: May = routing_input()
+    bot: BotTransport | None = routing_input()
 
     def __init__(self, sfu: Server, room: Room, user_id: int, may: May, ssrc: int) -> None:
         self.sfu = sfu

@@ -1,8 +1,6 @@
 """Keeps the cached receiver lists of tracks in step with the state that they are built from."""
 
-from typing import TYPE_CHECKING, Generic, Protocol, TypeVar
-
-T = TypeVar("T")
+from typing import Any, Protocol
 
 
 class Routed(Protocol):
@@ -13,18 +11,22 @@ class Routed(Protocol):
         ...
 
 
-class RoutingInput(Generic[T]):
-    """An attribute that decides who receives packets. Changing its value reroutes the room."""
+class RoutingInput:
+    """An attribute that decides who receives packets. Changing its value reroutes the room.
+
+    It has no `__get__`, so the reads for each packet go straight to the instance's dictionary.
+    """
 
     def __set_name__(self, owner: type, name: str) -> None:
         self._name = name
 
-    def __set__(self, instance: Routed, value: T) -> None:
+    def __set__(self, instance: Routed, value: object) -> None:
         previous = instance.__dict__.get(self._name, value)
         instance.__dict__[self._name] = value
         if value != previous:
             instance.reroute()
 
-    if TYPE_CHECKING:
-        # Without __get__, reads go straight to the instance's dictionary. Each packet does several.
-        def __get__(self, instance: Routed, owner: type) -> T: ...
+
+def routing_input() -> Any:
+    """Declare a `RoutingInput`. The attribute keeps its annotated type."""
+    return RoutingInput()

@@ -48,12 +48,8 @@ class BotTransport(Protocol):
 class Publisher(Protocol):
     """The peer that publishes a track."""
 
+    may: May
     voice: Voice
-
-    @property
-    def may(self) -> May:
-        """Its permissions."""
-        ...
 
     @property
     def user_id(self) -> int:

@@ -16,7 +16,7 @@ from hearth.sfu.dtls import Dtls
 from hearth.sfu.forward import BATCHES, Destination, FanTarget, seal
 from hearth.sfu.icelite import Agent
 from hearth.sfu.room import Peer
-from hearth.sfu.routing import RoutingInput
+from hearth.sfu.routing import routing_input
 from hearth.sfu.slot import Slot
 from hearth.sfu.sources import Source, TokenBucket, bind
 from hearth.sfu.track import OPUS_HZ, VIDEO_HZ, AudioTrack
@@ -64,9 +64,9 @@ would get worse for everyone."""
 class WebRtcTransport:
     """The WebRTC connection of one peer. `failed` says why it can never work."""
 
-    tx = RoutingInput[Srtp | None]()
-    address = RoutingInput[Address | None]()
-    paused = RoutingInput[bool]()
+    tx: Srtp | None = routing_input()
+    address: Address | None = routing_input()
+    paused: bool = routing_input()
 
     def __init__(self, server: WebRtcServer, peer: Peer) -> None:
         self.server = server

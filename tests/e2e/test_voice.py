@@ -11,6 +11,7 @@ import pytest
 import pytest_asyncio
 from playwright.async_api import Browser, Locator, expect
 
+from hearth.core.permissions import P
 from tests.e2e.people import WITHIN_MS, Reader
 from tests.e2e.test_screens import Inspector
 from tests.harness import Client, Server
@@ -277,9 +278,13 @@ async def test_people_without_a_microphone_can_listen(
 
 @pytest.mark.slow
 async def test_push_to_talk_and_volume_per_person(
-    server: Server, browser: Browser, rooms: tuple[str, str]
+    clients: Callable[[str], Client], server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:
     """A chosen key transmits while it is held. Each listener sets the volume of others."""
+    owner = clients("ann")
+    guild = (await owner.get(f"/channels/{rooms[1]}")).body["guild_id"]
+    deny = [{"id": guild, "type": 0, "deny": str(P.USE_VAD)}]
+    await owner.patch(f"/channels/{rooms[1]}", {"permission_overwrites": deny})
     ann = await Speaker.come(browser, server, "ann", 440)
     bob = await Speaker.come(browser, server, "bob", 880)
     await ann.page.get_by_role("button", name="Settings", exact=True).click()
@@ -309,6 +314,19 @@ async def test_push_to_talk_and_volume_per_person(
     await bob.plays(0.4)
     await profile.get_by_role("switch", name="Mute for you").check()
     await bob.plays(0)
+    # In this channel, everybody but the owner must use push-to-talk.
+    await bob.page.keyboard.press("Escape")
+    await bob.page.get_by_role("button", name="Settings", exact=True).click()
+    await bob.page.get_by_role("link", name="Voice").click()
+    await bob.page.get_by_role("radio", name="Push to talk").check()
+    await bob.page.get_by_role("button", name="Change").click()
+    await bob.page.keyboard.press("F8")
+    await bob.page.get_by_role("button", name="Close settings").click()
+    await ann.join("Attic")
+    await bob.join("Attic")
+    await ann.hears()
+    await bob.page.keyboard.down("F8")
+    await ann.hears(880)
     assert ann.faults == bob.faults == []
 
 
