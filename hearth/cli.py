@@ -1,5 +1,7 @@
 """The `hearth` command, put together from the files in `hearth/commands`."""
 
+import os
+
 import click
 
 from hearth import __version__
@@ -36,6 +38,9 @@ from hearth.commands.user import user
 @click.version_option(__version__, prog_name="hearth")
 def main() -> None:
     """Run and manage a Hearth chat server."""
+    # Every file of every command and child process is private, unless its code sets another mode.
+    previous = os.umask(0o077)
+    click.get_current_context().call_on_close(lambda: os.umask(previous))
 
 
 main.add_command(serve)

@@ -9,6 +9,7 @@ import msgspec
 
 from hearth.commands.checkup import Finding, check_clock, kernel_clock
 from hearth.config import Config
+from hearth.config.permissions import permission_problems
 from hearth.core.ids import created_ms
 from hearth.core.models.accounts import ACTIVE
 from hearth.core.models.operators import alert_object
@@ -37,6 +38,12 @@ def consult(config: Config, operation: str) -> dict[str, Any] | None:
 
 
 def check_server(config: Config) -> list[Finding]:
+    """Check the state of the server, and the permissions of its secrets."""
+    secrets = [Finding("secrets", "warning", *each) for each in permission_problems(config)]
+    return [*_check_state(config), *secrets]
+
+
+def _check_state(config: Config) -> list[Finding]:
     """Check that the server runs and answers. Otherwise, check that its files are whole."""
     data = config.server.data.resolve()
     try:

@@ -1,5 +1,6 @@
 """`hearth serve`: run the server."""
 
+import logging
 import sys
 from pathlib import Path
 
@@ -8,6 +9,7 @@ import click
 from hearth.commands.first_start import offers_setup, serve_with_setup
 from hearth.commands.ownership import acting_for_owner
 from hearth.commands.settings import failures, own_settings, settings
+from hearth.config.permissions import permission_problems
 from hearth.edge import logs
 from hearth.edge.memory import importing
 
@@ -37,6 +39,8 @@ def serve(config: Path | None, data: str | None, listen: tuple[str, ...]) -> Non
     given = config, data, ",".join(listen) or None
     chosen = settings(*given)
     logs.setup(chosen.log.level)
+    for text, remedy in permission_problems(chosen):
+        logging.getLogger(__name__).warning("%s %s", text, remedy)
 
     def ready(address: str) -> None:
         click.echo(f"ready {address}")

@@ -232,6 +232,7 @@ SECRET = {
     ("storage", "messages"),
     ("storage", "counters"),
     ("updates", "url"),
+    ("outside", "proxy"),
     ("cluster", "key"),
     ("backups", "public_keys"),
     ("backups", "s3_secret"),

@@ -343,7 +343,9 @@ class Outside(Struct, frozen=True, kw_only=True):
 
     proxy: Origin | None = None
     """The HTTP proxy for these requests, if your network has one. The proxy then resolves names and
-    decides which hosts can be reached."""
+    decides which hosts can be reached. Certificate orders, update checks, imports and single
+    sign-on use it too. Buckets are often internal, so they follow the environment variables
+    `HTTPS_PROXY` and `NO_PROXY` instead."""
 
 
 class Previews(Struct, frozen=True, kw_only=True):

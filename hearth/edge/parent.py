@@ -5,11 +5,18 @@ import ctypes
 import os
 import signal
 
+from hearth.edge.priority import prefer_oom_kill
+
 _PR_SET_PDEATHSIG = 1
 
 
-def end_with(parent: int) -> bool:
-    """Let the kernel kill this process when `parent` dies; return False if it is dead already."""
+def end_with(parent: int, *, serves_clients: bool = False) -> bool:
+    """Let the kernel kill this process when `parent` dies; return False if it is dead already.
+
+    Unless the process `serves_clients`, it is also the first to go if memory runs out.
+    """
+    if not serves_clients:
+        prefer_oom_kill()
     with contextlib.suppress(OSError, AttributeError):
         ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
     return os.getppid() == parent

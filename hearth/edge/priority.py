@@ -1,4 +1,4 @@
-"""Gives a helper process only the processor time that nobody else wants, and measures that time."""
+"""Lets helper processes yield CPU time and memory to the server, and measures idle time."""
 
 import os
 import sys
@@ -18,6 +18,12 @@ def use_spare_time() -> None:
             os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
         else:
             os.nice(19)
+
+
+def prefer_oom_kill() -> None:
+    """Ask the kernel to kill this process before the server if memory runs out."""
+    with suppress(OSError):
+        Path("/proc/self/oom_score_adj").write_text("1000")
 
 
 def idle_s() -> float:

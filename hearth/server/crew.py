@@ -273,7 +273,7 @@ class Crew:
             requests, sessions = self._requests[number], self._sessions[number]
             requests.clear()
             sessions.clear()
-            if end_with(launcher):
+            if end_with(launcher, serves_clients=True):
                 if place != OWNER:
                     # The owner takes signals once it can stop in order: see `run.Stop`.
                     signal.pthread_sigmask(signal.SIG_UNBLOCK, _SIGNALS)

@@ -234,7 +234,7 @@ def main() -> None:
     faulthandler.enable()
     talk, udp, handed, parent = map(int, sys.argv[1:])
     # The server could die without closing the socket.
-    if not end_with(parent):
+    if not end_with(parent, serves_clients=True):
         return
     logs.setup("info")
     sockets = [socket.socket(fileno=each) for each in (talk, udp, handed)]

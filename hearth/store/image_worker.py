@@ -23,6 +23,7 @@ from hearth.core.metadata import file_type, parts, strip
 from hearth.core.pages import read_page
 from hearth.core.ports.pictures import MAX_JPEG_PIXELS, MAX_PIXELS, Banner
 from hearth.core.thumbhash import MOST_SIDE, thumbhash
+from hearth.edge.priority import prefer_oom_kill
 
 MEMORY_BYTES = 1536 << 20
 OUTPUT_BYTES = 256 << 20
@@ -60,6 +61,7 @@ class Refused(Exception):
 
 def main() -> None:
     """Answer requests until there are no more."""
+    prefer_oom_kill()
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
     Image.MAX_IMAGE_PIXELS = None  # `_open` has its own limit, and refuses instead of warning.

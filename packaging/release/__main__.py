@@ -47,6 +47,7 @@ def fetch(names: tuple[str, ...], or_newest: bool) -> None:
 @click.option("--form", multiple=True, type=click.Choice([*FORMS]), help="Default: all.")
 @click.option("--key", type=click.Path(path_type=Path), help="Secret key of minisign.")
 @click.option("--out", type=click.Path(file_okay=False, path_type=Path), default=ROOT / "dist")
+@click.option("--release-url", envvar="RELEASE_URL", default="", help="Page for update checks.")
 @click.option("--fast", is_flag=True, help="Compress quickly. The files become larger.")
 @click.option("--offline", is_flag=True, help="Use the downloads that are here, pinned or not.")
 def build(
@@ -54,6 +55,7 @@ def build(
     form: tuple[str, ...],
     key: Path | None,
     out: Path,
+    release_url: str,
     fast: bool,
     offline: bool,
 ) -> None:
@@ -62,6 +64,8 @@ def build(
     key = key and key.expanduser()  # Only some shells expand SIGNING_KEY=~/FILE.
     if key and not key.is_file():
         raise Failure(f"There is no file {key}. SIGNING_KEY must name a key from `minisign -G`.")
+    if release_url and not re.fullmatch(r"https://[\w.-]+(:\d+)?(/\S*)?", release_url):
+        raise Failure("RELEASE_URL must begin with https:// and a host name.")
     for each in architectures:
         each.tool("gcc")
     if not (ROOT / "hearth/web/dist/index.html").exists():
@@ -92,7 +96,7 @@ def build(
             print(f"dist: building for {each.name}", flush=True)
             this = Build(each, __version__, wall, Path(name, each.name), fast)
             this.work.mkdir()
-            tree.assemble(this, next(new.glob("*.whl")), public_key)
+            tree.assemble(this, next(new.glob("*.whl")), public_key, release_url)
             bill.write(this)
             shutil.copy(this.tree / "share/sbom.cdx.json", new / f"{this.stem}.cdx.json")
             shutil.copy(this.tree / "share/licenses.txt", new / f"{this.stem}.licenses.txt")
@@ -103,6 +107,10 @@ def build(
         if key:
             signing.sign(sorted({*new.iterdir()} - {public_key}), key, __version__)
         _publish(new, out)
+    if not release_url:
+        print("dist: these packages offer no update checks. To add them: make dist RELEASE_URL=URL")
+    if "deb" in (form or FORMS) and "@" not in os.environ.get("MAINTAINER", ""):
+        print("dist: the Debian package names no contact. Set MAINTAINER='NAME <EMAIL>'")
     if not key:
         print("dist: these files are NOT SIGNED. To sign them: make dist SIGNING_KEY=FILE")
 

@@ -1,5 +1,7 @@
 """Writes tar archives whose bytes depend on their content alone."""
 
+import gzip
+import hashlib
 import io
 import tarfile
 from collections.abc import Iterator
@@ -21,6 +23,8 @@ class Archive:
     def __init__(self, tar: tarfile.TarFile, wall: int, prefix: str) -> None:
         self._tar, self._wall, self._prefix = tar, wall, prefix
         self._folders: set[str] = set()
+        self.md5sums: list[str] = []
+        """A line for each file, as md5sum prints it."""
         self.file_bytes = 0
         """The size of all files so far."""
 
@@ -38,6 +42,7 @@ class Archive:
         entry = self._entry(name, tarfile.REGTYPE, mode)
         entry.size = len(data)
         self.file_bytes += len(data)
+        self.md5sums.append(f"{hashlib.md5(data, usedforsecurity=False).hexdigest()}  {name}\n")
         self._tar.addfile(entry, io.BytesIO(data))
 
     def link(self, name: str, target: str) -> None:
@@ -81,3 +86,11 @@ def compressed(build: Build, file: IO[bytes], prefix: str = "") -> Iterator[Arch
     compressor = zstandard.ZstdCompressor(compression_params=settings)
     with compressor.stream_writer(file, closefd=False) as out, plain(build, out, prefix) as archive:
         yield archive
+
+
+def gzipped(content: bytes, level: int) -> bytes:
+    """Compress with a header that is the same in every version of Python."""
+    buffer = io.BytesIO()
+    with gzip.GzipFile(fileobj=buffer, mode="wb", compresslevel=level, mtime=0) as file:
+        file.write(content)
+    return buffer.getvalue()

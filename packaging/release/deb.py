@@ -8,24 +8,32 @@ from pathlib import Path
 from release import archives
 from release.base import HERE, INSTALLED, PACKAGING, ROOT, Build
 
-_SETTINGS = "etc/hearth/config.toml"
+_DOC = "usr/share/doc/hearth"
 
 
 def write(build: Build, out: Path) -> Path:
     """Write the package into a folder, and return its path."""
     data, control = io.BytesIO(), io.BytesIO()
     with archives.compressed(build, data, "./") as files:
-        files.file(_SETTINGS, (ROOT / "config.example.toml").read_bytes())
+        files.folder("etc/hearth")  # scripts/postinst fills and protects it.
+        files.file("usr/share/hearth/config.toml", (PACKAGING / "config.toml").read_bytes())
+        files.file("usr/lib/sysusers.d/hearth.conf", (PACKAGING / "hearth.sysusers").read_bytes())
+        files.file(
+            f"{_DOC}/examples/config.example.toml", (ROOT / "config.example.toml").read_bytes()
+        )
+        files.file(
+            f"{_DOC}/changelog.gz", archives.gzipped((ROOT / "CHANGELOG.md").read_bytes(), 9)
+        )
         for name in ("hearth.service", "hearth.socket"):
             unit = (PACKAGING / name).read_text().replace("/opt/hearth/bin/", "/usr/bin/")
             files.file(f"lib/systemd/system/{name}", unit)
         files.link("usr/bin/hearth", "../lib/hearth/bin/hearth")
         files.tree(build.tree, INSTALLED)
         licences = (build.tree / "share/licenses.txt").read_bytes()
-        files.file("usr/share/doc/hearth/copyright", licences)
+        files.file(f"{_DOC}/copyright", licences)
     with archives.compressed(build, control, "./") as about:
         about.file("control", _description(build, files.file_bytes))
-        about.file("conffiles", f"/{_SETTINGS}\n")
+        about.file("md5sums", "".join(files.md5sums))
         for script in sorted((HERE / "scripts").iterdir()):
             about.file(script.name, script.read_bytes(), 0o755)
     members = {

@@ -1,6 +1,5 @@
 """Writes the container image as an OCI archive, which `docker load` also reads."""
 
-import gzip
 import hashlib
 import io
 import json
@@ -29,7 +28,7 @@ def write(build: Build, out: Path) -> Path:
         return f"blobs/{digest.replace(':', '/')}"
 
     files = _files(build)
-    layer = add("layer.v1.tar+gzip", _gzip(files, 0 if build.fast else 6))
+    layer = add("layer.v1.tar+gzip", archives.gzipped(files, 0 if build.fast else 6))
     config = add("config.v1+json", _json(_config(build, _digest(files))))
     content = {"mediaType": f"{_TYPE}.manifest.v1+json", "config": config, "layers": [layer]}
     manifest = add("manifest.v1+json", _json({"schemaVersion": 2, **content}))
@@ -89,14 +88,6 @@ def _config(build: Build, files_digest: str) -> dict[str, Any]:
         "rootfs": {"type": "layers", "diff_ids": [files_digest]},
         "history": [{"created": created, "created_by": "make dist"}],
     }
-
-
-def _gzip(content: bytes, level: int) -> bytes:
-    """Compress with a header that is the same in every version of Python."""
-    buffer = io.BytesIO()
-    with gzip.GzipFile(fileobj=buffer, mode="wb", compresslevel=level, mtime=0) as file:
-        file.write(content)
-    return buffer.getvalue()
 
 
 def _digest(content: bytes) -> str:

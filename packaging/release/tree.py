@@ -50,7 +50,7 @@ _WITHOUT_SOURCES = (
 """Large packages that keep only bytecode, as Python's library does. Their licences allow it."""
 
 
-def assemble(build: Build, wheel: Path, public_key: Path | None) -> None:
+def assemble(build: Build, wheel: Path, public_key: Path | None, release_url: str) -> None:
     """Fill `build.tree` from the downloads and from Hearth's wheel."""
     debian.unpack(build.architecture, build.debian)
     _add_python(build.architecture, build.debian, build.tree)
@@ -62,6 +62,8 @@ def assemble(build: Build, wheel: Path, public_key: Path | None) -> None:
     remove(packages, *_UNUSED_IN_WHEELS)
     if public_key is not None:
         shutil.copyfile(public_key, packages / "hearth" / "release.pub")
+    if release_url:
+        (packages / "hearth" / "release.url").write_text(release_url)
     _strip(build, packages)
     _add_launchers(build)
     _compile_bytecode(build)

@@ -22,7 +22,8 @@ def keys(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def release(tmp_path_factory: pytest.TempPathFactory, keys: Path) -> Iterator[Release]:
     """Build all files, with fast compression."""
     folder = tmp_path_factory.mktemp("release")
-    yield Release.build(folder, "--arch", NATIVE, "--fast", "--key", keys / "secret")
+    page = "--release-url", "https://example.org/SHA256SUMS"
+    yield Release.build(folder, *page, "--arch", NATIVE, "--fast", "--key", keys / "secret")
     shutil.rmtree(folder)
 
 

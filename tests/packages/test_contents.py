@@ -42,6 +42,12 @@ def test_every_file_has_a_hash_and_a_signature(release: Release, keys: Path, tre
     assert "NOT SIGNED" not in release.said
 
 
+def test_a_package_knows_its_name_and_its_release_page(tree: Path) -> None:
+    assert output(tree / "bin/hearth", "--help").startswith("Usage: hearth ")
+    code = "from hearth.server.installation import release_url; print(release_url())"
+    assert output(tree / "bin/python3", "-c", code) == "https://example.org/SHA256SUMS\n"
+
+
 def test_the_bill_and_the_licences_name_the_bundled_software(release: Release, tree: Path) -> None:
     bill = json.loads(release.file(".cdx.json").read_text())
     names = {each["name"] for each in bill["components"]}

@@ -45,6 +45,12 @@ def test_the_units_match_each_other():
     assert int(service["Service"]["TimeoutStopSec"][0]) > HAND_OVER_S + INHERIT_S + HOLD_S
 
 
+def test_the_service_outlives_its_children_and_repeated_failures():
+    service = unit("hearth.service")
+    assert service["Service"]["OOMPolicy"] == ["continue"]
+    assert service["Unit"]["StartLimitIntervalSec"] == ["0"]
+
+
 def test_the_service_has_no_privilege_but_low_ports():
     wanted = {
         "DynamicUser": "yes",
