@@ -48,6 +48,7 @@ from hearth.core.models.commands import Command, CommandPermissions
 from hearth.core.models.desk import Arrival, FormerName, MemberFlag, ModeratorNote, Visit
 from hearth.core.models.devices import DeviceUse, StoredDevice
 from hearth.core.models.emojis import Emoji, EmojiImage
+from hearth.core.models.erasure import Copy, Erasure, KeptTitle
 from hearth.core.models.exports import GuildExport, Harvest
 from hearth.core.models.guilds import Guild, Snapshot
 from hearth.core.models.integrations import Integration
@@ -152,6 +153,9 @@ Noun = (
     | Sound
     | OpenPoll
     | Crosspost
+    | Copy
+    | KeptTitle
+    | Erasure
     | Webhook
     | WebhookUse
     | Ban

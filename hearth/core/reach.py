@@ -18,9 +18,9 @@ def may_message(writer: User, reader: User, between: Acquaintance) -> bool:
     """Return whether `writer` may send a direct message to `reader`.
 
     A block by either side forbids it. Bots need a common guild, and cannot write to bots. People
-    need a common guild, an earlier conversation or a friendship.
+    need a common guild, an earlier conversation or a friendship. Deleted accounts get nothing.
     """
-    if between.blocked:
+    if between.blocked or reader.is_deleted:
         return False
     if writer.bot:
         return between.guild and not reader.bot

@@ -13,6 +13,7 @@ import lmdb
 from hearth.actions.messages.collection import collect_blobs
 from hearth.actions.messages.consumers import attachments, search
 from hearth.actions.messages.consumers.follow import drain
+from hearth.actions.messages.copy_sync import sync_stale
 from hearth.actions.moderation.expiry import erase_expired
 from hearth.actions.operator.alerts import clear_alert, raise_alert
 from hearth.actions.operator.departures import finish_deletions
@@ -61,7 +62,7 @@ class DataCompactor:
                 failures.append(f"{subject}: {error}")
 
         await attempt(snapshot.SNAPSHOT, asyncio.to_thread(self._drop_snapshot, delete_snapshot))
-        await attempt("pending deletions", _finish_pending(world))
+        await attempt("pending deletions", finish_pending(world))
         async with world.collecting:  # A backup keeps old pages alive for as long as it reads.
             before = self._size()
             for name, compact in self._files.items():
@@ -103,11 +104,12 @@ class DataCompactor:
         ]
 
 
-async def _finish_pending(world: World) -> None:
+async def finish_pending(world: World) -> None:
     """Do now what background jobs still have to delete."""
     await finish_deletions(world)
     await erase_expired(world)
     await finish_purges(world)
+    await sync_stale(world)
     for consumer in (crossposts, attachments):
         await drain(world, consumer.NAME, consumer.derive)
     await search.catch_up(world)

@@ -13,6 +13,7 @@ from hearth.actions.imports.runs import keep_importing
 from hearth.actions.messages.channel_settings import forget_all_settings
 from hearth.actions.messages.collection import collect_blobs, collect_files
 from hearth.actions.messages.consumers import attachments, search, unread
+from hearth.actions.messages.copy_sync import run_copy_sync
 from hearth.actions.messages.direct_uploads import collect_direct
 from hearth.actions.messages.polls import end_polls
 from hearth.actions.messages.scheduled import send_scheduled
@@ -62,13 +63,14 @@ def start_consumers(world: World) -> list[asyncio.Task[None]]:
     return [
         *(start(each.run(world), name=each.__name__) for each in consumers),
         start(keep_archiving(world), name="threads"),
+        start(run_copy_sync(world), name="copies"),
         start(end_polls(world), name="polls"),
         start(run_sweeps(world), name="claims"),
         start(run_expiry(world), name="expiry"),
         start(keep_importing(world), name="imports"),
         # Work that a restart has interrupted, or that is due at a certain time.
         start(purge_orphans(world), name=PURGING),
-        start(finish_deletions(world), name="departures"),
+        start(_finish_deletions(world), name="departures"),
         start(resume_sweeps(world), name="ban-sweeps"),
         start(_end_stays(world), name="stays"),
         start(remind(world), name="reminders"),
@@ -141,6 +143,16 @@ async def _end_stays(world: World) -> None:
     """Remove temporary members who have not resumed their session after a restart."""
     await asyncio.sleep(DETACHED_S)
     await end_stays(world)
+
+
+async def _finish_deletions(world: World) -> None:
+    """Finish open deletions of accounts. While storage is full or away, keep trying."""
+    while True:
+        try:
+            return await finish_deletions(world)
+        except (Refused, StorageFull) as error:
+            logger.warning("deletions not finished reason=%s", error)
+        await asyncio.sleep(QUIET_S)
 
 
 async def _keep_exports(world: World) -> None:

@@ -1,10 +1,10 @@
 """Upkeep of the stores: deletes what nothing needs any more, and checks what is left."""
 
 import asyncio
-from collections.abc import Iterable, Sequence
+from collections.abc import Awaitable, Iterable, Sequence
 from functools import partial
 
-from hearth.core.ports.failures import StorageAway, Unusable
+from hearth.core.ports.failures import StorageAway, StorageFull, Unusable
 from hearth.core.record import decode
 from hearth.world.world import World
 
@@ -61,6 +61,14 @@ async def unknown_channels(world: World, channel_ids: Sequence[int]) -> list[int
         there = await world.directory.existing_channels(some)
         found += [each for each in some if each not in there]
     return found
+
+
+async def redact(redaction: Awaitable[None]) -> None:
+    """Await a redaction of the directory. Like `World.write`, raise a 503 if the disk is full."""
+    try:
+        await redaction
+    except StorageFull as error:
+        raise error.refused() from error
 
 
 async def trim_journal(world: World) -> int:

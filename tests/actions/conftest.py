@@ -30,6 +30,7 @@ ON_POSTGRES = frozenset(
         "commands",
         "console_pages",
         "desk",
+        "erasure",
         "mentions",
         "offboarding",
         "private",

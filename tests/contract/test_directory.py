@@ -31,7 +31,7 @@ from tests.contract.events import CHANGED_EVENTS
 from tests.contract.imports import CHANGED_IMPORTS, stopped_import
 from tests.contract.polls import CHANGED_POLLS
 from tests.contract.threads import CHANGED_THREADS, THREADS
-from tests.contract.undos import CHANGED_UNDOS, deleted
+from tests.contract.undos import CHANGED_UNDOS, deleted, erasure
 from tests.contract.welcomes import CHANGED_WELCOMES
 from tests.contract.worlds import (
     ANN,
@@ -216,7 +216,7 @@ async def test_deleting_a_guild_deletes_its_records(world: SqlDirectory) -> None
         worlds.decisions,
     ]
     left += [worlds.alert, worlds.dm_icon, *worlds.MAIL, *worlds.MAINTENANCE]
-    left += [worlds.device, worlds.device_use, visit, stopped_import, objection]
+    left += [worlds.device, worlds.device_use, visit, stopped_import, objection, erasure]
     assert same(await everything(world), left)
     assert {name for name, found in (await rows(world)).items() if found} == {
         "application_emojis",
@@ -229,7 +229,7 @@ async def test_deleting_a_guild_deletes_its_records(world: SqlDirectory) -> None
         "assets", "mail_addresses", "letters", "digests", "known_devices",
         "passkeys", "used_challenges", "identities",
         "authorizations", "authorization_codes", "access_tokens", "signing_keys",
-        "devices", "device_uses", "visits", "imports", "objections", "scheduled_logins",
+        "devices", "device_uses", "visits", "imports", "objections", "erasures", "scheduled_logins",
     }  # fmt: skip
 
 
@@ -263,7 +263,7 @@ async def test_owners_cannot_be_deleted_before_their_guilds(world: SqlDirectory)
     await world.commit([], [worlds.ann, worlds.guild, worlds.application])
     left = [worlds.bob, worlds.bot, worlds.look, worlds.alert, worlds.dm_icon]
     left += worlds.MAINTENANCE
-    left += [worlds.signing_key, visit, objection, stopped_import]
+    left += [worlds.signing_key, visit, objection, erasure, stopped_import]
     assert same(await everything(world), left)
 
 

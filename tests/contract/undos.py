@@ -7,9 +7,11 @@ from hearth.core.models import undo
 from hearth.core.models.assets import Asset
 from hearth.core.models.bans import Ban
 from hearth.core.models.channels import Channel, Overwrite
+from hearth.core.models.erasure import Copy, Erasure, KeptTitle
 from hearth.core.models.members import Member
 from hearth.core.models.roles import Role
-from hearth.core.ports.directory import Directory
+from hearth.store.directory import SqlDirectory
+from hearth.store.directory.erasure import ERASURES
 
 GUILD, CHANNEL, ANN, BOB = 1000, 1002, 100, 101
 ACTION, DELETED, MESSAGE = 950, 951, 952
@@ -51,8 +53,22 @@ picture = undo.KeptBlob(action_id=ACTION, name="a/b", blob=_asset.blob, user_id=
 file = undo.KeptBlob(action_id=ACTION, name="956", blob=_asset.blob, message_id=MESSAGE)
 deleted = Channel(id=DELETED, guild_id=GUILD, type=0, name="deleted")
 mark = undo.DeletedChannel(channel_id=DELETED, action_id=ACTION)
+title = KeptTitle(thread_id=CHANNEL, action_id=ACTION, user_id=BOB, name="Spam")
+copy = Copy(channel_id=CHANNEL, id=957, source_channel_id=CHANNEL, source_id=MESSAGE, hidden=True)
+erasure = Erasure(user_id=BOB, state=1)
 
-UNDOS: list[Struct] = [action, deleted, mark, membership, message, picture, file]
+UNDOS: list[Struct] = [
+    action,
+    deleted,
+    mark,
+    membership,
+    message,
+    picture,
+    file,
+    title,
+    copy,
+    erasure,
+]
 
 CHANGED_UNDOS: list[Struct] = [
     replace(action, undone=False),
@@ -60,10 +76,13 @@ CHANGED_UNDOS: list[Struct] = [
     replace(membership, member=None),
     replace(picture, asset=None),
     mark,
+    replace(title, name="Ham"),
+    replace(copy, hidden=False),
+    replace(erasure, state=2),
 ]
 
 
-async def stored_undos(directory: Directory) -> list[Struct]:
+async def stored_undos(directory: SqlDirectory) -> list[Struct]:
     """Return the records of `UNDOS` that still exist."""
     return [
         *await directory.moderator_actions(GUILD, [ACTION]),
@@ -71,4 +90,7 @@ async def stored_undos(directory: Directory) -> list[Struct]:
         *await directory.kept_members(ACTION),
         *await directory.kept_copies(MESSAGE),
         *await directory.kept_blobs(ACTION),
+        *await directory.kept_titles([ACTION]),
+        *await directory.copies_of([MESSAGE]),
+        *await directory._few(ERASURES, ""),
     ]

@@ -1266,6 +1266,8 @@ INTERNAL = {
     "read_to_forward",
     "add_follower",
     "deliver_crosspost",
+    "finish_restoring_threads",
+    "sweep_thread",
     "claim_scheduled",
     "post_scheduled",
     "settle_scheduled",

@@ -124,3 +124,22 @@ async def test_friends_have_notes_and_nicknames_and_join_groups(
     await page.get_by_role("button", name="Remove", exact=True).click()
     await expect(page.get_by_role("heading", level=1)).to_have_text("Bobby, dan")
     assert eye.faults == ann.faults == []
+
+
+async def test_a_deleted_account_shows_as_deleted_in_an_open_conversation(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    gone, own = server.person("gone"), clients("ann")
+    await befriend(gone, own)
+    dm = (await own.post("/users/@me/channels", {"recipient_id": str(gone.id)})).body["id"]
+    await gone.post(f"/channels/{dm}/messages", {"content": "Farewell"})
+    await gone.close()
+    ann = await Reader.open(browser, server, "ann")
+    await ann.page.goto(f"{server.url}/channels/@me/{dm}")
+    await ann.connected()
+    main = ann.page.get_by_role("main")
+    await expect(main).to_contain_text("Farewell")
+    server.operate("delete_user", {"user": "gone"})
+    await expect(main).to_contain_text("This account was deleted.")
+    await expect(main).to_contain_text("Deleted user")
+    await expect(main).not_to_contain_text("gone")

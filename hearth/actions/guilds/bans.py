@@ -5,6 +5,7 @@ from contextlib import suppress
 from hearth.actions.guilds.departing_bots import belongings
 from hearth.actions.messages.keeping import new_action
 from hearth.actions.messages.sweeping import channels_since, sweep_channel
+from hearth.actions.threads.titles import TitleSweep, sweep_threads
 from hearth.core.commits import Noun
 from hearth.core.errors import (
     MISSING_PERMISSIONS,
@@ -247,7 +248,7 @@ async def sweep_banned(here: InGuild) -> None:
 
 
 async def _sweep(here: InGuild, sweeps: list[BanSweep]) -> None:
-    """Delete the messages that the sweeps name, page by page, and then the sweeps."""
+    """Delete the messages that the sweeps name, then the threads, then the sweeps."""
     of = {each.user_id: each for each in sweeps}
     ids = [each.action_id for each in sweeps if each.action_id]
     actions = {a.id: a for a in await here.world.directory.moderator_actions(here.guild.id, ids)}
@@ -264,4 +265,6 @@ async def _sweep(here: InGuild, sweeps: list[BanSweep]) -> None:
     oldest = min(each.oldest for each in sweeps)
     for channel_id in await channels_since(here, oldest):
         await sweep_channel(here, channel_id, oldest, wanted, action_of)
+    titles = [TitleSweep(s.user_id, s.oldest, s.newest, s.action_id) for s in sweeps]
+    await sweep_threads(here.world, here.guild.id, titles)
     await here.world.write([], sweeps)

@@ -16,6 +16,7 @@ from hearth.actions.messages.attachments import rows_of_message
 from hearth.actions.messages.voice_messages import is_waveform
 from hearth.core.commits import Noun
 from hearth.core.components.forms import MOST_COMPONENTS
+from hearth.core.erasure import as_copy
 from hearth.core.file_names import address_name, clean_title, title_of
 from hearth.core.imports.contents import pictures_in
 from hearth.core.imports.fitting import storable, valid_id
@@ -106,7 +107,7 @@ async def messages(
         each = await relink(converter, channel, each, parts)
         if (record := recorder.record(each, parts.get(each.id, NO_PARTS))) is not None:
             made.messages.append(record)
-            if record.attachments or record.poll:
+            if record.attachments or record.poll or record.reference:
                 made.rows += _rows(record)
     made.rows += copier.assets.values()
     if made.messages and made.messages[0].type == MessageType.THREAD_STARTER_MESSAGE:
@@ -166,6 +167,7 @@ def _rows(message: Message) -> list[Noun]:
     rows: list[Noun] = [*rows_of_message(id, channel_id, message.author_id, message.attachments)]
     if poll is not None and poll.counts is None:
         rows.append(OpenPoll(message_id=id, channel_id=channel_id, ends_at_ms=poll.ends_at_ms))
+    rows += filter(None, [as_copy(message)])
     return rows
 
 

@@ -26,6 +26,7 @@ from hearth.core.imports.foreign import ForeignChannel, ForeignGuild, ForeignUse
 from hearth.core.imports.structure import Builder, founded, ids_in
 from hearth.core.models.assets import Asset
 from hearth.core.models.channels import FORUMS
+from hearth.core.models.erasure import DELETED_NAME
 from hearth.core.models.guilds import Snapshot
 from hearth.core.models.members import Member
 from hearth.core.models.stickers import APNG, GIF, PNG
@@ -182,7 +183,8 @@ async def _with_pictures(
 async def threads(converter: Converter, page: Sequence[ForeignChannel], authors: Authors) -> Step:
     """Prepare the threads and posts of a page that the guild lacks. They have no members yet."""
     world, losses = converter.world, converter.losses
-    people, _ = await authors([ForeignUser(id=id) for id in {t.owner_id for t in page} if id])
+    people, erased = await authors([ForeignUser(id=id) for id in {t.owner_id for t in page} if id])
+    page = [replace(t, name=DELETED_NAME) if t.owner_id in erased else t for t in page]
     ids = [id for each in page if (id := valid_id(each.id))]
     taken = await ids_taken(world, converter.guild_id, ids)
     had = await world.directory.existing_channels(ids) - taken

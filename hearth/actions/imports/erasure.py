@@ -38,6 +38,15 @@ async def withdraw(world: World, author: ImportedAuthor, state: int) -> None:
     world.claiming.waiting.set()
 
 
+async def apply_objections(world: World) -> None:
+    """Withdraw the authors whom a restore or a rollback has brought back."""
+    async with world.claiming.rows:
+        authors = await world.directory.objecting_authors()
+        states = await world.directory.objections([author.mark for author in authors])
+        for author in authors:
+            await withdraw(world, author, states[author.mark])
+
+
 async def object_everywhere(world: World, foreign_id: int) -> int:
     """Keep a person out of all imports, and erase them. Return the number of their guilds."""
     key, count = world.settings.key, 0

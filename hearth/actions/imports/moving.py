@@ -14,10 +14,12 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from hearth.actions.imports.claim_secrets import forget_old_bots
+from hearth.actions.imports.erasure import apply_objections
 from hearth.actions.messages.consumers.follow import rest
 from hearth.actions.messages.keeping import lock_of
 from hearth.actions.messages.reading import all_readable, readable
 from hearth.actions.messages.sweeping import PAGE, delete_and_keep
+from hearth.actions.threads.titles import TitleSweep, sweep_threads
 from hearth.core.errors import UNAUTHORIZED, Refused
 from hearth.core.events.messages import MessagesRestore
 from hearth.core.imports.people import attributed, first_author, named_in
@@ -28,6 +30,7 @@ from hearth.core.ports.message_log import Entry, Kind, Missing
 from hearth.core.record import encode
 from hearth.world.gate import call
 from hearth.world.scopes import InGuild
+from hearth.world.upkeep import redact
 from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
@@ -48,12 +51,15 @@ class Wanted(NamedTuple):
 
 async def run_sweeps(world: World) -> None:
     """Sweep whenever a claim changes, until cancelled. Delete expired bot tokens on the way."""
-    waiting = world.claiming.waiting
+    waiting, is_first = world.claiming.waiting, True
     while True:
         waiting.clear()
         pause_s = IDLE_S
         try:
             await forget_old_bots(world)
+            if is_first:
+                await apply_objections(world)
+                is_first = False
             await sweep_all(world)
         except Refused as refused:
             logger.warning("messages not moved to their authors reason=%s", refused)
@@ -94,6 +100,9 @@ async def sweep_authors(here: InGuild) -> None:
         for channel_id in dict.fromkeys([*channel_ids, *await directory.thread_ids(guild_id)]):
             await _sweep_channel(here, channel_id, wanted)
         await _sweep_copies(here, sweeps, wanted)
+        await sweep_threads(world, guild_id, [*map(TitleSweep, wanted.erased)])
+        for author_id in wanted.erased:
+            await redact(directory.redact_user(author_id, purge=True))
         await world.write([], sweeps)
 
 

@@ -11,6 +11,7 @@ from contextlib import asynccontextmanager, suppress
 from hearth.actions.messages.attachments import rows_of_message
 from hearth.actions.messages.reading import readable
 from hearth.core.commits import Noun
+from hearth.core.erasure import as_copy
 from hearth.core.errors import Refused
 from hearth.core.events.base import Event
 from hearth.core.events.messages import ChannelPinsUpdate, MessagesRestore
@@ -131,6 +132,8 @@ async def _copies(
             for each in has.tallies
         ]
         rows.append(_copy(message, action_id, has.pinned_at_ms, *marks))
+        # The journal's consumer may not have seen a forward before its deletion.
+        rows += filter(None, [as_copy(message)])
         rows += [
             KeptBlob(action_id=action_id, name=str(file.id), blob=file.blob, message_id=message.id)
             for file in message.attachments

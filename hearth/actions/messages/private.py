@@ -90,6 +90,8 @@ async def _dm(world: World, me: int, other: int) -> int:
     found = await world.directory.dm_of(pair)
     if found is not None:
         return found
+    if world.user(other).is_deleted:
+        raise Refused(CANNOT_MESSAGE_USER)
     made = world.make_id()
     channel = Channel(id=made, guild_id=None, type=ChannelType.DM, name="", pair=pair)
     try:

@@ -9,6 +9,7 @@ from msgspec import Struct
 
 from hearth.actions.messages.channel_settings import forget_settings
 from hearth.actions.messages.keeping import lock_of, restore_messages
+from hearth.actions.threads.titles import restore_threads
 from hearth.core.errors import MISSING_PERMISSIONS, UNAUTHORIZED, UNKNOWN_ACTION, Refused
 from hearth.core.ids import first_id
 from hearth.core.models.undo import ModeratorAction
@@ -17,7 +18,7 @@ from hearth.core.permissions import P
 from hearth.core.ports.failures import StorageFull
 from hearth.world.gate import call
 from hearth.world.scopes import InGuild
-from hearth.world.upkeep import purge
+from hearth.world.upkeep import purge, redact
 from hearth.world.world import World
 
 logger = logging.getLogger(__name__)
@@ -50,7 +51,9 @@ async def run_expiry(world: World) -> None:
 
 async def finish_restores(world: World) -> None:
     """Restore the messages that a crash or a full disk has left of undone actions."""
-    await _in_guilds(world, "finish_restoring", await world.directory.unfinished_restores())
+    actions = await world.directory.unfinished_restores()
+    for name in ("finish_restoring_threads", "finish_restoring"):
+        await _in_guilds(world, name, actions)
 
 
 async def erase_expired(world: World) -> None:
@@ -74,6 +77,14 @@ async def finish_restoring(here: InGuild, body: ActionIds) -> None:
     if here.who.kind != "system":
         raise Refused(UNAUTHORIZED)
     await restore_messages(here, body.ids)
+
+
+@operation(commits=True)
+async def finish_restoring_threads(here: InGuild, body: ActionIds) -> None:
+    """Restore the remaining threads and titles of undone actions."""
+    if here.who.kind != "system":
+        raise Refused(UNAUTHORIZED)
+    await restore_threads(here, body.ids)
 
 
 @operation(commits=True)
@@ -114,6 +125,8 @@ async def _erase(here: InGuild, actions: Sequence[ModeratorAction]) -> None:
     gone = [each.id for each in channels]
     for each in channels:
         gone += await world.directory.thread_ids(here.guild.id, each.id)
+    untitled = [title.thread_id for title in await world.directory.kept_titles(ids)]
+    await redact(world.directory.redact_titles([*gone, *untitled]))
     async with lock_of(here):
         await world.write([], [*channels, *actions])
     if channels:

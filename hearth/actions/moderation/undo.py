@@ -8,6 +8,7 @@ from hearth.actions.messages.sweeping import shielded
 from hearth.actions.moderation.plan import draft_for, steps
 from hearth.actions.moderation.step import Step
 from hearth.actions.moderation.undo_commit import UndoCommit
+from hearth.actions.threads.titles import restore_threads
 from hearth.core.errors import UNKNOWN_ACTION, Refused, invalid_form
 from hearth.core.ids import created_ms, first_id
 from hearth.core.limits import Rate
@@ -159,6 +160,8 @@ async def _undo(
         await commit.run()
     # Actions that were undone before may have messages left, after a full disk.
     ids = [*map(int, reply.undone), *(each.id for each in actions if each.undone)]
+    with suppress(Refused):  # The disk is full. `finish_restores` tries again.
+        await restore_threads(here, ids)
     if sum(count for id in ids for count in draft.messages.get(id, {}).values()) > MOST_AWAITED:
         here.world.tasks.start(_restore_later(here, ids), name="restore-messages")
     else:

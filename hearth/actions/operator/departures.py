@@ -1,14 +1,14 @@
-"""Disables and deletes accounts. `docs/operate.md` lists what is deleted and what stays."""
+"""Disables and deletes accounts. `docs/accounts.md` lists what is deleted and what stays."""
 
 from contextlib import suppress
 
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.actions.messages.sweeping import PAGE, sweep_channel
 from hearth.actions.operator.admin import UserNamed, find_user, operators_locked
 from hearth.actions.operator.exports import forget_export
 from hearth.actions.operator.operator_log import person_of, write_down
+from hearth.actions.operator.purging import purge_users
 from hearth.actions.people.accounts import links_made_by
 from hearth.actions.people.auth import prove
 from hearth.actions.people.ended_sessions import ended
@@ -18,12 +18,12 @@ from hearth.core.errors import (
     ACCOUNT_DISABLED,
     INVALID_ACCOUNT_TYPE,
     OWNS_GUILDS,
-    STORAGE_FULL,
-    UNAUTHORIZED,
     Refused,
 )
 from hearth.core.events.base import Event
+from hearth.core.events.private import PrivateChannelUpdate
 from hearth.core.events.social import RelationshipRemove
+from hearth.core.imports.people import EVERYWHERE, mark_of
 from hearth.core.models.accounts import (
     ACTIVE,
     DELETED,
@@ -32,12 +32,15 @@ from hearth.core.models.accounts import (
     Account,
     PasswordGiven,
 )
-from hearth.core.models.users import Credential, User
+from hearth.core.models.authors import ERASED, NAMELESS
+from hearth.core.models.erasure import Erasure
+from hearth.core.models.users import Credential, User, deleted_username
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
 from hearth.world.gate import call
 from hearth.world.home import Home
 from hearth.world.paused import is_invite_paused, is_webhook_paused
-from hearth.world.scopes import AsOperator, AsPerson, InChannel, InGuild, OfUser
+from hearth.world.scopes import AsOperator, AsPerson, OfUser
+from hearth.world.upkeep import redact
 from hearth.world.world import World
 
 
@@ -114,25 +117,11 @@ async def delete_user(here: AsOperator, body: UserDelete) -> None:
     world = here.world
     user = await find_user(world, body.user)
     await write_down(here, "delete_user", user.id)
-    if not body.purge or user.username != _nameless(user.id):
+    if not body.purge or not user.is_deleted:
         wish = {"user_id": user.id, "keep_one": int(bool(person_of(here)))}
         await call(world, OPERATIONS["erase_user"], SYSTEM, wish)
     if body.purge:
-        await call(world, OPERATIONS["withdraw_claimed"], SYSTEM, {"user_id": user.id, "purge": 1})
-        while kept := await world.directory.kept_messages_by(user.id, 0, PAGE):
-            await world.write([], kept)
-        for channel_id in await world.log.channels():
-            key = await world.home_of(channel_id) or channel_id
-            name, at = "delete_messages_of", {"channel_id": channel_id}
-            if key != channel_id:
-                # Not as `channel_id`, for which the gate would load each archived thread.
-                name, at = "delete_guild_messages_of", {"guild_id": key, "place_id": channel_id}
-            at["user_id"] = user.id
-            try:
-                await call(world, OPERATIONS[name], SYSTEM, at)
-            except Refused as refused:  # A channel that is gone meanwhile.
-                if refused.error.code == STORAGE_FULL.code:
-                    raise
+        await purge_users(world, [user.id])
 
 
 @operation(commits=True)
@@ -142,25 +131,6 @@ async def erase_user(here: OfUser) -> None:
     await _delete(
         here.world, here.home, int(here.params["user_id"]), keep_one=keep_one, by_operator=True
     )
-
-
-@operation()
-async def delete_messages_of(here: InChannel) -> None:
-    """Delete a user's messages in a private channel, a page at a time."""
-    await _delete_messages(here, here.channel.id)
-
-
-@operation()
-async def delete_guild_messages_of(here: InGuild) -> None:
-    """Delete a user's messages in a channel or thread of a guild, also in a deleted one."""
-    await _delete_messages(here, int(here.params["place_id"]))
-
-
-async def _delete_messages(here: InGuild, channel_id: int) -> None:
-    if here.who.kind != "system":
-        raise Refused(UNAUTHORIZED)
-    author = int(here.params["user_id"])
-    await sweep_channel(here, channel_id, 0, lambda each: each.author_id == author, lambda _: None)
 
 
 # Steps of a deletion
@@ -210,7 +180,7 @@ async def _delete(
     After a crash, the next start continues. With `keep_one`, the last operator is refused.
     """
     await world.load_users([user_id])
-    if world.user(user_id).username == _nameless(user_id):
+    if world.user(user_id).is_deleted:
         raise Refused(INVALID_ACCOUNT_TYPE)
     bots = [each.bot_id for each in await world.directory.applications_of(user_id)]
     gone = [user_id, *bots]
@@ -232,10 +202,21 @@ async def _delete(
 
 
 async def finish_deletions(world: World) -> None:
-    """Continue deletions that a crash has interrupted. Bots come before their owners."""
-    for user_id in await world.directory.departing():
+    """Continue deletions and purges that a crash, a restore or an earlier version has left open."""
+    directory = world.directory
+    for user_id in await directory.departing():  # Bots come before their owners.
         with suppress(Refused):
             await call(world, OPERATIONS["forget_user"], SYSTEM, {"user_id": user_id})
+    states = await directory.erasure_states()
+    for user_id in [id for id, state in states.items() if state < NAMELESS]:
+        await redact(directory.redact_user(user_id, purge=False))
+        await world.write([Erasure(user_id=user_id, state=NAMELESS)])
+    # A purge begins by recording an objection to imports, which every restore carries over.
+    key = world.settings.key
+    marks = {mark_of(key, EVERYWHERE, id): id for id, state in states.items() if state < ERASED}
+    wanted = await directory.objections(marks)
+    if purged := [marks[mark] for mark, state in wanted.items() if state == ERASED]:
+        await purge_users(world, purged)
 
 
 @operation(commits=True)
@@ -269,13 +250,18 @@ async def _forget(world: World, home: Home, user_id: int) -> None:
     """
     await forget_export(world, user_id)
     await call(world, OPERATIONS["withdraw_claimed"], SYSTEM, {"user_id": user_id})
+    await redact(world.directory.redact_user(user_id, purge=False))
     before = world.user(user_id)
-    after = User(id=user_id, username=_nameless(user_id), bot=before.bot)
-    kept: list[Noun] = [Account(user_id=user_id, disabled=DELETED)]
+    after = User(id=user_id, username=deleted_username(user_id), bot=before.bot)
+    kept: list[Noun] = [
+        Account(user_id=user_id, disabled=DELETED),
+        Erasure(user_id=user_id, state=NAMELESS),
+    ]
     kept += await world.directory.recipient_rows(user_id)  # The deletion of the user removes them.
     application = await world.directory.application_of(user_id) if before.bot else None
     gone: list[Noun] = [before] if application is None else [before, application]
-    tell: list[Event] = []
+    dms = await world.directory.dms_showing(user_id)
+    tell: list[Event] = [PrivateChannelUpdate(dm, other_id, (user_id,)) for other_id, dm in dms]
     for mine in await world.directory.relationships(user_id):
         theirs = await world.directory.relationship(mine.other_id, user_id)
         gone.append(mine)
@@ -283,8 +269,3 @@ async def _forget(world: World, home: Home, user_id: int) -> None:
             gone.append(theirs)
             tell.append(RelationshipRemove(theirs.user_id, user_id, theirs.type, theirs.nickname))
     await world.commit(home, [after], gone, tell, kept)
-
-
-def _nameless(user_id: int) -> str:
-    """Return the name that is shown for a deleted user."""
-    return f"deleted_user_{user_id:x}"

@@ -113,7 +113,7 @@ async def _may_ask(
     """Raise an error if `me` cannot send a request now. Blocked users get the same error as
     strangers.
     """
-    if theirs is not None and theirs.type == BLOCKED:
+    if world.user(user_id).is_deleted or (theirs is not None and theirs.type == BLOCKED):
         raise Refused(NO_FRIEND_REQUESTS)
     if await _count(world, me, FRIEND, OUTGOING) >= MOST_RELATIONSHIPS:
         raise Refused(MAX_FRIENDS)

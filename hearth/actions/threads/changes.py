@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from hearth.actions.messages.automod import screen_title
 from hearth.actions.messages.consumers.unread import update_counters
+from hearth.actions.messages.copy_sync import sync
 from hearth.actions.messages.in_threads import archived, room_for_one
 from hearth.actions.messages.reading import load_named, readable, referenced_by
 from hearth.actions.threads.tags import post_values
@@ -84,6 +85,8 @@ async def update_thread(here: InChannel, body: ChannelPatch) -> ThreadObject:
         audit=[thread_audit(before, after)],
         tell=[*tell, ThreadUpdate(after.id, unarchived)],
     )
+    if "name" in values:
+        await update_notices(here, after.id)
     return await current_thread(here)
 
 
@@ -127,7 +130,14 @@ async def delete_thread(here: InChannel) -> ThreadObject:
     )
     with suppress(Refused):  # The disk is full. A flag without a thread does no harm.
         await mark_message(here, channel.parent_id or 0, channel.id, has_thread=False)
+    await update_notices(here, channel.id)
     return shown
+
+
+async def update_notices(here: InGuild, thread_id: int) -> None:
+    """Give the messages that announce a thread its present title, or none if it is deleted."""
+    with suppress(Refused):  # The disk is full. `sync_stale` still follows a deletion.
+        await sync(here.world, await here.world.directory.copies_of([thread_id]))
 
 
 async def mark_message(

@@ -10,6 +10,7 @@ from hearth.actions.messages.attachments import delete_files
 from hearth.actions.messages.consumers.follow import follow
 from hearth.actions.messages.consumers.follow import step as follow_step
 from hearth.actions.messages.copies import copy_files, with_content_of
+from hearth.actions.messages.copy_sync import follow_journal
 from hearth.actions.messages.messages import post_change
 from hearth.actions.messages.reading import all_readable, readable
 from hearth.actions.webhooks.scopes import is_beyond_cap
@@ -71,6 +72,7 @@ async def derive(world: World, rows: list[JournalRow]) -> tuple[list[Noun], list
             deliveries = [Delivery(each, original) for each in group]
             for start in range(0, len(deliveries), AT_ONCE):
                 await _deliver(world, deliveries[start : start + AT_ONCE])
+    await follow_journal(world, rows)
     return [], []
 
 

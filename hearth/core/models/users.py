@@ -29,6 +29,16 @@ class User(Struct, frozen=True, gc=False, cache_hash=True, kw_only=True):
     imported_in: int | None = None
     imported_name: str | None = None
 
+    @property
+    def is_deleted(self) -> bool:
+        """Whether this is what remains of a deleted account."""
+        return self.username == deleted_username(self.id)
+
+
+def deleted_username(user_id: int) -> str:
+    """Return the name of a deleted account. Nobody can choose such a name."""
+    return f"deleted_user_{user_id:x}"
+
 
 class Credential(Struct, frozen=True, gc=False, kw_only=True):
     """The argon2id hash of a person's password, in PHC form.

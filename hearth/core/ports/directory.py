@@ -17,6 +17,7 @@ from hearth.core.ports.community import Community
 from hearth.core.ports.console import ConsoleSearches
 from hearth.core.ports.desk import Desk
 from hearth.core.ports.devices import Devices
+from hearth.core.ports.erasure import Erasures
 from hearth.core.ports.files import Files
 from hearth.core.ports.guilds import Guilds
 from hearth.core.ports.import_runs import ImportRuns
@@ -59,6 +60,7 @@ class Directory(
     ConsoleSearches,
     People,
     Reports,
+    Erasures,
     Polls,
     Sanctions,
     Saved,

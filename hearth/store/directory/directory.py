@@ -24,6 +24,7 @@ from hearth.store.directory.desk import DeskQueries
 from hearth.store.directory.devices import DeviceQueries
 from hearth.store.directory.emojis import EmojiQueries
 from hearth.store.directory.entering import EnteringQueries
+from hearth.store.directory.erasure import ErasureQueries
 from hearth.store.directory.exports import ExportQueries
 from hearth.store.directory.guilds import GuildQueries
 from hearth.store.directory.imports import ImportQueries
@@ -77,6 +78,7 @@ class SqlDirectory(
     DeviceQueries,
     EmojiQueries,
     EnteringQueries,
+    ErasureQueries,
     ExportQueries,
     GuildQueries,
     ImportQueries,

@@ -26,6 +26,7 @@ from hearth.store.directory.commands import COMMAND_PERMISSIONS, COMMANDS
 from hearth.store.directory.desk import DESK_TABLES
 from hearth.store.directory.devices import DEVICE_USES, DEVICES
 from hearth.store.directory.emojis import EMOJI_IMAGES, EMOJIS
+from hearth.store.directory.erasure import ERASURE_TABLES
 from hearth.store.directory.exports import GUILD_EXPORTS, HARVESTS
 from hearth.store.directory.guilds import GUILDS
 from hearth.store.directory.imports import IMPORT_TABLES
@@ -120,6 +121,7 @@ TABLES: tuple[Table[Any], ...] = (
     REPORTS,
     APPEALS,
     *UNDO_TABLES,
+    *ERASURE_TABLES,
     *IMPORT_TABLES,
     *DESK_TABLES,
     *AUTHOR_TABLES,

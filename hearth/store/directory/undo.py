@@ -28,7 +28,10 @@ KEPT_BLOBS = Table(KeptBlob, "kept_blobs", ["action_id", "name"])
 
 UNDO_TABLES = (ACTIONS, DELETED_CHANNELS, KEPT_MEMBERS, KEPT_MESSAGES, KEPT_BLOBS)
 
-_HAS_MESSAGES = "EXISTS (SELECT 1 FROM kept_messages m WHERE m.action_id = moderator_actions.id)"
+_KEEPS_TEXT = (
+    "(EXISTS (SELECT 1 FROM kept_messages m WHERE m.action_id = moderator_actions.id)"
+    " OR EXISTS (SELECT 1 FROM kept_titles t WHERE t.action_id = moderator_actions.id))"
+)
 _DELETIONS = "12, 32, 112"
 """The audit log's types for the deletion of a channel, a role and a thread."""
 
@@ -62,7 +65,7 @@ class UndoQueries(Queries):
             where += " AND user_id = ?"
             parameters.append(user_id)
         if deleted:
-            where += f" AND (action_type IN ({_DELETIONS}) OR {_HAS_MESSAGES})"
+            where += f" AND (action_type IN ({_DELETIONS}) OR {_KEEPS_TEXT})"
         return await self._many(ACTIONS, f"{where} ORDER BY id DESC LIMIT ?", *parameters, limit)
 
     async def actions_on(
@@ -82,7 +85,7 @@ class UndoQueries(Queries):
         return await self._many(ACTIONS, "WHERE id < ? ORDER BY id LIMIT ?", before, limit)
 
     async def unfinished_restores(self) -> list[ModeratorAction]:
-        return await self._many(ACTIONS, f"WHERE undone = 1 AND {_HAS_MESSAGES} ORDER BY id")
+        return await self._many(ACTIONS, f"WHERE undone = 1 AND {_KEEPS_TEXT} ORDER BY id")
 
     async def deleted_channels(self, guild_id: int) -> list[tuple[DeletedChannel, Channel]]:
         def read(connection: Connection) -> list[tuple[DeletedChannel, Channel]]:

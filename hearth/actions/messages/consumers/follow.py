@@ -34,6 +34,9 @@ PAUSE_S = 1.0
 LONGEST_PAUSE_S = 4.0
 """Pause after several failures because of storage."""
 
+MAX_DRAIN_ROUNDS = 20
+"""Limits `drain` on a busy server, whose journal never ends."""
+
 _IMPORT = int(Kind.IMPORT)
 _kind = itemgetter(0)
 
@@ -82,10 +85,13 @@ async def step(world: World, name: str, derive: Derive) -> int:
 
 
 async def drain(world: World, name: str, derive: Derive) -> None:
-    """Process all rows that the journal has by now."""
-    more = True
-    while more:
-        _, more = await _take(world, name, derive)
+    """Process all rows that the journal has by now, and those that this causes."""
+    for _ in range(MAX_DRAIN_ROUNDS):
+        taken, more = await _take(world, name, derive)
+        while more:
+            _, more = await _take(world, name, derive)
+        if not taken:
+            return
 
 
 async def _take(world: World, name: str, derive: Derive) -> tuple[int, bool]:

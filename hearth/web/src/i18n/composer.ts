@@ -26,6 +26,7 @@ export const composer = texts("composer", {
     held: "You can only read for now.",
     channel: "Only some roles can post in {channel}.",
     viewing: "They can't post in {channel}.",
+    deleted: "This account was deleted. You can still read the conversation.",
     timedOut: "You're timed out until {time}. You can still read messages.",
   },
   slow: {

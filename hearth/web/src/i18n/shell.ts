@@ -13,6 +13,7 @@ export const shell = texts("shell", {
   muting: { mute: "Mute", unmute: "Unmute", unmuteEarly: "Unmute (muted until {until})" },
   deafen: "Deafen",
   undeafen: "Undeafen",
+  deletedUser: "Deleted user",
   somebody: "Unknown person",
   removed: "You're no longer in {name}. You were removed, or the community was deleted.",
   empty: {

@@ -7,7 +7,7 @@ import { messages } from "../i18n/messages.ts";
 import { people } from "../i18n/people.ts";
 import { shell } from "../i18n/shell.ts";
 import { threadLinks } from "../i18n/threadLinks.ts";
-import { channels, isPrivate, isVoice, signedName } from "../store/channels.ts";
+import { channels, isPrivate, isVoice, may, signedName } from "../store/channels.ts";
 import { chatting, pane, panel, setChatting, setPane, setPanel } from "../store/place.ts";
 import { shortcut } from "../store/keys.ts";
 import { membersOpen, setMembersOpen } from "../store/prefs.ts";
@@ -67,7 +67,7 @@ export function Header(props: { title: string; channel?: Channel; icon?: IconNam
       <Show when={props.channel}>
         {(channel) => (
           <>
-            <Show when={isPrivate(channel()) && own.channelId !== channel().id}>
+            <Show when={isPrivate(channel()) && may(channel(), "CONNECT") && own.channelId !== channel().id}>
               <IconButton icon="phone" label={calls[channel().id] ? text.joinCall : text.call} onClick={() => void attempt(() => call(channel(), !calls[channel().id]))} />
             </Show>
             <Show when={channel().type === ChannelType.ANNOUNCEMENT && !(touch() && narrow())}>

@@ -14,7 +14,7 @@ import { mayIn } from "../store/channels.ts";
 import { guilds, memberOf, nameIn, rolesOf } from "../store/guilds.ts";
 import { nicknameOf, relationships } from "../store/relationships.ts";
 import { myId } from "../store/session.ts";
-import { userName, users } from "../store/users.ts";
+import { isDeleted, userName, users } from "../store/users.ts";
 import { isHeard } from "../store/voice.ts";
 import { putBeside } from "../ui/beside.ts";
 import { Button, IconButton } from "../ui/Button.tsx";
@@ -91,7 +91,7 @@ export default function Profile(props: { shown: Shown }): JSX.Element {
   };
   const items = (): MenuItem[] => {
     const list: MenuItem[] = [];
-    if (imported) return list;
+    if (imported || isDeleted(users[id])) return list;
     // The profile would cover the answer.
     list.push(...(commandHooks()?.menu(2, id, hideProfile) ?? []));
     const type = relation();
@@ -244,7 +244,7 @@ export default function Profile(props: { shown: Shown }): JSX.Element {
         <Show when={!own && !imported}>
           <ProfileNote id={id} />
         </Show>
-        <Show when={!own && !imported && !user()?.bot && relation() !== RelationshipType.BLOCKED}>
+        <Show when={!own && !imported && !isDeleted(users[id]) && !user()?.bot && relation() !== RelationshipType.BLOCKED}>
           <Button kind="primary" wide icon="mail" onClick={() => void message()}>
             {text.message}
           </Button>

@@ -11,6 +11,7 @@ import type { Reducers } from "./events.ts";
 import { guildList, guilds, memberOf, nameIn, roles } from "./guilds.ts";
 import { place } from "./place.ts";
 import { myId } from "./session.ts";
+import { isDeleted, users } from "./users.ts";
 import { keptWhileViewing } from "./viewAs.ts";
 
 type Told = Channel & { recipients?: User[] };
@@ -95,7 +96,7 @@ export function worldOf(guildId: Id): World | null {
 /** Return a person's permissions in a channel, or in the whole guild if `channel` is undefined. Unknown people have none. */
 export function permissionsIn(guildId: Id | undefined, channel: Channel | undefined, userId: Id, wallMs = Date.now()): bigint {
   if (channel && isPrivate(channel)) {
-    if (channel.type === ChannelType.DM) return PRIVATE;
+    if (channel.type === ChannelType.DM) return isDeleted(users[channel.recipient_ids?.[0] ?? ""]) ? P.VIEW_CHANNEL | P.READ_MESSAGE_HISTORY : PRIVATE;
     return channel.owner_id === userId ? GROUP_OWNER : GROUP;
   }
   const world = guildId ? worldOf(guildId) : null;

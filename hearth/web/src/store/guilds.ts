@@ -5,7 +5,7 @@ import { compare } from "../core/snowflake.ts";
 import type { Emoji, Guild, Id, Member, Role, Sound, Sticker, User } from "../core/types.ts";
 import type { Reducers } from "./events.ts";
 import { nicknameOf } from "./relationships.ts";
-import { learn, userName, users } from "./users.ts";
+import { isDeleted, learn, userName, users } from "./users.ts";
 
 const [guilds, setGuilds] = createStore<Record<Id, Guild>>({});
 const [roles, setRoles] = createStore<Record<Id, Record<Id, Role>>>({});
@@ -77,7 +77,7 @@ export function nameIn(guildId: Id | undefined, userId: Id): string {
 /** Return the name of a message's author. A webhook has one ID and many names, and people who left have no member. */
 export function authorName(guildId: Id | undefined, author: User): string {
   const known = guildId ? memberOf(guildId, author.id) : nicknameOf(author.id);
-  return known ? nameIn(guildId, author.id) : userName(author);
+  return known || isDeleted(users[author.id]) ? nameIn(guildId, author.id) : userName(author);
 }
 
 /** Return the colour of a member's highest coloured role as CSS, or undefined. */

@@ -22,8 +22,12 @@ export function statusOf(id: Id): Status {
   return statuses[id] ?? "offline";
 }
 
+/** Return whether a user is what remains of a deleted account. Nobody can choose such a name. */
+export const isDeleted = (user: Pick<User, "username"> | undefined): boolean => /^deleted_user_[0-9a-f]+$/.test(user?.username ?? "");
+
 /** Return a user's display name, or their username. */
 export function userName(user: Pick<User, "username" | "global_name"> | undefined): string {
+  if (isDeleted(user)) return shell.deletedUser;
   return user ? user.global_name || user.username : shell.somebody;
 }
 
@@ -91,6 +95,9 @@ export const reducers: Reducers = {
   },
   RELATIONSHIP_ADD: (d: { user?: User }) => learn(d.user),
   CHANNEL_CREATE(d: { recipients?: User[] }) {
+    d.recipients?.forEach(learn);
+  },
+  CHANNEL_UPDATE(d: { recipients?: User[] }) {
     d.recipients?.forEach(learn);
   },
   CHANNEL_RECIPIENT_ADD: (d: { user: User }) => learn(d.user),

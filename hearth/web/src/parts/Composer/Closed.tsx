@@ -7,6 +7,7 @@ import { lost } from "../../i18n/lost.ts";
 import { threadLinks } from "../../i18n/threadLinks.ts";
 import { memberOf } from "../../store/guilds.ts";
 import { myId } from "../../store/session.ts";
+import { isDeleted, users } from "../../store/users.ts";
 import { viewing } from "../../store/viewAs.ts";
 import { Icon } from "../../ui/Icon.tsx";
 import { KeptText } from "../KeptText.tsx";
@@ -14,6 +15,7 @@ import styles from "./Composer.module.css";
 
 export function Closed(props: { channel: Channel; label: string; text: string }): JSX.Element {
   const why = () => {
+    if (isDeleted(users[props.channel.recipient_ids?.[0] ?? ""])) return composer.closed.deleted;
     if (viewing()) return composer.closed.viewing({ channel: props.label });
     if (memberOf(props.channel.guild_id, myId())?.holds) return composer.closed.held;
     const until = memberOf(props.channel.guild_id, myId())?.communication_disabled_until;
