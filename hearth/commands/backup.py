@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 import click
 import msgspec
 
+from hearth.commands.newer_data import newer_data, newer_option, revive_option
 from hearth.commands.operator import Operator, by_first_operator, by_operator, size, some
 from hearth.commands.ownership import acting_for_owner
 from hearth.commands.settings import failures, settings
@@ -65,8 +66,17 @@ def backup(operator: Operator, directory: Path, previous: Path | None) -> None:
     "--data", help="Empty or new directory for the data. Default: the server's data directory."
 )
 @click.option("--without-damaged", is_flag=True, help="Leave out damaged files, and name them.")
+@newer_option
+@revive_option
 @by_first_operator
-def restore(operator: Operator, directory: Path, data: str | None, without_damaged: bool) -> None:
+def restore(
+    operator: Operator,
+    directory: Path,
+    data: str | None,
+    without_damaged: bool,
+    newer: Path | None,
+    revive_accounts: bool,
+) -> None:
     """Copy a backup to an empty data directory."""
     from hearth.store.restore import restore as restore_into
 
@@ -82,6 +92,7 @@ def restore(operator: Operator, directory: Path, data: str | None, without_damag
             reserve_bytes=config.storage.reserve_bytes,
             without_damaged=without_damaged,
             opened=lambda place: _bucket(config, place),
+            newer=newer_data(operator, newer, revive=revive_accounts, backup=directory),
         )
     show_restored(operator, config, done)
 
@@ -98,6 +109,15 @@ def show_restored(operator: Operator, config: Config, done: "Restored", *more: s
         *_about_files(config, done.bucket),
         *(f"Message {each} is damaged in the backup." for each in done.damaged_messages),
     ]
+    if done.kept_deleted is None:
+        lines.append(
+            "No newer data of this server were read, so accounts that were deleted after the backup"
+            " are back. Delete them again, or restore with --newer."
+        )
+    elif done.kept_deleted:
+        lines.append(
+            f"Accounts that were deleted after the backup stay deleted: {done.kept_deleted}."
+        )
     operator.show(value, *lines, *more)
 
 

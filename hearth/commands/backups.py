@@ -12,6 +12,7 @@ import click
 import msgspec
 
 from hearth.commands.backup import emptied, show_restored
+from hearth.commands.newer_data import newer_data, newer_option, revive_option
 from hearth.commands.operator import Operator, by_first_operator, size, some
 from hearth.commands.ownership import acting_for_owner
 from hearth.commands.settings import failures, require_data
@@ -160,9 +161,17 @@ def test(
 @click.option("--key", type=click.File("rb"), metavar="FILE", required=True, help=_KEY_HELP)
 @_place
 @click.option("--without-damaged", is_flag=True, help="Leave out damaged files, and name them.")
+@newer_option
+@revive_option
 @by_first_operator
 def restore(
-    operator: Operator, name: str | None, key: BinaryIO, place: str | None, without_damaged: bool
+    operator: Operator,
+    name: str | None,
+    key: BinaryIO,
+    place: str | None,
+    without_damaged: bool,
+    newer: Path | None,
+    revive_accounts: bool,
 ) -> None:
     """Restore the backup NAME, or the newest one, into an empty data directory."""
     config = _settings(operator, place)
@@ -170,7 +179,8 @@ def restore(
     with failures(config):
         keys = _private_keys(key)
         with acting_for_owner(data), emptied(data):
-            chosen, done = _restore(config, name, keys, without_damaged=without_damaged)
+            later = newer_data(operator, newer, revive=revive_accounts)
+            chosen, done = _restore(config, name, keys, later, without_damaged=without_damaged)
     show_restored(
         operator,
         config,
@@ -193,7 +203,7 @@ def _how_to_take_over(operator: Operator) -> str:
 
 
 def _restore(
-    config: Config, name: str | None, keys: list[str], *, without_damaged: bool
+    config: Config, name: str | None, keys: list[str], newer: list[Path], *, without_damaged: bool
 ) -> "tuple[str, Restored]":
     """Fill the locked data directory. Return the name of the backup, and what was restored."""
     from hearth.core.ports.backups import Manifest
@@ -224,8 +234,16 @@ def _restore(
                 f"{chosen} has {some(len(damaged), 'damaged or missing file')}, such as"
                 f" {damaged[0]}. --without-damaged leaves such files out."
             )
-        settle(stage, manifest, storage.metadata, storage.messages, storage.map_size_bytes)
-    return chosen, Restored(manifest.counts, damaged, manifest.damaged_messages, lost=manifest.lost)
+        deleted = settle(
+            stage, manifest, storage.metadata, storage.messages, storage.map_size_bytes, newer
+        )
+    return chosen, Restored(
+        manifest.counts,
+        damaged,
+        manifest.damaged_messages,
+        lost=manifest.lost,
+        kept_deleted=deleted,
+    )
 
 
 def with_vault(

@@ -147,6 +147,9 @@ def _report(data: Path, done: "Rollback") -> list[str]:
         lines.append("Old passwords, log-ins and rights are valid again. Repeat bans and removals.")
     if done.objections_lost:
         lines.append("Newer objections to imports are lost, because of damage. Enter them again.")
+        lines.append("Deleted accounts may be back. Delete them again.")
+    elif any(each.subject == "accounts" and each.changed for each in done.changes or ()):
+        lines.append("Accounts that were deleted since stay deleted.")
     lines.append(f"The newer data are kept as a backup in {kept}, until you delete it.")
     if any(
         each.subject == "messages" and (each.new or each.changed) for each in done.changes or ()

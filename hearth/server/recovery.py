@@ -219,7 +219,7 @@ class Recovery:
         task.value = answer.found
         if (prepared := answer.prepared) is not None:
             back = await asyncio.to_thread(_returning_from_stage, self._data)
-            prepared.returning, prepared.authors_return = len(back.accounts), back.authors
+            prepared.authors_return = back.authors
             self._prepared, self._staying = prepared, wish.staying
         if asked.step == "prepare" and self._expiry is None:
             self._expiry = self._world.tasks.start(self._expire(), name="restore-expiry")
@@ -322,8 +322,10 @@ async def _ask(wish: Wish) -> Answer:
 
 
 def _returning_from_stage(data: Path) -> Returned:
+    """Return the accounts to name afterwards if damage keeps the swap from deleting them."""
     older, key = in_use(data / STAGE / METADATA), shared_key(data, data / STAGE)
-    return Returned(*returning(in_use(data / METADATA), older, key))
+    accounts, authors = returning(in_use(data / METADATA), older, key)
+    return Returned(accounts, authors and key is None)
 
 
 def _returning_from_snapshot(data: Path) -> Returned:

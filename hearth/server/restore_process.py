@@ -20,7 +20,7 @@ from hearth.config.adjustable import PLACE
 from hearth.core.backup_records import Record
 from hearth.core.models.accounts import ACTIVE
 from hearth.core.models.maintenance import Finding, Prepared, StoredSettings
-from hearth.core.ports.backups import BLOBS, KEY
+from hearth.core.ports.backups import BLOBS, KEY, METADATA
 from hearth.core.ports.failures import StorageFull
 from hearth.core.seal import NONCE_BYTES
 from hearth.core.sealed_settings import sealed, values_in
@@ -29,6 +29,7 @@ from hearth.server.backup_places import open_vault
 from hearth.server.backup_process import FAULTS, NICENESS
 from hearth.server.backup_trial import try_restore
 from hearth.server.recovery import FETCHED, PARTIAL, Answer, Wish, trouble
+from hearth.store.carrying import in_use, returning
 from hearth.store.copying import folders
 from hearth.store.free_space import disk_full, free_bytes
 from hearth.store.retrying import Retrier
@@ -111,7 +112,7 @@ async def _fetch(wish: Wish, vault: Vault, record: Record) -> Answer:
             findings.append(Finding("backups", "warning", text, "They stay hidden."))
         return Answer(findings)
     if not operators:
-        text = f"{record.name} has no operator, so nobody could open the console afterwards."
+        text = f"{record.name} has no operator left, so nobody could open the console afterwards."
         return Answer([trouble(text, "Choose a later backup, or restore it in a terminal.")])
     prepared = Prepared(
         id=secrets.token_hex(8),
@@ -140,6 +141,8 @@ async def _adapt(wish: Wish, public_keys: list[str], operators: list[str], world
     The backup may have an old address or password of the place, an old key, or shorter periods.
     """
     ids = [each.id for each in await world.directory.operators() if each.disabled == ACTIVE]
+    deleted, _ = returning(in_use(wish.data / METADATA), in_use(wish.work / FETCHED / METADATA))
+    ids = [id for id in ids if id not in deleted]
     operators += sorted(each.username for each in await world.directory.users(ids))
     key, row = world.settings.key, await world.directory.stored_settings()
     stored = (None if row is None else values_in(key, row.content)) or {}

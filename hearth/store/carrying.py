@@ -6,6 +6,7 @@ Both are SQLite files of any version.
 import logging
 import secrets
 import sqlite3
+import time
 from contextlib import closing
 from pathlib import Path
 from typing import Any
@@ -14,6 +15,7 @@ from msgspec.structs import replace
 
 from hearth.core.imports.people import EVERYWHERE, mark_of
 from hearth.core.models.accounts import DELETED
+from hearth.core.models.authors import NAMELESS
 from hearth.core.models.operators import OperatorEntry
 from hearth.core.ports.backups import KEY
 from hearth.core.seal import NONCE_BYTES
@@ -24,6 +26,16 @@ logger = logging.getLogger(__name__)
 _DAMAGE = sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB
 _FIRST_COLUMNS = "id, at_ms, uid, action, target_id"
 """The operator log had only these before the console."""
+
+_DELETED = f"user_id FROM accounts WHERE disabled = {DELETED}"
+
+_HEIR = f"""
+SELECT u.id FROM users u
+LEFT JOIN accounts a ON a.user_id = u.id
+LEFT JOIN members m ON m.user_id = u.id AND m.guild_id = :guild
+WHERE coalesce(a.disabled, 0) <> {DELETED} AND (u.id = :later OR a.operator OR m.user_id)
+ORDER BY u.id <> :later, u.bot, NOT coalesce(a.operator, 0), m.joined_at_ms NULLS LAST, u.id
+"""  # noqa: S608
 
 
 def in_use(path: Path) -> str:
@@ -45,11 +57,7 @@ def returning(newer: str, older: str, key: bytes | None = None) -> tuple[list[in
     accounts: list[int] = []
     try:
         with closing(_open(newer)) as new, closing(_open(older)) as old:
-            deleted = f"user_id FROM accounts WHERE disabled = {DELETED}"
-            gone = {*_rows(new, "accounts", deleted)} - {*_rows(old, "accounts", deleted)}
-            accounts = sorted(
-                id for (id,) in gone.intersection(_rows(old, "users", "id FROM users"))
-            )
+            accounts = _deleted_since(new, old)
             authors = dict(_rows(old, "imported_authors", "id, state FROM imported_authors"))
             hidden = _rows(new, "imported_authors", "id, state FROM imported_authors WHERE state")
             known = dict(_rows(old, "objections", "mark, state FROM objections"))
@@ -106,6 +114,70 @@ def carry_objections(newer: str, older: Path) -> bool:
         _tolerate_damage(error, "list of objections")
         return False
     return True
+
+
+def carry_deletions(newer: str, older: Path, key: bytes) -> int | None:
+    """Keep accounts and imported authors deleted in `older`. Both have the server key `key`.
+
+    The accounts lose their access here. Every version then finishes the deletion at its next start,
+    as it does after a crash. Return their number, or None if damage prevents it. Raises OSError.
+    """
+    address = f"{older.absolute().as_uri()}?mode=rw"
+    has_objections = carry_objections(newer, older)
+    try:
+        with closing(_open(newer)) as new, closing(_open(address)) as old, old:
+            if not _columns(old, "accounts"):
+                return None if _deleted_since(new, old) else 0
+            old.execute("PRAGMA foreign_keys = ON")
+            ids = [(id,) for id in _deleted_since(new, old)]
+            old.executemany(
+                f"INSERT INTO accounts (user_id, disabled) VALUES (?, {DELETED})"  # noqa: S608
+                " ON CONFLICT (user_id) DO UPDATE SET disabled = excluded.disabled",
+                ids,
+            )
+            for table in ("tokens", "credentials", "links"):
+                old.executemany(f"DELETE FROM {table} WHERE user_id = ?", ids)  # noqa: S608
+            if ids:
+                _replace_owners(new, old)
+            _extend_objections(old, key)
+    except sqlite3.DatabaseError as error:
+        _tolerate_damage(error, "list of deleted accounts")
+        return None
+    return len(ids) if has_objections else None
+
+
+def _deleted_since(new: sqlite3.Connection, old: sqlite3.Connection) -> list[int]:
+    gone = {*_rows(new, "accounts", _DELETED)} - {*_rows(old, "accounts", _DELETED)}
+    return sorted(id for (id,) in gone.intersection(_rows(old, "users", "id FROM users")))
+
+
+def _replace_owners(new: sqlite3.Connection, old: sqlite3.Connection) -> None:
+    """Give each guild of a deleted account to its later owner, an operator or its oldest member."""
+    later = dict(_rows(new, "guilds", "id, owner_id FROM guilds"))
+    orphans = f"id FROM guilds WHERE owner_id IN (SELECT {_DELETED})"
+    for (guild_id,) in _rows(old, "guilds", orphans):
+        heir = old.execute(_HEIR, {"guild": guild_id, "later": later.get(guild_id, 0)}).fetchone()
+        if heir is None:
+            old.execute("DELETE FROM guilds WHERE id = ?", (guild_id,))
+            continue
+        both = heir[0], guild_id
+        old.execute("UPDATE guilds SET owner_id = ? WHERE id = ?", both)
+        old.execute("DELETE FROM bans WHERE user_id = ? AND guild_id = ?", both)
+        old.execute(
+            "INSERT OR IGNORE INTO members (user_id, guild_id, joined_at_ms) VALUES (?, ?, ?)",
+            (*both, int(time.time() * 1000)),
+        )
+
+
+def _extend_objections(sql: sqlite3.Connection, key: bytes) -> None:
+    """Enter the objections to all imports for each imported author whom they concern."""
+    states = dict(_rows(sql, "objections", "mark, state FROM objections"))
+    authors = "mark, foreign_id FROM imported_authors WHERE foreign_id IS NOT NULL"
+    for mark, foreign_id in _rows(sql, "imported_authors", authors):
+        if (state := states.get(mark_of(key, EVERYWHERE, foreign_id), 0)) > max(
+            states.get(mark, 0), NAMELESS
+        ):
+            sql.execute("REPLACE INTO objections (mark, state) VALUES (?, ?)", (mark, state))
 
 
 def entries_in(source: str) -> list[OperatorEntry] | None:

@@ -21,7 +21,7 @@ from msgspec.structs import replace
 
 from hearth.core.models.operators import OperatorEntry
 from hearth.core.ports.backups import BLOBS, KEY, MESSAGES, METADATA
-from hearth.store.carrying import carry_log, carry_objections, in_use, shared_key
+from hearth.store.carrying import carry_deletions, carry_log, in_use, shared_key
 from hearth.store.copying import flush, flush_disk, folders
 from hearth.store.moving_state import write
 from hearth.store.upgrades.snapshot import FOLDER, KEPT, SNAPSHOT, forget_derived
@@ -151,7 +151,8 @@ def decide(data: Path, order: Order) -> None:
     # A restore must not erase what operators have done.
     noted = replace(order, log_lost=not carry_log(*stores))
     # The marks of objections mean nothing under another key.
-    if shared_key(data, data / STAGE) is not None and not carry_objections(*stores):
+    key = shared_key(data, data / STAGE)
+    if key is not None and carry_deletions(*stores, key) is None:
         noted = replace(noted, returned=replace(order.returned, authors=True))
     if noted != order:
         save(data / STAGE / ORDER, noted)

@@ -4,7 +4,7 @@ import os
 import re
 import shutil
 import sqlite3
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
@@ -28,6 +28,7 @@ from hearth.core.ports.backups import (
 from hearth.core.ports.failures import Unusable
 from hearth.store.backup import table_counts
 from hearth.store.bucket import Bucket, Listing
+from hearth.store.carrying import at_rest, carry_deletions, in_use, shared_key
 from hearth.store.copying import Copier, flush, folders, part_of
 from hearth.store.file_place import keep_place, new_owner
 from hearth.store.free_space import disk_full, free_bytes
@@ -57,6 +58,8 @@ class Restored(Struct):
     damaged_messages: tuple[str, ...]
     bucket: str = ""
     lost: tuple[str, ...] = ()
+    kept_deleted: int | None = None
+    """Accounts that stay deleted although the backup has them. None without newer data."""
 
 
 def _no_bucket(place: str) -> Bucket:
@@ -73,6 +76,7 @@ def restore(
     reserve_bytes: int = 0,
     without_damaged: bool = False,
     opened: Callable[[str], Bucket] = _no_bucket,
+    newer: Sequence[Path] = (),
 ) -> Restored:
     """Fill the empty directory `data`, which the caller has locked, with what `backup` has.
 
@@ -103,9 +107,14 @@ def restore(
         else:
             left_out = _find_blobs(bucket, stage, without_damaged)
             keep_place(stage, new_owner(manifest.bucket))
-        settle(stage, manifest, metadata, messages, map_size_bytes)
+        deleted = settle(stage, manifest, metadata, messages, map_size_bytes, newer)
     return Restored(
-        manifest.counts, left_out, manifest.damaged_messages, manifest.bucket, manifest.lost
+        manifest.counts,
+        left_out,
+        manifest.damaged_messages,
+        manifest.bucket,
+        manifest.lost,
+        deleted,
     )
 
 
@@ -147,15 +156,36 @@ def _clear(stage: Path, *, keep_files: bool) -> None:
 
 
 def settle(
-    stage: Path, manifest: Manifest, metadata: str | None, messages: str | None, map_size_bytes: int
-) -> None:
-    """Count the restored stores, and bring them into a database and a keyspace if there are any."""
+    stage: Path,
+    manifest: Manifest,
+    metadata: str | None,
+    messages: str | None,
+    map_size_bytes: int,
+    newer: Sequence[Path] = (),
+) -> int | None:
+    """Count the restored stores, and bring them into a database and a keyspace if there are any.
+
+    Accounts that were deleted in the directories `newer` stay deleted. Return their number, or None
+    if none of these has readable data of the same server.
+    """
     (stage / BLOB_LIST).unlink()
     _count(stage, manifest)
+    deleted = _keep_deleted(stage, newer)
     if metadata is not None:
         fill_database(stage / METADATA, stage / ELSEWHERE, metadata)
     if messages is not None:
         move_in(stage, messages, map_size_bytes)
+    return deleted
+
+
+def _keep_deleted(stage: Path, newer: Sequence[Path]) -> int | None:
+    counts: list[int] = []
+    for data in newer:
+        address = in_use if (data / f"{METADATA}-wal").exists() else at_rest
+        if (key := shared_key(data, stage)) is not None:
+            count = carry_deletions(address(data / METADATA), stage / METADATA, key)
+            counts += [] if count is None else [count]
+    return sum(counts) if counts else None
 
 
 def read_manifest(backup: Path) -> Manifest:

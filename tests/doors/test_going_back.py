@@ -148,10 +148,10 @@ async def test_a_start_marks_an_abandoned_order_as_failed(tmp_path: Path, is_don
 
 
 @pytest.mark.slow
-async def test_a_restore_survives_a_wrong_key_and_names_all_who_are_back(
+async def test_a_restore_survives_a_wrong_key_and_keeps_accounts_deleted(
     start: Start, tmp_path: Path
 ) -> None:
-    server, names = start("data"), [f"gone{number:03}" for number in range(102)]
+    server, names = start("data"), [f"gone{number:03}" for number in range(3)]
     for name in ("ann", *names):
         server.operate("create_user", {"username": name})
     first = await back_up(server, tmp_path / "place")
@@ -165,9 +165,6 @@ async def test_a_restore_survives_a_wrong_key_and_names_all_who_are_back(
     assert confirmation(server) == ready
     last = (await go_back(server, "restore", **ready))["machine"]["recovery"]["last"]
     assert objections(server.data) == before
-    assert (last["returned"], last["returned_count"]) == (names[:100], 102)
+    assert (last["returned"], last["returned_count"]) == ([], 0)
     assert not last["authors_returned"]
-    for name in names[:100]:
-        server.operate("delete_user", {"user": name})
-    last = server.operate("show_server")["machine"]["recovery"]["last"]
-    assert (last["returned"], last["returned_count"]) == (names[100:], 2)
+    assert run(server.data, "SELECT count(*) FROM accounts WHERE disabled = 3") == [(len(names),)]

@@ -258,7 +258,7 @@ async def test_a_backup_replaces_the_data_of_a_running_server(
     change(server, {"server.name": "Later", **later})
     assert await step(server, "prepare", **first, place={"backups.place": str(copy)}) == ""
     prepared = server.operate("show_server")["machine"]["recovery"]["prepared"]
-    assert (prepared["operators"], prepared["returning"]) == (["ann"], 1)
+    assert (prepared["operators"], prepared["returning"]) == (["ann"], 0)
     assert not prepared["other_server"]
     assert "bob" in people(server.data)
     assert "not ready" in await step(
@@ -269,7 +269,7 @@ async def test_a_backup_replaces_the_data_of_a_running_server(
     change(server, later)
 
     recovery = (await go_back(server, "restore", **confirmation(server)))["machine"]["recovery"]
-    assert (recovery["last"]["failure"], recovery["last"]["returned"]) == ("", ["cat"])
+    assert (recovery["last"]["failure"], recovery["last"]["returned"]) == ("", [])
     assert "bob" not in people(server.data)
     assert await history(server, lived) == [*TEXTS, *FILES]
     shown = server.operate("show_server_settings")["settings"]
@@ -314,7 +314,7 @@ async def test_a_server_without_a_place_restores_twice_from_a_copy_with_damage(
         prepared = server.operate("show_server")["machine"]["recovery"]["prepared"]
         assert (prepared["damaged_messages"], prepared["new_place"]) == (1, bool(place))
         state = await go_back(server, "restore", **confirmation(server))
-        assert state["machine"]["recovery"]["last"]["returned"] == ["cat"]
+        assert state["machine"]["recovery"]["last"]["returned"] == []
         assert "--take-over" in str(await task(server, "backup"))
         assert files_in(copy) == archived
 
@@ -475,7 +475,7 @@ async def test_the_console_rolls_an_upgrade_back(
         assert logged(server)[0] == "Roll the last upgrade back"
         assert any("Later" in each for each in logged(server))
         last = state["machine"]["recovery"]["last"]
-        assert (last["returned"], last["log_lost"]) == (["cat"] if migration else [], False)
+        assert (last["returned"], last["log_lost"]) == ([], False)
     finally:
         assert server.stop() == 0
 

@@ -150,7 +150,7 @@ class RecoveryAsked(Struct):
 
 
 class Prepared(Struct, kw_only=True):
-    """A backup that is fetched and verified. `returning` counts accounts deleted since."""
+    """A backup that is fetched and verified. `returning` is 0: accounts stay deleted."""
 
     id: str
     backup: str

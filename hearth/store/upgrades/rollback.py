@@ -19,9 +19,9 @@ import lmdb
 import msgspec
 from msgspec import Struct
 
-from hearth.core.ports.backups import BLOBS, MANIFEST, MESSAGES, METADATA, Manifest
+from hearth.core.ports.backups import BLOBS, KEY, MANIFEST, MESSAGES, METADATA, Manifest
 from hearth.core.ports.failures import StorageFull, Unusable
-from hearth.store.carrying import at_rest, carry_objections
+from hearth.store.carrying import at_rest, carry_deletions
 from hearth.store.copying import Copier, flush, part_of
 from hearth.store.file_move import is_moving
 from hearth.store.message_place import known_id
@@ -58,7 +58,7 @@ class Rollback(Struct, frozen=True):
 
     `changes` is what was written between both, or None if damage prevented the comparison.
     `keyspace` is the next ID of the keyspace, if there is one, and `of_cluster` tells whether
-    other nodes must learn it. `objections_lost` is true if damage kept newer objections out.
+    other nodes must learn it. `objections_lost` is true if damage kept newer deletions out.
     """
 
     upgrade: Upgrade
@@ -157,7 +157,11 @@ def _keep(stores: Stores, upgrade: Upgrade, reserve_bytes: int) -> Rollback:
         _stage(metadata, copier)
         back_up(metadata, part / "kept", wall, reserve_bytes)
         newer = at_rest(part / "kept" / METADATA)
-        is_lost = metadata.address is None and not carry_objections(newer, staged(data)[METADATA])
+        older = staged(data)[METADATA]
+        if metadata.address is not None:
+            older = part / METADATA
+            copy_verified(copier, snapshot / METADATA, older)
+        is_lost = carry_deletions(newer, older, (data / KEY).read_bytes()) is None
         try:
             scratch = data / UNFINISHED / METADATA
             changes = find_changes(snapshot, part / "kept", upgrade.after, copier, scratch)
@@ -236,7 +240,10 @@ def switch(stores: Stores, rollback: Rollback) -> None:
     else:
         later = data / rollback.kept / METADATA
         also = _nothing if stores.nodes is None else stores.nodes.tell
-        metadata.put_back(data / SNAPSHOT / METADATA, upgrade.before, later, also)
+        older = data / ROLLBACK / METADATA
+        if not older.exists():  # An earlier version has prepared this rollback.
+            older = data / SNAPSHOT / METADATA
+        metadata.put_back(older, upgrade.before, later, also)
 
 
 def _nothing(connection: object) -> None:

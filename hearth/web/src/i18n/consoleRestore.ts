@@ -40,7 +40,6 @@ export const consoleRestore = texts("consoleRestore", {
     foreign: "The backup comes from another server, so it replaces all accounts and communities of this one.",
     foreignPlace: "If this server has made backups already, it needs a new place for them afterwards.",
     operators: "Operators in the backup: {names}. Afterwards, an operator logs in with the password of that time.",
-    returning: { one: "{count} deleted account comes back.", other: "{count} deleted accounts come back." },
     authors: "Erased imported authors come back, or newer objections to imports are lost.",
     damaged: { one: "{count} file is damaged and will be missing.", other: "{count} files are damaged and will be missing." },
     damagedMessages: { one: "{count} message is damaged and stays hidden.", other: "{count} messages are damaged and stay hidden." },
@@ -51,7 +50,7 @@ export const consoleRestore = texts("consoleRestore", {
   confirm: {
     title: "Replace all data with this backup?",
     lost: "Everything since {time} is undone: messages, files, accounts and settings.",
-    back: "Deleted accounts, messages and imported authors come back. Old passwords, log-ins and rights are valid again. Bans since then are lifted.",
+    back: "Deleted messages come back, but deleted accounts stay deleted. Old passwords, log-ins and rights are valid again. Bans since then are lifted.",
     kept: "The server restarts. It keeps the present data in a folder until you delete it.",
     logIn: "When the restore is done, the log-in page appears. Log in with your old account.",
     mayLogIn: "When the restore is done, you may have to log in again, with your password of that time.",

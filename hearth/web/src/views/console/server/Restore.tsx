@@ -247,12 +247,11 @@ function Ready(props: { server: Server; prepared: Prepared }): JSX.Element {
   const [asked, setAsked] = createSignal<string>();
   const time = () => full(Date.parse(props.prepared.made_at));
   const warnings = () => {
-    const { other_server, new_place, operators, returning, authors_return, damaged_files, damaged_messages } = props.prepared;
+    const { other_server, new_place, operators, authors_return, damaged_files, damaged_messages } = props.prepared;
     const all = [
       other_server && text.ready.foreign,
       other_server && !new_place && text.ready.foreignPlace,
       text.ready.operators({ names: operators.join(", ") }),
-      returning && text.ready.returning({ count: returning }),
       authors_return && text.ready.authors,
       damaged_files && text.ready.damaged({ count: damaged_files }),
       damaged_messages && text.ready.damagedMessages({ count: damaged_messages }),

@@ -50,7 +50,6 @@ export interface Prepared {
   damaged_messages: number;
   other_server: boolean;
   new_place: boolean;
-  returning: number;
   authors_return: boolean;
 }
 
