@@ -32,6 +32,9 @@ SCHEMAS = [
 ]
 """The golden dumps that lack a migration of this version."""
 
+COMMITS = ["6742cc8", "df2394a5", "253a4e2e", "4c0c57c5", "a6ec461c", "7dd0b885"]
+"""Earlier versions whose programs the slow tests run, oldest first. The last has format 0050."""
+
 FILES = [b"the first file", b"the second file"]
 TEXTS = ["one", "two", "three"]
 

@@ -36,6 +36,7 @@ from tests.earlier import FILES, SCHEMAS, TEXTS, blob, content, history
 from tests.harness import Gateway, Server, until
 from tests.s3_server import S3Server
 from tests.s3_server import settings as bucket_settings
+from tests.sizes import size
 
 Done = subprocess.CompletedProcess[str]
 
@@ -90,7 +91,7 @@ def names(data: Path) -> set[str]:
 @pytest.mark.parametrize(
     "schema",
     [
-        pytest.param(each, marks=pytest.mark.slow if i % 12 else ())
+        pytest.param(each, marks=pytest.mark.slow if i % 12 and each != "0050_maintenance" else ())
         for i, each in enumerate(SCHEMAS)
     ],
 )
@@ -203,7 +204,7 @@ def test_the_snapshot_is_a_backup(data: Path, tmp_path: Path) -> None:
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize("commit", ["6742cc8", "df2394a5", "253a4e2e", "4c0c57c5", "a6ec461c"])
+@pytest.mark.parametrize("commit", earlier.COMMITS)
 async def test_the_earlier_program_opens_the_data_again(tmp_path: Path, commit: str) -> None:
     old, new = Server(tmp_path / "data"), Server(tmp_path / "data")
     old.prefix = earlier.checked_out(commit, tmp_path / "code")
@@ -212,7 +213,7 @@ async def test_the_earlier_program_opens_the_data_again(tmp_path: Path, commit: 
     new.start().person("bob")
     new.stop()
     # Wherever a rollback is killed, the earlier program refuses the data or finds them whole.
-    for step in count(1):
+    for step in count(1, size(7, 1)):
         copy = Server(tmp_path / f"copy-{step}")
         copy.prefix = old.prefix
         shutil.copytree(new.data, copy.data)
