@@ -100,6 +100,6 @@ async def test_emoji_names_are_displayed_as_emoji(
     await ann.page.wait_for_url("**/channels/*/*")
     embed = {"title": ":fire: Down", "fields": [{"name": ":bell: Host", "value": "fe:ab:01"}]}
     path = f"/channels/{ann.page.url.rpartition('/')[2]}/messages"
-    await clients("ann").call("POST", path, {"content": ":x: ping `:x:`", "embeds": [embed]})
+    await clients("ann").post(path, {"content": ":x: ping `:x:`", "embeds": [embed]})
     for text in ("❌ ping :x:", "🔥 Down", "🔔 Host", "fe:ab:01"):
         await expect(ann.page.get_by_role("article").last).to_contain_text(text)

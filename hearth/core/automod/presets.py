@@ -4,6 +4,8 @@ The lists are short on purpose: they hold only words that are rarely harmless. C
 own words with a keyword rule. Entries have the form of keywords, with * as a wildcard.
 """
 
+from collections.abc import Sequence
+
 _PROFANITY = """
     *fuck* shit shits shitty shitting shithead* bullshit* asshole* arsehole* dumbass* jackass*
     bitch bitches bitching bastard bastards cunt cunts dickhead* douchebag* wanker* twat twats
@@ -41,7 +43,7 @@ _AMBIGUOUS_SLURS = [
 They count only after a word that shows the language.
 """
 
-PRESETS: dict[int, list[str]] = {
+PRESETS: dict[int, Sequence[str]] = {
     1: _PROFANITY.split(),
     2: _SEXUAL_CONTENT.split(),
     3: [*_SLURS.split(), *_AMBIGUOUS_SLURS],
