@@ -43,11 +43,6 @@ NEARLY_ALL = (
 guild.
 """
 
-EVERYTHING_LISTED = {"list_guild_audit_log_entries", "list_guild_invites"}
-"""Operations that show the names of all channels with VIEW_AUDIT_LOG or MANAGE_GUILD, as on
-Discord.
-"""
-
 BY_CODE = {"invite_resolve"}
 """Operations that show the channel name to everyone who has the invite code."""
 
@@ -214,7 +209,6 @@ class House(Den):
                 found |= {said}
             if who.id not in self.sees[channel]:
                 shown = operation in BY_CODE
-                shown |= who is self.auditor and operation in EVERYTHING_LISTED
                 if not shown or channel == self.thread:
                     found |= {name, f'"{channel}"'}
         return found

@@ -172,7 +172,8 @@ async def list_guild_invites(here: InGuild) -> list[InviteObject]:
     if not here.permissions & (P.MANAGE_GUILD | P.VIEW_AUDIT_LOG):
         raise Refused(MISSING_PERMISSIONS)
     whole = here.may(P.MANAGE_GUILD)
-    return [await _shown(here, each, with_metadata=whole) for each in await _alive(here)]
+    visible = [each for each in await _alive(here) if here.sees_place(each.channel_id)]
+    return [await _shown(here, each, with_metadata=whole) for each in visible]
 
 
 @operation("GET", "/invites/{code}")
@@ -311,7 +312,10 @@ async def invite_revoke(here: ByInvite, code: str) -> InviteObject:
         there = here.permissions_in(channel)
         if missing := (P.MANAGE_CHANNELS | P.VIEW_CHANNEL) & ~there:
             raise lacking(missing)
+    here.require_factor(P.MANAGE_CHANNELS)
     shown = await _object(here.world, invite, here.snapshot)
+    if shown.channel and not here.sees_place(channel.id):
+        shown.channel.name = ""
     waiting: list[JoinRequest] = []
     if invite.role_ids:
         waiting = await here.world.directory.join_requests_by_invite(invite.guild_id, invite.code)

@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from hearth.actions.guilds.channels import (
     category_of,
+    inherited_overwrites,
     may_overwrite,
     overwrite_audits,
     update_audits,
@@ -106,7 +107,7 @@ async def bulk_update_guild_channels(
         if each.lock_permissions and after.parent_id is not None:
             if not there & P.MANAGE_ROLES:
                 raise lacking(P.MANAGE_ROLES)
-            overwrites = channels[after.parent_id].overwrites
+            overwrites = inherited_overwrites(here, channels[after.parent_id])
             may_overwrite(here, before, overwrites)
             after = replace(after, overwrites=overwrites)
         moved[each.id] = after

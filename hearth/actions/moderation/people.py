@@ -58,8 +58,10 @@ async def get_guild_person(here: AsModerator, user_id: int) -> PersonObject:
     invite = None
     if arrival is not None and (arrival.code or arrival.inviter_id):
         lists_invites = here.permissions & (P.MANAGE_GUILD | P.VIEW_AUDIT_LOG)
+        used = await directory.invite(arrival.code or "")
+        visible = used is None or here.sees_place(used.channel_id)
         invite = ArrivalObject(
-            code=arrival.code if lists_invites else None,
+            code=arrival.code if lists_invites and visible else None,
             inviter_id=None if arrival.inviter_id is None else str(arrival.inviter_id),
         )
         named |= {arrival.inviter_id} if arrival.inviter_id else set()
