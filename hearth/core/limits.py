@@ -55,3 +55,8 @@ class Quota(Counts):
             return ends - now
         self.put(key, Count(used + amount, ends))
         return 0.0
+
+    def refund(self, key: Key) -> None:
+        """Give back one use."""
+        if (count := self.rows.get(key)) is not None:
+            self.put(key, count._replace(amount=count.amount - 1) if count.amount > 1 else None)

@@ -118,6 +118,8 @@ def decide(post: Post, reader: Reader, now_ms: int) -> Verdict:
             return Verdict("digest", "quiet_hours", quiet)
     if reader.active_ms and now_ms - reader.active_ms < ACTIVE_MS:
         return _ACTIVE
+    if reader.settings is not None and not reader.settings.mobile_push:
+        return _PUSH_OFF
     if wanted.rule not in URGENT:
         due = post.at_ms + own.delay_s * 1000
         if now_ms < due:
@@ -258,6 +260,7 @@ _READ: Final = Verdict("never", "read")
 _SILENT: Final = Verdict("never", "silent_message")
 _ACTIVE: Final = Verdict("never", "active")
 _DO_NOT_DISTURB: Final = Verdict("digest", "do_not_disturb")
+_PUSH_OFF: Final = Verdict("digest", "push_off")
 _LEVEL_NOTHING: Final = Verdict("never", "level_nothing")
 _LEVEL_MENTIONS: Final = Verdict("never", "level_mentions")
 _NOT_JOINED: Final = Verdict("never", "thread_not_joined")

@@ -71,13 +71,17 @@ class MemoryLog:
         writes = entry.kind in ADDITIONS or entry.kind is Kind.UPDATE
         if (entry.value is None) is writes:
             raise ValueError("but for a create and an update, an entry has no value")
-        if self.full and entry.kind not in REMOVALS:
-            raise StorageFull("free disk is below the reserve")
+        if entry.kind not in REMOVALS:
+            self.require_room()
         if writes or entry.kind is Kind.DELETE:
             self._pending[entry.channel_id, entry.id] = entry
         if not self._queue:
             asyncio.get_running_loop().call_soon(self._commit)
         self._queue.append(entry)
+
+    def require_room(self) -> None:
+        if self.full:
+            raise StorageFull("free disk is below the reserve")
 
     def hurry(self) -> None:
         """Do nothing: there is no pause between batches."""

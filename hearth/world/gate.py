@@ -291,4 +291,8 @@ async def _run(
     if operation.query is not None:
         more["query"] = sent.query
     with world.calls:
-        return await operation.verb(here, **more)
+        try:
+            return await operation.verb(here, **more)
+        except Refused:
+            await here.rollback.run()
+            raise

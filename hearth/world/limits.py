@@ -22,7 +22,7 @@ def count_call(
         return None
     most = max(1, int(rate.limit * world.settings.scale))
     now = world.clock.now()
-    key = bucket_name, major, who.user_id if who.bearer is None else _for_person(who, who.bearer)
+    key = _key(bucket_name, who, major)
     if rate.per < LONG_S:
         buckets = home.busy.buckets
         bucket = buckets.get(key)
@@ -41,6 +41,15 @@ def count_call(
         refused.limit = limit
         raise refused
     return limit
+
+
+def refund_call(world: World, bucket_name: str, who: Principal, major: int | str) -> None:
+    """Take a call back from a limit that lasts `LONG_S` or longer."""
+    world.counters.calls.refund(_key(bucket_name, who, major))
+
+
+def _key(bucket_name: str, who: Principal, major: int | str) -> tuple[str, int | str, int]:
+    return bucket_name, major, who.user_id if who.bearer is None else _for_person(who, who.bearer)
 
 
 def _for_person(who: Principal, bearer: Bearer) -> int:

@@ -1,6 +1,7 @@
 """Scopes: the home and the caller of a call, and what the caller may do there."""
 
 from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import ClassVar
 
 import msgspec
@@ -40,9 +41,10 @@ from hearth.core.operations import Principal
 from hearth.core.patch import Change
 from hearth.core.permissions import ALL, GUARDED, P, has_message_access, resolve
 from hearth.world.home import Home
-from hearth.world.limits import count_call
+from hearth.world.limits import LONG_S, count_call, refund_call
 from hearth.world.offboarding import offboard
 from hearth.world.recording import record_commit
+from hearth.world.rollback import Rollback
 from hearth.world.world import World
 
 Params = Mapping[str, int | str]
@@ -64,7 +66,7 @@ class Audit(msgspec.Struct, frozen=True, gc=False):
 class Scope:
     """The base of all scopes: world, home, caller and the parameters of the path."""
 
-    __slots__ = ("caught", "home", "n", "params", "reason", "uploads", "who", "world")
+    __slots__ = ("caught", "home", "n", "params", "reason", "rollback", "uploads", "who", "world")
 
     def __init__(self, world: World, home: Home, who: Principal, params: Params) -> None:
         self.world = world
@@ -79,6 +81,7 @@ class Scope:
         """Files that came with the request."""
         self.caught: Sequence[Catch] = ()
         """The catches of automod in a message that is not stored yet."""
+        self.rollback = Rollback()
 
     holds_guild: ClassVar[bool] = False
     """Whether the home is a guild or a private channel, and has a snapshot."""
@@ -115,8 +118,13 @@ class Scope:
             raise Refused(MISSING_PERMISSIONS)
 
     def limit(self, bucket: str, rate: Rate) -> None:
-        """Count this call against a second rate limit, beside the operation's own."""
+        """Count this call against a second rate limit, beside the operation's own.
+
+        A refused call does not count against a long limit, such as that on name changes.
+        """
         count_call(self.world, self.home, bucket, rate, self.who, self.home.key)
+        if rate.per >= LONG_S:
+            self.rollback.append(partial(refund_call, self.world, bucket, self.who, self.home.key))
 
     def tell(
         self, tell: Sequence[Event], *, save: Sequence[Noun] = (), delete: Sequence[Noun] = ()

@@ -500,6 +500,13 @@ class World:
         n = home.n + 1
         self.bus.publish(Commit(home.key, self.epoch, n, save, delete, tell))
 
+    def require_log_room(self) -> None:
+        """Raise a 503 if the log takes no messages now. Call it before preparing a `post`."""
+        try:
+            self.log.require_room()
+        except StorageFull as error:
+            raise error.refused() from error
+
     def post(self, home: Home, entry: Entry, *tell: Event) -> asyncio.Future[None]:
         """Queue an entry for the message log; needs no lock, because the log orders its entries.
 

@@ -40,9 +40,11 @@ async def do(house: House, token: str | None, name: str, body: Any = None, **par
 
 async def refused(house: House, error: Error, token: str | None, name: str, body: Any,
                   **params: Any) -> Refused:  # fmt: skip
+    before = await house.state()
     with pytest.raises(Refused) as caught:
         await do(house, token, name, body, **params)
     assert caught.value.error is error, caught.value.error
+    await house.assert_unchanged(before, name)
     return caught.value
 
 

@@ -32,9 +32,11 @@ from hearth.net.cluster.remote_log import RemoteLog
 from hearth.net.workers.reads import answer_read
 from hearth.net.workers.wire import Kind
 from hearth.store.directory import SqlDirectory
+from hearth.store.directory.schema import TABLES
 from hearth.store.images import ImagePool
 from hearth.store.memory import MemoryBlobs, MemoryLog
 from hearth.store.search_fts import FtsSearch
+from hearth.store.sql.database import Connection
 from hearth.world import link
 from hearth.world.bus import MemoryBus
 from hearth.world.gate import call
@@ -46,6 +48,26 @@ assert MODULES
 
 ANN, BOB, CAT = 1001, 1002, 1003
 GUILD, TEXT, HIDDEN, MODS = 2000, 2001, 2002, 2003
+
+
+CHANGED_BY_REFUSALS = {
+    # A proof of identity works once, whatever the outcome. Otherwise it could be replayed.
+    "login_with_passkey": {"passkeys", "used_challenges"},
+    "login_with_sso": {"links"},
+    "link_identity": {"links"},
+    "prove_with_sso": {"links"},
+    # As on Discord, a deleted message is unknown. Its author still erases the copy for the undo.
+    "delete_message": {"kept_messages", "kept_blobs"},
+}
+"""The tables that an operation may change although it is refused."""
+
+WRITTEN_LATER = {"read_states", "interactions", "ephemeral_messages", "webhook_uses"}
+"""Tables that earlier calls fill in the background."""
+
+
+def _all_rows(connection: Connection) -> dict[str, object]:
+    names = {table.name for table in TABLES} - WRITTEN_LATER
+    return {name: set(connection.all(f"SELECT * FROM {name}")) for name in names}
 
 
 class Given:
@@ -245,12 +267,32 @@ class House:
     async def refused(
         self, error: Error, name: str, who: int, body: Any = None, **more: Any
     ) -> Refused:
-        """Run a call that must fail with `error` and send no events."""
+        """Run a call that must fail with `error`, send no events and change nothing."""
+        before = await self.state()
         with pytest.raises(Refused) as caught:
             await self.call(name, who, body, **more)
         assert caught.value.error is error, caught.value.error
         assert self.told() == []
+        await self.assert_unchanged(before, name)
         return caught.value
+
+    async def assert_unchanged(self, before: dict[str, object], operation: str) -> None:
+        """Fail with the names of the parts that differ from an earlier `state`."""
+        now = await self.state()
+        compared = (before.keys() & now.keys()) - CHANGED_BY_REFUSALS.get(operation, set())
+        changed = [name for name in compared if before[name] != now[name]]
+        assert not changed, f"the refused {operation} changed {changed}"
+
+    async def state(self) -> dict[str, object]:
+        """Return what a refused call must leave alone: SQL rows and slow mode turns."""
+        state: dict[str, object] = {"slow mode": dict(self.owner.counters.slow_mode.rows)}
+        directory = self.owner.directory
+        assert isinstance(directory, SqlDirectory)
+        # Tasks of earlier calls may write anything. PostgreSQL's tests also run on SQLite.
+        tasks = {task.get_name() for task in self.owner.tasks._running if not task.done()}
+        if tasks <= {"read-marks", "interactions"} and directory is not Given.directory:
+            state |= await directory._database.read(_all_rows)
+        return state
 
     async def join(self, user_id: int) -> None:
         """Make a user a member, without events."""

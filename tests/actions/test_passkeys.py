@@ -220,10 +220,11 @@ async def test_a_log_in_during_a_recovery_gets_no_session(
         return await give_token(*given)
 
     monkeypatch.setattr(auth, "give_token", late)
-    if way == "password":
-        await refused(house, INVALID_FORM, None, "login", {"login": "dan", "password": PASSWORD})
-    else:
-        await refused(house, INVALID_FORM, None, LOGIN, await answer(house, device))
+    name, body = "login", {"login": "dan", "password": PASSWORD}
+    if way == "passkeys":
+        name, body = LOGIN, await answer(house, device)
+    with pytest.raises(Refused, match=str(INVALID_FORM.code)):
+        await do(house, None, name, body)
     user = await house.owner.directory.user_named("dan")
     assert user is not None
     assert not await house.owner.directory.tokens_of(user.id)

@@ -18,6 +18,7 @@ from hearth.core.errors import FEATURE_DISABLED
 from hearth.core.operations import OPERATIONS
 from tests.conformance.facts import FACTS
 from tests.doors.test_operations import REST
+from tests.setting_effects import inert_section
 from tests.unit.test_spec import BEYOND
 
 assert MODULES
@@ -66,6 +67,9 @@ These differences are intended:
 - Applications are installed in guilds only, so commands work there and in DMs with their bot.
 - Bots turn on their privileged intents without a review, whatever their size.
 - A modal can be submitted for an hour. The components of an ephemeral message work for a day.
+- The audit log and the lists of invites and templates omit channels that the caller cannot see.
+- Without `READ_MESSAGE_HISTORY`, a session gets `MESSAGE_UPDATE` and `referenced_message` only \
+for its own messages and those that it received live.
 - Code 20024 means that registration is closed. Only people's clients can get it.
 - Parameters that Hearth does not support yet are refused with code 40006. They are listed below.
 
@@ -146,6 +150,7 @@ def page() -> str:
         some = " (some values)" if any(row.values or row.bits for row in of) else ""
         lines.append(f"| {names} | `{parameter}`{some} | {why} |")
     parts.append("\n".join(lines) + "\n")
+    parts.append(inert_section())
     parts.append("## Operations that Discord's description does not have\n")
     lines = ["| operation | request | reason |", "|---|---|---|"]
     for name, why in sorted(BEYOND.items()):

@@ -188,6 +188,11 @@ SITUATIONS: dict[str, tuple[Post, dict[str, Any], str]] = {
         "later all_messages",
     ),
     "a muted category": (here(), {"settings": on(CATEGORY, muted=True)}, "never category_muted"),
+    "push turned off": (
+        here(**MENTION),
+        {"settings": settings(mobile_push=False)},
+        "digest push_off",
+    ),
     "a muted guild": (here(**MENTION), {"settings": settings(muted=True)}, "never community_muted"),
     "a guild that is muted for now": (
         here(),

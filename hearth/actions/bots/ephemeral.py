@@ -49,6 +49,7 @@ async def send_ephemeral(
     if before is None:
         await load_named(world, [message, referenced])
     world.interactions.ephemeral.save(_row(interaction, message))
+    here.rollback.clear()
     kind = EphemeralCreate if before is None else EphemeralUpdate
     shown = MessageCreate(message, referenced).data(here.home)
     here.tell([kind(interaction.user_id, encode(shown))])

@@ -20,7 +20,7 @@ from hearth.actions.bots.interaction_objects import (
     resolved_object,
 )
 from hearth.actions.bots.invocations import check_invocation
-from hearth.actions.messages.attachments import prepare
+from hearth.actions.messages.attachments import prepare, store_files
 from hearth.actions.messages.components import offered_in
 from hearth.actions.messages.in_threads import require_unlocked
 from hearth.actions.messages.messages import require_turn
@@ -243,7 +243,7 @@ async def _command(
                     )
                 each.argument.value = str(file.id)
                 named.files.append(file)
-            await here.world.write(ready.rows, ready.used)
+            await store_files(here, ready)
     return _Checked(
         data=data, named=named, name=invocation.name, command_type=command.type, target_id=target_id
     )
@@ -278,7 +278,7 @@ async def _submission(here: InMessages, body: ModalRequest) -> _Checked:
     offered = offered_in(here, {number: file.id for number, file in files.items()})
     use = check_submission(msgspec.json.decode(opened.modal), body.data.components, offered)
     if use.files:
-        await world.write(ready.rows, ready.used)
+        await store_files(here, ready)
     trigger = opened.about
     source_id = trigger.source_id
     message = None if source_id is None else await find_message(here, source_id, me)

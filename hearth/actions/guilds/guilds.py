@@ -225,6 +225,7 @@ async def _delete(here: InGuild) -> None:
     guild = here.guild
     if here.member is not None and here.member.user_id != guild.owner_id:
         raise Refused(MISSING_PERMISSIONS)
+    here.require_factor(P.ADMINISTRATOR)
     channels = [*here.snapshot.channels, *await here.world.directory.thread_ids(guild.id)]
     channels += [each.id for _, each in await here.world.directory.deleted_channels(guild.id)]
     # SQL deletes everything that belongs to the guild. The messages follow in the background; after
@@ -236,6 +237,7 @@ async def _delete(here: InGuild) -> None:
 async def _may_give_away(here: InGuild, owner_id: int) -> None:
     if here.member is not None and here.member.user_id != here.guild.owner_id:
         raise Refused(MISSING_PERMISSIONS)
+    here.require_factor(P.ADMINISTRATOR)
     if owner_id not in here.snapshot.members:
         raise Refused(UNKNOWN_MEMBER)
     if here.home.user(owner_id).bot:

@@ -27,12 +27,15 @@ from hearth.core.models.members import (
 from hearth.core.models.messages import Message, MessageType
 from hearth.core.models.raids import MOST_WAITING
 from hearth.core.models.welcome import APPROVAL, APPROVED, GATE, ONBOARDING, JoinRequest
+from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.permissions import P, outranks, resolve
 from hearth.core.personal_access import without_access
 from hearth.core.ports.message_log import Entry, Kind
 from hearth.core.record import encode
 from hearth.core.wire import parse_timestamp
+from hearth.world.gate import call
 from hearth.world.scopes import Audit, InGuild
+from hearth.world.user_settings import kept_settings
 
 MOST_MEMBERS = 500_000
 MOST_GUILDS = 100
@@ -97,6 +100,7 @@ async def join(here: InGuild, user_id: int, way: Way) -> Member | None:
     await world.load_users([user_id])
     here.tell((), save=[world.user(user_id)])
     member = await screen_profile(here, member)
+    settings = await kept_settings(world, user_id)
     arrival = Arrival(
         guild_id=member.guild_id, user_id=user_id, code=way.invite_code, inviter_id=way.inviter_id
     )
@@ -116,6 +120,12 @@ async def join(here: InGuild, user_id: int, way: Way) -> Member | None:
         audit=way.audit,
         tell=tell,
     )
+    if settings.default_guilds_restricted:
+        # In a task, because other calls take the user's lock before the guild's.
+        at = {"user_id": user_id, "guild_id": member.guild_id}
+        world.tasks.start(
+            call(world, OPERATIONS["restrict_guild"], SYSTEM, at), name="restrict-guild"
+        )
     await greet(here, member)
     return member
 

@@ -128,6 +128,7 @@ def may_set_flags(here: InGuild) -> None:
         P.MODERATE_MEMBERS | P.KICK_MEMBERS | P.BAN_MEMBERS
     ):
         raise Refused(MISSING_PERMISSIONS)
+    here.require_factor(P.MANAGE_GUILD)
 
 
 def _timeout(here: InGuild, member: Member, body: MemberPatch) -> int | None:

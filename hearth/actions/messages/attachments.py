@@ -4,6 +4,7 @@ import mimetypes
 import re
 import secrets
 from collections.abc import AsyncIterable, AsyncIterator, Sequence
+from functools import partial
 from urllib.parse import unquote, urlsplit
 
 from msgspec import UNSET, Struct
@@ -154,8 +155,14 @@ def _type_of(filename: str, said: str | None) -> str | None:
 async def attach(here: InChannel, ready: PreparedFiles) -> tuple[Attachment, ...]:
     """Store the new ones among prepared files, and return all attachments."""
     if ready.rows:
-        await here.world.write(ready.rows, ready.used)
+        await store_files(here, ready)
     return ready.files
+
+
+async def store_files(here: InChannel, ready: PreparedFiles) -> None:
+    """Turn uploads into files. If the call is refused, the uploads come back for a retry."""
+    await here.world.write(ready.rows, ready.used)
+    here.rollback.append(partial(here.world.write, ready.used, ready.rows))
 
 
 async def prepare(
@@ -302,14 +309,14 @@ async def _has_room(here: InChannel, size: int) -> None:
     """Refuse files beyond the limit of the guild or of the sender."""
     guild, directory = here.snapshot.guild, here.world.directory
     if guild is not None and (most := here.world.settings.media.guild_bytes):
-        _fits(await directory.file_bytes_of(guild.id) + size, most)
+        _fits(await directory.file_bytes_of(guild.id) + size, most, "guild quota")
     if most := here.world.settings.media.user_bytes:
-        _fits(await directory.file_bytes_by(here.who.user_id) + size, most)
+        _fits(await directory.file_bytes_by(here.who.user_id) + size, most, "user quota")
 
 
-def _fits(size: int, most: int) -> None:
+def _fits(size: int, most: int, reason: str) -> None:
     if size > most:
-        raise Refused(BODY_TOO_LARGE)
+        raise Refused(BODY_TOO_LARGE, {"reason": reason})
 
 
 # Uploads before the message (discord-userdoccers, "Cloud uploads")

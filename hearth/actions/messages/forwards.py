@@ -1,9 +1,11 @@
 """Forwarded messages: copies of a message that the caller can read, from any channel."""
 
+from functools import partial
+
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.actions.messages.attachments import require_allowed
+from hearth.actions.messages.attachments import delete_files, require_allowed
 from hearth.actions.messages.automod import screen_message
 from hearth.actions.messages.copies import copy_files, with_content_of
 from hearth.actions.messages.reading import load_named, readable, reads_content
@@ -75,6 +77,7 @@ async def compose_forward(
         await screen_message(here, source)
     await load_named(world, [source])
     files = await copy_files(world, source, here.channel.id, here.who.user_id)
+    here.rollback.append(partial(delete_files, world, files))
     quiet = (body.flags or 0) & MessageFlag.SUPPRESS_NOTIFICATIONS
     message = Message(
         id=world.make_id(),

@@ -13,6 +13,7 @@ from msgspec import UNSET, UnsetType
 from hearth.actions.messages.attachments import attach, delete_files, prepare
 from hearth.actions.messages.automod import flag_message, screen_message
 from hearth.actions.messages.components import require_bot
+from hearth.actions.messages.emoji_access import with_usable_emojis
 from hearth.actions.messages.forwards import compose_forward
 from hearth.actions.messages.in_threads import before_message, require_unlocked
 from hearth.actions.messages.keeping import deletion, erase_copies, keeping
@@ -86,6 +87,7 @@ from hearth.core.permissions import P
 from hearth.core.ports.message_log import Attached, Entry, Kind, Missing
 from hearth.core.previews import keep_previews
 from hearth.core.record import encode
+from hearth.world.rollback import best_effort
 from hearth.world.scopes import Audit, InChannel, InGuild, InMessages
 
 logger = logging.getLogger(__name__)
@@ -189,10 +191,14 @@ def _forwarded(body: MessageCreateBody) -> ReferenceRequest | None:
 async def _compose(
     here: InChannel, body: MessageCreateBody, files: tuple[Attachment, ...], via: Via | None = None
 ) -> tuple[Message, Message | None]:
+    if via is None and here.channel.type in TEXT_CHANNELS:
+        # Refuse early, or automod would take the retries for spam.
+        require_turn(here)
+        here.world.require_log_room()
     if (forwarded := _forwarded(body)) is not None:
         return await compose_forward(here, body, forwarded), None
     voice = voice_message(here, body)
-    content = trimmed(body.content)
+    content = await with_usable_emojis(here, trimmed(body.content))
     reference, referenced = _reply(here, body)
     mentions = await _mentions(here, content or asked_text(body), body, referenced, via)
     if referenced is not None:
@@ -244,6 +250,7 @@ async def store_message(
     key: bytes | None = None,
 ) -> None:
     """Store and publish a new message."""
+    here.world.require_log_room()
     _slow_down(here)
     if (joins := here.home.joins) is not None and here.who.user_id in joins.newcomers:
         count_message(here, joins)
@@ -255,6 +262,7 @@ async def store_message(
         await note_end(here.world, message, message.poll.ends_at_ms)
     entry = Entry(Kind.CREATE, message.channel_id, message.id, encode(message), nonce=key)
     await here.world.post(here.home, entry, MessageCreate(message, referenced, nonce))
+    here.rollback.clear()
     here.world.preview_links(here.home, message)
     if here.caught:
         await flag_message(here, message.id)
@@ -355,7 +363,9 @@ async def compose_edit(
     referenced = referenced_by(here, before)
     await load_named(here.world, [before, referenced])
     values: dict[str, Any] = {} if poll is None else {"poll": poll}
-    content = before.content if body.content is UNSET else trimmed(body.content)
+    content = before.content
+    if body.content is not UNSET:
+        content = values["content"] = await with_usable_emojis(here, trimmed(body.content))
     content = content or asked_text(body, before)
     if body.content is not UNSET or body.allowed_mentions is not UNSET or content != before.text:
         mentions = await _mentions(here, content, body, referenced, before.via)
@@ -378,8 +388,6 @@ async def compose_edit(
     if body.flags is not UNSET:
         changed = (body.flags or 0) & MessageFlag.SUPPRESS_EMBEDS
         values["flags"] = before.flags & ~MessageFlag.SUPPRESS_EMBEDS | changed
-    if body.content is not UNSET:
-        values["content"] = trimmed(body.content)
     files = values.get("attachments", before.attachments)
     left_out = [each for each in before.attachments if each.id not in {file.id for file in files}]
     if body.embeds is not UNSET:
@@ -407,11 +415,15 @@ async def send_edit(here: InChannel, before: Message, after: Message) -> Message
     if after != before:
         entry = Entry(Kind.UPDATE, after.channel_id, after.id, encode(after))
         await post_change(here, entry, MessageUpdate(after, referenced_by(here, after)))
+        here.rollback.clear()
         here.world.preview_links(here.home, after)
         if here.caught:
             await flag_message(here, after.id)
         kept = {each.id for each in after.attachments}
-        await delete_files(here.world, [each for each in before.attachments if each.id not in kept])
+        with best_effort("file cleanup"):
+            await delete_files(
+                here.world, [each for each in before.attachments if each.id not in kept]
+            )
     return (await page(here, [after]))[0]
 
 
@@ -444,16 +456,18 @@ async def delete_message(here: InMessages, message_id: int) -> None:
         here.world.tasks.start(erase_copies(here, message_id), name="erase-copies")
     if not own and here.snapshot.guild is not None:
         options = {"channel_id": str(here.channel.id), "count": "1"}
-        await here.write_audit(
-            Audit(AuditAction.MESSAGE_DELETE, message.author_id, options=options)
-        )
+        with best_effort("audit entry"):
+            await here.write_audit(
+                Audit(AuditAction.MESSAGE_DELETE, message.author_id, options=options)
+            )
 
 
 async def remove_message(here: InChannel, message: Message) -> None:
     """Delete a message with its files, and tell its readers."""
     entry = Entry(Kind.DELETE, message.channel_id, message.id, None)
     await post_change(here, entry, MessageDelete(message.channel_id, message.id))
-    await delete_files(here.world, message.attachments)
+    with best_effort("file cleanup"):
+        await delete_files(here.world, message.attachments)
 
 
 async def delete_messages(here: InGuild, channel_id: int, message_ids: list[int]) -> list[int]:
@@ -541,7 +555,8 @@ def use_turn(here: InChannel, user_id: int) -> None:
     """Start a person's wait in slow mode, unless they wait already."""
     if per_s := here.channel.rate_limit_per_user:
         key, now = (here.channel.id, user_id), here.world.clock.now()
-        here.world.counters.slow_mode.use(key, 1, 1, now, per_s)
+        if not here.world.counters.slow_mode.use(key, 1, 1, now, per_s):
+            here.rollback.append(partial(here.world.counters.slow_mode.refund, key))
 
 
 def _reply(

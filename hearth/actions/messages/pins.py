@@ -37,6 +37,7 @@ from hearth.core.operations import operation
 from hearth.core.permissions import P
 from hearth.core.ports.message_log import Entry, Exists, Kind, Missing, TooMany
 from hearth.core.wire import timestamp
+from hearth.world.rollback import best_effort
 from hearth.world.scopes import Audit, InChannel, InMessages
 
 
@@ -63,7 +64,8 @@ async def create_pin(here: InMessages, message_id: int) -> None:
     entry = Entry(Kind.PIN, here.channel.id, message_id, at_ms=here.world.wall_ms(), most=MOST_PINS)
     if await _post(here, entry):
         if guild is None:
-            await open_for_all(here)
+            with best_effort("opening a DM"):
+                await open_for_all(here)
         guild_id = None if guild is None else guild.id
         await write_system_message(
             here,
@@ -150,4 +152,5 @@ async def _post(here: InChannel, entry: Entry) -> bool:
 async def _audit(here: InChannel, action: AuditAction, message: Message) -> None:
     if here.snapshot.guild is not None:
         options = {"channel_id": str(here.channel.id), "message_id": str(message.id)}
-        await here.write_audit(Audit(action, message.author_id, options=options))
+        with best_effort("audit entry"):
+            await here.write_audit(Audit(action, message.author_id, options=options))

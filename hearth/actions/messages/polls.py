@@ -153,6 +153,7 @@ async def poll_expire(here: InMessages, message_id: int) -> MessageObject:
         raise Refused(NOT_THE_AUTHOR)
     if poll.counts is not None:
         raise Refused(POLL_EXPIRED)
+    here.world.require_log_room()
     await note_end(here.world, message, here.world.wall_ms())
     await _end(here, message_id)
     return (await page(here, [message_of(here, message_id)]))[0]

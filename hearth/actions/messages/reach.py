@@ -15,6 +15,7 @@ from hearth.core.reach import Acquaintance, may_message
 from hearth.world.gate import call
 from hearth.world.sanctions import sanction_of
 from hearth.world.scopes import InChannel
+from hearth.world.user_settings import kept_settings
 from hearth.world.world import World
 
 MODERATOR = P.KICK_MEMBERS | P.BAN_MEMBERS | P.MODERATE_MEMBERS | P.MANAGE_GUILD
@@ -47,6 +48,8 @@ async def _meet_in_a_guild(world: World, writer: User, reader: User) -> bool:
     """Return whether a common guild allows a DM. Bots and moderators are always within reach."""
     now = world.wall_ms()
     guilds = await world.directory.shared_guilds(writer.id, reader.id, now)
+    for guild_id in (await kept_settings(world, reader.id)).restricted_guilds or ():
+        guilds.pop(guild_id, None)
     if writer.bot:
         return await is_unsanctioned_in(world, writer.id, guilds)
     unpaused = [guild_id for guild_id, allows_dms in guilds.items() if allows_dms]

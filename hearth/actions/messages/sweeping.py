@@ -16,6 +16,7 @@ from hearth.core.models.audit import AuditAction
 from hearth.core.models.messages import LASTING, BulkDelete, Message
 from hearth.core.operations import operation
 from hearth.core.permissions import P
+from hearth.world.rollback import best_effort
 from hearth.world.scopes import Audit, InGuild, InMessages
 from hearth.world.world import World
 
@@ -47,9 +48,10 @@ async def bulk_delete_messages(here: InMessages, body: BulkDelete) -> None:
     gone = await shielded(world, delete_and_keep(here, here.channel.id, found, action_of))
     if gone:
         options = {"count": str(len(gone))}
-        await here.write_audit(
-            Audit(AuditAction.MESSAGE_BULK_DELETE, here.channel.id, options=options)
-        )
+        with best_effort("audit entry"):
+            await here.write_audit(
+                Audit(AuditAction.MESSAGE_BULK_DELETE, here.channel.id, options=options)
+            )
 
 
 async def shielded(world: World, work: Awaitable[T]) -> T:

@@ -10,6 +10,7 @@ from hearth.core.models.messages import Message, MessageType
 from hearth.core.models.undo_forms import DeletedObject, RecentMessagesDelete
 from hearth.core.operations import operation
 from hearth.core.permissions import P
+from hearth.world.rollback import best_effort
 from hearth.world.scopes import Audit, InGuild
 
 
@@ -43,5 +44,6 @@ async def _delete(here: InGuild, channel_ids: list[int], user_id: int, oldest: i
         if count := await sweep_channel(here, channel_id, oldest, wanted, action_of):
             total += count
             options = {"channel_id": str(channel_id), "count": str(count)}
-            await here.write_audit(Audit(AuditAction.MESSAGE_DELETE, user_id, options=options))
+            with best_effort("audit entry"):
+                await here.write_audit(Audit(AuditAction.MESSAGE_DELETE, user_id, options=options))
     return total

@@ -100,6 +100,8 @@ async def _for_code(world: World, application: Application, body: TokenForm) -> 
         raise refusal("invalid_grant", "redirect_uri differs from that of the authorization.")
     if not _is_verified(code, body.code_verifier):
         raise refusal("invalid_grant", "code_verifier does not match code_challenge.")
+    if not code.used:  # A second use must reach `_use_code`, which revokes the first one's tokens.
+        await _enter_guild(world, code, None)
     shown = await _issue(world, application, code.user_id, code.scopes, code=code)
     await _enter_guild(world, code, shown)
     return shown
@@ -113,24 +115,28 @@ def _is_verified(code: AuthorizationCode, verifier: str) -> bool:
     return hmac.compare_digest(answer, code.challenge.encode())
 
 
-async def _enter_guild(world: World, code: AuthorizationCode, shown: TokenObject) -> None:
-    """Add the bot and the webhook of a code, if the person still may. `shown` gets both."""
+async def _enter_guild(world: World, code: AuthorizationCode, shown: TokenObject | None) -> None:
+    """Add a code's bot and webhook to their guild and to `shown`. With None, only check."""
     if code.guild_id is None and code.channel_id is None:
         return
     who = await as_person(world, code.user_id)
     try:
         if code.installs and code.guild_id is not None:
             id, permissions = code.application_id, code.permissions
-            wish = Install(application_id=id, scopes=[BOT], permissions=permissions)
+            wish = Install(
+                application_id=id, scopes=[BOT], permissions=permissions, only_check=shown is None
+            )
             await install(world, who, code.guild_id, wish)
-        if code.channel_id is not None:
+        if code.channel_id is not None and shown is None:
+            await grant_webhook(world, who, code.channel_id, None)
+        elif code.channel_id is not None and shown is not None:
             shown.webhook = await grant_webhook(world, who, code.channel_id, code.application_id)
     except Refused as refused:
         if refused.error.status >= 500:
             raise
         text = f"The person can no longer grant this in the community: {refused.error.text}"
         raise refusal("invalid_grant", text) from None
-    if code.guild_id is not None and BOT in code.scopes:
+    if shown is not None and code.guild_id is not None and BOT in code.scopes:
         snapshot = (await world.home(code.guild_id)).snapshot
         application = await world.applications.find(code.application_id)
         if snapshot and application and application.bot_id in snapshot.members:

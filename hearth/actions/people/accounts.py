@@ -3,6 +3,7 @@
 import hashlib
 import secrets
 from collections.abc import Sequence
+from functools import partial
 
 import msgspec
 from msgspec.structs import replace
@@ -14,6 +15,8 @@ from hearth.actions.people.auth import (
     give_token,
     hash_password,
     make_credential,
+    reenable,
+    require_enabled,
     said,
     spend_code,
 )
@@ -266,7 +269,12 @@ async def welcome(
         nouns.append(Setting(user_id=user.id, kind=LEGACY, data=data))
     await save_account(world, nouns, used)
     if invite is not None:
-        await _join(world, user, invite)
+        # A ticket of single sign-on is spent by storing a link, and other links by deleting them.
+        spent = [each for each in beside if isinstance(each, OneTimeLink)]
+        here.rollback.append(partial(world.write, used, [user, *spent]))
+        who = Principal(kind="user", user_id=user.id)
+        await call(world, OPERATIONS["accept_invite"], who, {"code": invite})
+        here.rollback.clear()
     watch_login(here, user)
     return Registered(token=await give_token(world, user, here))
 
@@ -281,16 +289,6 @@ def be_patient(here: Open, what: str = "register") -> None:
     if wait > 0:
         raise rate_limited(round(wait, 3))
     world.counters.failures.attempt(key, max(1, int(FREE_ACCOUNTS * world.settings.scale)), now)
-
-
-async def _join(world: World, user: User, code: str) -> None:
-    """Accept the invite. If that fails, delete the new account."""
-    who = Principal(kind="user", user_id=user.id)
-    try:
-        await call(world, OPERATIONS["accept_invite"], who, {"code": code})
-    except Refused:
-        await world.write([], [user])
-        raise
 
 
 async def check_free(world: World, name: str, but: int = 0) -> None:
@@ -390,6 +388,7 @@ async def reset_password(here: Open, body: Reset) -> ResetObject:
     (user,) = await world.directory.users([user_id]) or (None,)
     if user is None:
         raise Refused(INVALID_LINK)
+    await require_enabled(world, user_id, undelete=True)
     given = None
     if link.kind == FORGOT and await world.directory.second_factor(user_id) is not None:
         if not body.code:
@@ -410,6 +409,7 @@ async def reset_password(here: Open, body: Reset) -> ResetObject:
         tried.succeed()
     world.counters.failures.succeed(("name", user.username, None))
     await tell_of_password(here, user)
+    await reenable(world, user_id)
     return ResetObject(token=await give_token(world, user, here))
 
 

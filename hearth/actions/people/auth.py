@@ -24,7 +24,6 @@ from hearth.core.errors import ACCOUNT_DISABLED, Refused, invalid_form, invalid_
 from hearth.core.models.accounts import (
     ACTIVE,
     DISABLED,
-    Account,
     CodeGiven,
     HashRenewal,
     MfaLogin,
@@ -154,9 +153,7 @@ def make_token(world: World, user_id: int, here: Scope | None = None) -> tuple[s
 
 async def give_token(world: World, user: User, here: Scope | None = None) -> str:
     """Create a token for a user; refuse disabled accounts."""
-    account = await world.directory.account(user.id)
-    if account is not None and account.disabled != ACTIVE:
-        raise Refused(ACCOUNT_DISABLED)
+    await require_enabled(world, user.id)
     text, row = make_token(world, user.id, here)
     await world.save([row])
     return text
@@ -279,10 +276,7 @@ async def _admit(
 ) -> LoginObject:
     """Return a token, or a ticket for the second factor. Every way to log in ends here."""
     world = here.world
-    account = await world.directory.account(user.id)
-    state = ACTIVE if account is None else account.disabled
-    if state != ACTIVE and not (state == DISABLED and undelete):
-        raise Refused(ACCOUNT_DISABLED)
+    await require_enabled(world, user.id, undelete=undelete)
     factor = await world.directory.second_factor(user.id)
     tried.succeed()
     if factor is not None:
@@ -295,7 +289,8 @@ async def _admit(
             webauthn=None,
             ticket=_ticket(world, user.id, mark, undelete=undelete),
         )
-    await _enable(world, account)
+    if undelete:
+        await reenable(world, user.id)
     token = await _begin_session(here, user, mark)
     return LoginObject(
         user_id=str(user.id), token=token, user_settings=await _settings(world, user.id)
@@ -381,8 +376,17 @@ async def logout(here: AsPerson) -> None:
     here.tell([], delete=[token])
 
 
-async def _enable(world: World, account: Account | None) -> None:
-    """Enable an account again that its owner disabled."""
+async def require_enabled(world: World, user_id: int, *, undelete: bool = False) -> None:
+    """Refuse a disabled account. With `undelete`, one that its owner disabled passes."""
+    account = await world.directory.account(user_id)
+    state = ACTIVE if account is None else account.disabled
+    if state != ACTIVE and not (state == DISABLED and undelete):
+        raise Refused(ACCOUNT_DISABLED)
+
+
+async def reenable(world: World, user_id: int) -> None:
+    """Enable an account that its owner disabled."""
+    account = await world.directory.account(user_id)
     if account is not None and account.disabled == DISABLED:
         await world.save([replace(account, disabled=ACTIVE)])
 
@@ -416,13 +420,13 @@ async def _second_step(here: Open, body: MfaLogin, *, recovery: bool) -> MfaLogi
         or await _mark(world, credential) != mark
     ):
         raise Refused(INVALID_MFA_TICKET)
+    await require_enabled(world, user.id, undelete=undelete == "1")
     tried = await attempt(here, f"mfa {user.id}", user.id)
     given = CodeGiven(body.code, recovery=recovery, totp=not recovery)
     await call(world, OPERATIONS["take_code"], SYSTEM, {"user_id": user.id}, given)
     tried.succeed()
-    account = await world.directory.account(user.id)
     if undelete == "1":
-        await _enable(world, account)
+        await reenable(world, user.id)
     token = await _begin_session(here, user, mark)
     settings = await _settings(world, user.id)
     return MfaLoginObject(user_id=user_id, token=token, user_settings=settings)

@@ -48,6 +48,7 @@ from hearth.core.models.settings import (
 )
 from hearth.core.operations import operation
 from hearth.world.scopes import AsPerson, OfUser, Scope
+from hearth.world.user_settings import kept_settings
 from hearth.world.world import World
 
 PRIVATE = 0
@@ -57,14 +58,6 @@ Wrong = tuple[tuple[str | int, ...], str, str]
 
 
 # Settings in JSON
-
-
-async def kept_settings(world: World, user_id: int) -> UserSettingsPatch:
-    """Return the settings that a person has changed."""
-    data = await world.directory.setting(user_id, LEGACY)
-    return (
-        UserSettingsPatch() if data is None else msgspec.json.decode(data, type=UserSettingsPatch)
-    )
 
 
 async def friend_sources(world: World, user_id: int) -> FriendSources:
@@ -120,6 +113,17 @@ async def _keep(
     if after.locale != before.locale:
         here.tell([UserUpdate(user_id, await my_user(here.world, user_id))])
     return after
+
+
+@operation(commits=True)
+async def restrict_guild(here: OfUser, guild_id: int) -> None:
+    """Turn off direct messages from a guild that a person has just joined."""
+    user_id = int(here.params["user_id"])
+    before = await kept_settings(here.world, user_id)
+    wanted = {*(before.restricted_guilds or ()), guild_id}
+    # Former guilds are dropped, so that the list stays within its limit.
+    restricted = [id for id in await here.world.directory.guilds_of(user_id) if id in wanted]
+    await _keep(here, user_id, before, UserSettingsPatch(restricted_guilds=restricted))
 
 
 @operation(commits=True)

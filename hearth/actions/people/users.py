@@ -61,6 +61,7 @@ from hearth.core.permissions import resolve
 from hearth.core.ports.failures import Conflict
 from hearth.world.gate import call
 from hearth.world.languages import known_locale, locale_in
+from hearth.world.rollback import best_effort
 from hearth.world.scopes import AsPerson, InGuild, OfUser, SignedIn
 from hearth.world.world import World
 
@@ -202,7 +203,8 @@ async def update_my_user(here: SignedIn, body: MyUserPatch) -> PrivateUserObject
     if user != before:
         was = {"user_id": me, "username": before.username, "global_name": before.global_name or ""}
         for guild_id in await world.directory.guilds_of(me):
-            await call(world, OPERATIONS["show_user"], SYSTEM, {"guild_id": guild_id, **was})
+            with best_effort("profile update"):
+                await call(world, OPERATIONS["show_user"], SYSTEM, {"guild_id": guild_id, **was})
     return shown
 
 

@@ -38,8 +38,8 @@ async def compose_post(here: InChannel, body: ThreadOrPostBody, via: Via | None 
         here, here.world.make_id(), ChannelType.PUBLIC_THREAD, body, applied_tags=tags
     )
     require_turn(here)
+    here.world.require_log_room()
     await screen_title(here, thread)
-    # This comes last, because it uses up the caller's uploads.
     message = await compose_first_message(here, body.message, via)
     return NewPost(thread, replace(message, id=thread.id, channel_id=thread.id))
 

@@ -1,6 +1,7 @@
 """Builds and commits a new thread or post."""
 
 from collections.abc import Sequence
+from functools import partial
 from typing import Any
 
 from hearth.actions.messages.in_threads import MOST_MEMBERS, can_join, memberships, room_for_one
@@ -10,7 +11,7 @@ from hearth.core.errors import (
     SLOWMODE,
     rate_limited,
 )
-from hearth.core.events.threads import ThreadCreate, ThreadMembersUpdate, shown_thread
+from hearth.core.events.threads import ThreadCreate, ThreadDelete, ThreadMembersUpdate, shown_thread
 from hearth.core.models.channels import Channel
 from hearth.core.models.threads import (
     DEFAULT_MINUTES,
@@ -71,9 +72,20 @@ async def start_thread(
     if joining:
         tell.append(ThreadMembersUpdate(thread.id, added=tuple(joining), founding=True))
     await here.commit(save=save, audit=[thread_audit(None, thread)], tell=tell, beside=beside)
+    if starter_id:
+        here.rollback.append(partial(_discard, here, thread))
     if slowed:
         per_s, now = here.channel.rate_limit_per_user, here.world.clock.now()
         here.world.counters.slow_mode.use(_turn_key(here), 1, 1, now, per_s)
+        here.rollback.append(partial(here.world.counters.slow_mode.refund, _turn_key(here)))
+
+
+async def _discard(here: InChannel, thread: Channel) -> None:
+    """Delete a new thread whose first message the log has failed to store."""
+    world = here.world
+    if world.log.last_id(thread.id) is None:
+        entries = await world.directory.audit_entries(here.guild.id, 1, target_id=thread.id)
+        await here.commit(delete=[thread, *entries], tell=[ThreadDelete(thread.id, thread, ())])
 
 
 def _turn_key(here: InChannel) -> tuple[int, int]:

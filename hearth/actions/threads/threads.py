@@ -4,7 +4,7 @@ from hearth.actions.messages.automod import screen_title
 from hearth.actions.messages.reading import load_named, message_of, referenced_by
 from hearth.actions.threads.changes import mark_message
 from hearth.actions.threads.posts import compose_post, open_post
-from hearth.actions.threads.starting import new_thread, shown_started, start_thread
+from hearth.actions.threads.starting import new_thread, require_turn, shown_started, start_thread
 from hearth.core.errors import (
     SYSTEM_MESSAGE,
     THREAD_EXISTS,
@@ -25,6 +25,7 @@ from hearth.core.operations import operation
 from hearth.core.permissions import P
 from hearth.core.ports.message_log import Entry, Kind
 from hearth.core.record import encode
+from hearth.world.rollback import best_effort
 from hearth.world.scopes import InChannel, InMessages
 
 RATE = Rate(50, per=299)
@@ -60,6 +61,9 @@ async def create_thread(here: InMessages, body: ThreadOrPostBody) -> ThreadObjec
     here.require(P.CREATE_PRIVATE_THREADS if private else P.CREATE_PUBLIC_THREADS)
     invitable = not private or body.invitable is not False
     thread = new_thread(here, here.world.make_id(), kind, body, invitable=invitable)
+    require_turn(here)
+    if not private:
+        here.world.require_log_room()
     await screen_title(here, thread)
     await start_thread(here, thread)
     if not private:
@@ -97,10 +101,13 @@ async def create_thread_from_message(
         content="",
         reference=MessageReference(parent.id, message_id, parent.guild_id),
     )
+    require_turn(here)
+    world.require_log_room()
     await screen_title(here, thread)
     await start_thread(here, thread, starter_id=starter.id)
     await _post(here, starter)
-    await mark_message(here, parent.id, message_id, has_thread=True)
+    with best_effort("thread flag"):
+        await mark_message(here, parent.id, message_id, has_thread=True)
     if await world.log.count_after(parent.id, message_id, IN_SIGHT) >= IN_SIGHT:
         await _announce(here, thread, world.make_id())
     return shown_started(here, thread)
@@ -131,7 +138,8 @@ async def _announce(here: InChannel, thread: Channel, message_id: int) -> None:
         flags=MessageFlag.HAS_THREAD if message_id == thread.id else 0,
         reference=MessageReference(thread.id, 0, thread.guild_id),
     )
-    await _post(here, notice)
+    with best_effort("system message"):
+        await _post(here, notice)
 
 
 async def _post(here: InChannel, message: Message) -> None:

@@ -71,6 +71,7 @@ async def request_call_state(here: InChannel, body: UpdateVoiceState) -> None:
 
 async def _begin(here: InChannel) -> None:
     """Write the message of a new call, and show the channel in everyone's list."""
+    here.world.require_log_room()
     shut = [each for each in here.snapshot.recipients.values() if not each.open]
     if shut:
         told = [

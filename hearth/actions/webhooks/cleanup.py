@@ -12,6 +12,7 @@ from hearth.core.models.audit import AuditAction
 from hearth.core.models.webhooks import WebhookCleanup, WebhookCleanupObject
 from hearth.core.operations import operation
 from hearth.core.permissions import P
+from hearth.world.rollback import best_effort
 from hearth.world.scopes import Audit
 
 
@@ -46,9 +47,10 @@ async def _delete_since(here: OfWebhook, oldest_ms: int) -> int | Refused:
         )
         if count:
             options = {"count": str(count)}
-            await here.write_audit(
-                Audit(AuditAction.MESSAGE_BULK_DELETE, channel_id, options=options)
-            )
+            with best_effort("audit entry"):
+                await here.write_audit(
+                    Audit(AuditAction.MESSAGE_BULK_DELETE, channel_id, options=options)
+                )
     except Refused as refused:
         return refused
     return count

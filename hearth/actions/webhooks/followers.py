@@ -1,5 +1,7 @@
 """Follows announcement channels, and publishes their messages (Discord reference, "Channel")."""
 
+from functools import partial
+
 from msgspec import Struct
 from msgspec.structs import replace
 
@@ -165,6 +167,7 @@ async def crosspost_message(here: InMessages, message_id: int) -> MessageObject:
         raise Refused(WRONG_CHANNEL_TYPE)
     message = message_of(here, message_id)
     _check_publishing(here, message)
+    world.require_log_room()
     here.limit("publish", PUBLISH_RATE)
     copies = [
         Crosspost(
@@ -180,6 +183,7 @@ async def crosspost_message(here: InMessages, message_id: int) -> MessageObject:
     # The rows come first. They do nothing until the journal has the message with its flag.
     if copies:
         await world.write(copies)
+        here.rollback.append(partial(world.write, [], copies))
     await load_named(world, [message, referenced_by(here, message)])
     before = message_of(here, message_id)
     after = replace(before, flags=before.flags | MessageFlag.CROSSPOSTED)

@@ -122,6 +122,7 @@ LASTING = frozenset(
         "dms_muted",
         "level_mentions",
         "level_nothing",
+        "push_off",
         "thread_not_joined",
     }
 )

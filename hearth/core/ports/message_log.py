@@ -123,6 +123,10 @@ class MessageLog(Protocol):
         """
         ...
 
+    def require_room(self) -> None:
+        """Raise the `StorageFull` that `put` would raise for a new message now."""
+        ...
+
     def hurry(self) -> None:
         """Begin the next batch without the pause that makes batches larger."""
         ...

@@ -75,6 +75,10 @@ class LmdbLog(LogReads):
             self._pending[key] = entry
         self._writer.put(key, entry)
 
+    def require_room(self) -> None:
+        if (low := self._writer.low) is not None:
+            raise low.again()
+
     def hurry(self) -> None:
         self._writer.hurried.set()
 

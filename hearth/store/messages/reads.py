@@ -267,6 +267,9 @@ class LogCopy(LogReads):
     def put(self, entry: Entry) -> None:
         raise RuntimeError("only the owner writes messages")
 
+    def require_room(self) -> None:
+        raise RuntimeError("only the owner writes messages")
+
     def hurry(self) -> None:
         """Do nothing: this process writes no batches."""
 
