@@ -74,6 +74,8 @@ def samples():
         "a.raf": b"FUJIFILMCCD-RAW " + still("jpeg", exif=exif(), xmp=XMP),
         "a.cr3": box(b"ftyp", b"crx ") + box(b"moov", box(b"uuid", canon, box(b"CMT4", gps))),
         "a.psd": b"8BPS\0\x018BIM\x04\x22\0\0" + len(tiff).to_bytes(4) + tiff,
+        "a.mrw": b"\0MRM\0\0\0\0\0TTW" + len(tiff).to_bytes(4) + tiff,
+        "city.psd": b"8BPS\0\x018BIM\x04\x04\0\0\0\0\0\x17\x1c\x02\x5a\0\x12" + HERE,
         "a.jxl": box(b"JXL ", b"\r\n\x87\n") + box(b"Exif", bytes(4), tiff) + box(b"brob", HERE),
         "a.jp2": still("jpeg2000") + box(b"uuid", b"JpgTiffExif->JP2", tiff),
         "motion.heic": box(b"ftyp", b"heic") + box(b"mpvd", movie) + box(b"sefd", HERE),

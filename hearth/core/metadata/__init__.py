@@ -20,7 +20,8 @@ _SIGNATURES: dict[FileType, bytes] = {
     "jxl": rb"\0\0\0\x0c(JXL |jP  )\r\n",  # JPEG 2000 has the same boxes.
     "matroska": rb"\x1a\x45\xdf\xa3",
     "tiff": rb"II[*+U]\0|MM\0[*+]|IIR[OS]\x08\0|MMOR\0|II\xbc\x01",
-    "other": rb"FUJIFILMCCD-RAW|8BPS\0|RIFF....AVI |FLV\x01|\x30\x26\xb2\x75\x8e\x66",
+    "other": rb"FUJIFILMCCD-RAW|8BPS\0|RIFF....AVI |FLV\x01|\x30\x26\xb2\x75\x8e\x66"
+    rb"|II....HEAPCCDR|\0MRM|FOVb.\0",
 }
 
 _IN_PLACE: dict[FileType, Callable[[Data], Iterable[Edit]]] = {
@@ -36,7 +37,7 @@ _IN_PLACE: dict[FileType, Callable[[Data], Iterable[Edit]]] = {
 
 _ENDINGS = re.compile(
     r"\.(jfif|webp|avif|hei[cf]|hif|jx[lr]|jp2|psd|dng|cr[23]|nef|nrw|arw|orf|rw2|raf|pef|srw"
-    r"|m4[av]|mkv|3g[p2]|flv|wmv|lrv|ins[pv])$|^[^.]*$"
+    r"|crw|mrw|x3f|iiq|3fr|m4[av]|mkv|3g[p2]|flv|wmv|lrv|ins[pv])$|^[^.]*$"
 )
 """Names of photos and videos that Python's table may lack, and names that say nothing."""
 

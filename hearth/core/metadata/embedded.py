@@ -26,8 +26,9 @@ _TYPE_BYTES = {3: 2, 8: 2, 4: 4, 9: 4, 11: 4, 13: 4, 5: 8, 10: 8, 12: 8, 16: 8, 
 
 _EXIF = [
     re.compile(start + rb"(?=II\*\0|MM\0\*)", re.DOTALL)
-    for start in (rb"Exif\0\0", rb"8BIM\x04\x22\0\0....")
+    for start in (rb"Exif\0\0", rb"\0TTW....", rb"8BIM\x04\x22\0\0....")
 ]
+_IPTC = re.compile(rb"8BIM\x04\x04\0\0(....)(?=\x1c)", re.DOTALL)
 _COORDINATES = re.compile(rb"(?:[+-]\0?(?:\d\0?){1,3}\.\0?(?:\d\0?){2,20}){2}")
 """Latitude and longitude in ASCII or UTF-16, as converters copy them from a phone's video."""
 
@@ -39,17 +40,19 @@ def tiff_edits(data: Data) -> Iterator[Edit]:
 
 
 def edits(data: Data) -> Iterator[Edit]:
-    """Clean a Fujifilm RAF, Photoshop, AVI, FLV or WMV file."""
+    """Clean a raw photo that is no TIFF, or a Photoshop, AVI, FLV or WMV file."""
     yield from blocks(data)
     for found in _COORDINATES.finditer(data, 0, TAG_BYTES):
         yield found.start(), found.end(), re.sub(rb"\d", b"0", found[0])
 
 
 def blocks(data: Data) -> Iterator[Edit]:
-    """Clean Exif and XMP blocks, wherever they are."""
+    """Clean Exif, IPTC and XMP blocks, wherever they are."""
     for pattern in _EXIF:
         for found in pattern.finditer(data):
             yield from directories(data, found.end())
+    for found in _IPTC.finditer(data):
+        yield found.end(), found.end() + int.from_bytes(found[1]), b""
     at, closing = 0, b"</x:xmpmeta>"
     while (start := data.find(b"<x:xmpmeta", at)) >= 0 and (at := data.find(closing, start)) >= 0:
         at += len(closing)

@@ -33,6 +33,7 @@ _PRIVATE_UUIDS = frozenset(
     {
         bytes.fromhex("be7acfcb97a942e89c71999491e3afac"),  # XMP
         bytes.fromhex("d8fec3d61b0e483c92975828877ec481"),  # Content credentials
+        bytes.fromhex("33c7a4d2b81d4723a0baf1a3e097ad38"),  # IPTC
         b"JpgTiffExif->JP2",
     }
 )
