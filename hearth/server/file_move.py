@@ -60,7 +60,9 @@ async def _finish(world: "World", config: Config, former: str) -> None:
         await _take_in_uploads(world, Bucket(place_of(config.storage, former)))
     async with AsyncExitStack() as stack:
         source, target = side_of(config, former), side_of(config, files, stack)
-        done = await copy_files(source, target, files, data, lambda folders, done: None)
+        done = await copy_files(
+            source, target, files, data, lambda folders, done: None, retry=False
+        )
     for name in done.damaged:
         logger.error("damaged file not moved hash=%s", name)
     known = known_place(data)

@@ -13,7 +13,7 @@ from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable
 from contextlib import suppress
 from pathlib import Path
 
-from hearth.core.ports.blobs import PIECE_BYTES, Blob, NoBlob
+from hearth.core.ports.blobs import PIECE_BYTES, Blob, NoBlob, TooLarge
 from hearth.core.ports.failures import StorageAway
 from hearth.core.retry import Failure
 from hearth.store.blobs_disk import AT_ONCE, DiskBlobs
@@ -39,6 +39,10 @@ TOGETHER = 8
 
 Held = Callable[[bytes, int], Awaitable[list[bytes]]]
 """Returns up to a number of files above a hash that stored data refers to, ascending."""
+
+
+class ObjectTooLarge(BucketError, TooLarge):
+    """The bucket refuses a file of this size, so retrying is useless."""
 
 
 class S3Blobs:
@@ -116,7 +120,9 @@ class S3Blobs:
         pieces = sound(self._recent.read(blob.hash), name, error)
         try:
             await self.bucket.put(key_of(name), pieces, blob.size)
-        except BucketError:
+        except BucketError as refusal:
+            if refusal.fault.cause == "object":
+                raise ObjectTooLarge(refusal.fault, refusal.retry_s) from None
             if self.bucket.checksums == had_checksums:
                 raise
             await self._send(blob)

@@ -128,7 +128,13 @@ class Damaged(Exception):
 
 
 async def copy_files(
-    source: Side, target: Side, to: str, data: Path, told: Callable[[int, Copied], None]
+    source: Side,
+    target: Side,
+    to: str,
+    data: Path,
+    told: Callable[[int, Copied], None],
+    *,
+    retry: bool = True,
 ) -> Copied:
     """Copy what the target lacks, and read every copy back to compare it with its hash.
 
@@ -136,7 +142,9 @@ async def copy_files(
     Raises `StorageFull`, and `StorageAway` if a bucket does not answer or a copy is damaged.
     """
     state = _state(data, to)
-    done, retrier = Copied(), Retrier()
+    done = Copied()
+    # An answer of one side says nothing about the address of the other.
+    retrier, source_retrier = Retrier(enabled=retry), Retrier(enabled=retry)
     together = asyncio.Semaphore(TOGETHER)
 
     async def one(name: str, size: int, size_there: int | None) -> None:
@@ -169,7 +177,7 @@ async def copy_files(
             return
 
     for number, folder in enumerate(FOLDERS):
-        wanted = await retrier.run(partial(source.sizes, folder))
+        wanted = await source_retrier.run(partial(source.sizes, folder))
         there = await retrier.run(partial(target.sizes, folder))
         try:
             async with asyncio.TaskGroup() as group:

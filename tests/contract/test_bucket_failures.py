@@ -10,7 +10,9 @@ from hearth.commands.backups import backups
 from hearth.commands.checkup_files import check_files
 from hearth.config import Config, Server, Storage
 from hearth.core import service_health
+from hearth.core.ports.blobs import TooLarge
 from hearth.core.retry import Failure
+from hearth.server.backup_schedule import Schedule
 from hearth.server.recovery import FETCHED, Wish
 from hearth.server.restore_process import answer
 from hearth.server.stores import opened
@@ -173,6 +175,14 @@ async def test_a_file_that_cannot_be_overwritten_can_be_posted_again(provider, t
     await blobs.close()
 
 
+async def test_a_file_beyond_the_providers_limit_is_too_large(provider, tmp_path):
+    blobs = in_bucket(Bucket(provider.place), tmp_path, Wall())
+    provider.refuse("PUT", 413)
+    with pytest.raises(TooLarge):
+        await put(blobs, b"large")
+    await blobs.close()
+
+
 @pytest.mark.parametrize(("version", "warns"), [("4_z27_f1", True), ("null", False)])
 async def test_the_doctor_warns_of_old_versions(provider, tmp_path, version, warns):
     provider.headers["x-amz-version-id"] = version
@@ -214,6 +224,18 @@ async def test_backups_continue_while_deletions_are_refused(provider, site):
         assert "thinned" in report.place_trouble.text
 
 
+@pytest.mark.slow
+async def test_an_incomplete_backup_raises_an_alert(site):
+    config = Config(server=Server(data=site.data), backups=site.settings)
+    schedule, lost = Schedule(config, site.world), await site.add()
+    (site.data / "blobs" / key_of(lost)).unlink()
+    await schedule.run(test=False, take_over=False)
+    assert [each.key for each in site.world.alerts.active()] == ["backup-gap"]
+    await site.forget(lost)
+    await schedule.run(test=False, take_over=False)
+    assert site.world.alerts.active() == []
+
+
 def allow_downloads(provider, limit):
     """Refuse the downloads of people's files beyond a limit. Return the list of the others."""
     served = []
@@ -234,6 +256,7 @@ async def test_a_repeated_restore_keeps_verified_files(provider, site, tmp_path)
     (site.data / "blobs" / key_of(lost)).unlink()
     await site.good_night(0)
     data = tmp_path / "new"
+    (data / "lost+found").mkdir(parents=True)
     env = {f"HEARTH_BACKUPS_{name.upper()}": value for name, value in access(provider).items()}
 
     def restore(*name):

@@ -29,6 +29,7 @@ from hearth.core.models.bans import Ban
 from hearth.core.models.channels import ChannelType
 from hearth.core.models.messages import Message
 from hearth.core.models.users import User
+from hearth.core.ports.blobs import TooLarge
 from hearth.core.ports.imports import FileLost
 from hearth.core.ports.pictures import BadPicture
 from hearth.core.seal import NONCE_BYTES, seal
@@ -301,7 +302,7 @@ class Authors:
                 if sniff(data) is None:
                     raise BadPicture
                 blob, content = await self._world.pictures.clean(as_chunks(data), len(data))
-        except (FileLost, BadPicture):
+        except (FileLost, BadPicture, TooLarge):
             self.lost_pictures += 1
             return None
         hash = ("a_" if content.animated else "") + blob.hash.hex()[:32]
