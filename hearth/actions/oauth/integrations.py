@@ -22,6 +22,7 @@ from hearth.core.models.integrations import (
     IntegrationObject,
     integration_object,
 )
+from hearth.core.models.members import Hold
 from hearth.core.models.users import Application
 from hearth.core.operations import operation
 from hearth.core.patch import Change
@@ -71,6 +72,7 @@ async def _bots(here: InGuild, applications: list[Application]) -> list[GuildBot
                 permissions=str(has),
                 withheld=str(own & ~has),
                 stranded=snapshot.is_stranded(bot_id),
+                paused=bool(member and member.holds & Hold.OWNER_EXPELLED),
             )
         )
     return found

@@ -100,6 +100,8 @@ class GuildBotObject(Struct, gc=False, kw_only=True):
     permissions: str
     withheld: str
     stranded: bool
+    paused: bool = False
+    """Whether the bot is stranded because its owner was kicked or banned."""
 
 
 class GuildBotsObject(Struct, gc=False, kw_only=True):

@@ -1,7 +1,7 @@
 // Forwards and publishes messages, and follows announcement channels.
 import { request } from "../api/client.ts";
 import { duration } from "../core/duration.ts";
-import type { Id, Message } from "../core/types.ts";
+import type { Id, Message, User } from "../core/types.ts";
 import { copies } from "../i18n/copies.ts";
 import { apply } from "../store/index.ts";
 
@@ -22,3 +22,15 @@ export async function publish(message: Message): Promise<void> {
 export async function followChannel(sourceId: Id, targetId: Id): Promise<void> {
   await request("POST", `/channels/${sourceId}/followers`, { body: { webhook_channel_id: targetId } });
 }
+
+/** A community that follows an announcement channel, and the person who set that up. */
+export interface Follower {
+  webhook_id: Id;
+  guild: { id: Id; name: string };
+  user: User;
+  paused: boolean;
+}
+
+export const listFollowers = (channelId: Id): Promise<Follower[]> => request("GET", `/channels/${channelId}/followers`);
+
+export const removeFollower = (channelId: Id, webhookId: Id): Promise<void> => request("DELETE", `/channels/${channelId}/followers/${webhookId}`);

@@ -53,6 +53,8 @@ export interface GuildBot {
   permissions: string;
   withheld: string;
   stranded: boolean;
+  /** Whether its owner was kicked or banned. */
+  paused: boolean;
 }
 
 /** Return where a redirect address leads, for people: its host, or the scheme of an app. */

@@ -212,6 +212,7 @@ export interface Guild {
   stickers: Sticker[];
   sounds: Sound[];
   mfa_level: number;
+  verification_level?: number;
   features?: string[];
   home_header?: string | null;
   safety_alerts_channel_id?: Id | null;
@@ -372,6 +373,8 @@ export interface Invite {
   approximate_presence_count?: number;
   uses?: number;
   max_uses?: number;
+  /** True while the inviter is sanctioned. */
+  paused?: boolean;
 }
 
 export interface AuthSession {

@@ -14,6 +14,8 @@ export interface Webhook {
   /** Missing if an application owns the webhook. */
   token?: string;
   last_used_at: string | null;
+  /** True while the creator is sanctioned. */
+  paused?: boolean;
   /** 2 follows an announcement channel. Its source is missing while following is paused. */
   type: number;
   source_guild?: { name: string };

@@ -234,6 +234,8 @@ export const audit = texts("audit", {
     system_channel_id: "Channel for join messages",
     default_message_notifications: "Default notifications",
     max_age: "Expires after",
+    followers: "Followers",
+    verification_level: "Verification level",
     max_uses: "Maximum uses",
     temporary: "Temporary membership",
     channel_id: "Channel",

@@ -107,6 +107,7 @@ export const community = texts("community", {
     by: "by {name}",
     used: { one: "used {count} time", other: "used {count} times" },
     unused: "not used yet",
+    paused: "paused: its creator was restricted or removed",
     usedOf: { one: "{used} of {count} use", other: "{used} of {count} uses" },
     until: "expires {date}",
     copy: "Copy link",

@@ -93,7 +93,7 @@ export const consolePeople = texts("consolePeople", {
   disable: {
     action: "Disable",
     title: "Disable {name}?",
-    text: "They are logged out everywhere, and can't log in until you enable the account. Their messages stay.",
+    text: "They are logged out everywhere, and can't log in until you enable the account. Their bots, webhooks and invites pause. Their messages stay.",
   },
   enable: { action: "Enable", title: "Enable {name}?", text: "They can log in again." },
   delete: {

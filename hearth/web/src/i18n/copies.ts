@@ -27,6 +27,16 @@ export const copies = texts("copies", {
     done: "{channel} now gets these announcements.",
     nowhere: "You need the permission “Manage webhooks” in a text channel of one of your communities.",
   },
+  followers: {
+    title: "Followers",
+    intro: "These communities get a copy of each message that is published here.",
+    none: "No community follows this channel.",
+    by: "Set up by {name}",
+    paused: "Paused: this person no longer has access",
+    remove: "Remove",
+    ask: "Remove {name} as a follower?",
+    text: "The community gets no new announcements and keeps the earlier ones. Anyone who can see this channel can follow it again.",
+  },
   following: {
     intro: "This message was published in an announcement channel that this channel follows.",
     source: "Follows {channel} in {community}",

@@ -71,6 +71,7 @@ export const oauth = texts("oauth", {
     nothing: "Has no permissions in the whole community.",
     administrator: "Administrator: can do everything, and read every channel.",
     onlyCommands: "Offers commands. It has no bot here and reads no channels.",
+    paused: "Paused, because its owner was kicked or banned. If a manager takes it over, its owner can read and post through it again.",
     stranded: "Has no rights, because {name} has left. A manager can take it over.",
     withheld: {
       one: "{count} permission is held back, because {name} lacks it",

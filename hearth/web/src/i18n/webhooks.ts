@@ -8,6 +8,8 @@ export const webhooks = texts("webhooks", {
   find: "Find by name, channel, creator or address",
   notFound: "No webhook matches.",
   by: "created by {name}",
+  paused: "Paused: its creator was restricted or removed",
+  resume: "Replace the address to resume it",
   ofApp: "belongs to an app",
   used: "last used {time}",
   unused: "never used",

@@ -12,6 +12,7 @@ const loadHints = () => import("./hints/Hints.tsx");
 const Hints = lazy(loadHints);
 const [hintsLoaded, setHintsLoaded] = createSignal(false);
 const Notices = lazy(() => import("./welcome/Notices.tsx"));
+const VerificationNotice = lazy(() => import("./welcome/VerificationNotice.tsx"));
 const ServerAlerts = lazy(() => import("./ServerAlerts.tsx"));
 const ViewBanner = lazy(() => import("./desk/ViewBanner.tsx"));
 
@@ -20,9 +21,10 @@ export const showHints = (): Promise<unknown> => loadHints().then(() => setHints
 
 /** Under the header: trouble with the connection or the server, on narrow screens a stay in voice, and hints. */
 export function Under(props: { children?: JSX.Element }): JSX.Element {
+  const guild = () => guilds[place().guild ?? ""];
   /** The community, if it greets newcomers or has paused anything. */
   const guarded = () => {
-    const one = guilds[place().guild ?? ""];
+    const one = guild();
     return one?.incidents_data || one?.features?.some((feature) => /GATE|ONBOARDING|WELCOME|GUIDE/.test(feature)) ? one : undefined;
   };
   return (
@@ -38,6 +40,13 @@ export function Under(props: { children?: JSX.Element }): JSX.Element {
         {(one) => (
           <Suspense>
             <Notices guild={one} />
+          </Suspense>
+        )}
+      </Show>
+      <Show when={guild()?.verification_level ? guild() : undefined} keyed>
+        {(one) => (
+          <Suspense>
+            <VerificationNotice guild={one} />
           </Suspense>
         )}
       </Show>

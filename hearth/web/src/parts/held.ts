@@ -6,10 +6,12 @@ import { newcomers } from "../i18n/newcomers.ts";
 import { mayIn } from "../store/channels.ts";
 import { memberOf } from "../store/guilds.ts";
 import { myId } from "../store/session.ts";
+import { unmet } from "../store/verification.ts";
 
 /** Return why the person is held back in a community, or undefined if they are not. */
 export function whyHeld(guildId: Id | undefined): string | undefined {
   const holds = memberOf(guildId, myId())?.holds;
+  if (!holds && unmet[guildId ?? ""]) return composer.closed.held;
   if (!holds || mayIn(guildId, "ADMINISTRATOR")) return undefined;
   if (holds & Hold.RULES) return newcomers.notice.rules;
   return holds & Hold.QUEUE ? newcomers.notice.queue : composer.closed.held;

@@ -6,7 +6,7 @@ import { hasThreads, isArchived } from "../core/threads.ts";
 import { type Channel, ChannelType, type Emoji, type Id, isWebhook, type Message, MessageFlag } from "../core/types.ts";
 import { messages as words } from "../i18n/messages.ts";
 import { threadLinks } from "../i18n/threadLinks.ts";
-import { channels, may } from "../store/channels.ts";
+import { channels, isReadOnly, may } from "../store/channels.ts";
 import { dismissMessage } from "../store/ephemeral.ts";
 import { setEditing, setReplyingTo } from "../store/place.ts";
 import { myId } from "../store/session.ts";
@@ -74,8 +74,8 @@ export function actionsOf(message: Message, of: Channel): MessageActions {
   const written = isWrittenByPerson(message);
   const add = (emoji: Emoji) => void attempt(() => actions.react(message, emoji, true));
   const found: MessageActions = {};
-  // An archived thread takes new messages and deletions only.
-  const open = !isArchived(channel);
+  // An archived thread takes new messages and deletions only. A read-only member can only delete.
+  const open = !isArchived(channel) && !isReadOnly(of.guild_id);
   if (open && may(channel, "ADD_REACTIONS") && may(channel, "READ_MESSAGE_HISTORY")) {
     found.react = (beside) => openPicker(beside, of.guild_id, add);
     found.quick = (name) => add({ id: null, name });
@@ -96,7 +96,7 @@ export function actionsOf(message: Message, of: Channel): MessageActions {
   if (copiable && may(channel, "READ_MESSAGE_HISTORY")) found.forward = () => openDialog({ kind: "forward", message });
   const unpublished = copiable && of.type === ChannelType.ANNOUNCEMENT && !message.message_snapshots && !(flags & (MessageFlag.PUBLISHED | MessageFlag.FOLLOWED));
   if (unpublished && may(channel, "SEND_MESSAGES") && (own || may(channel, "MANAGE_MESSAGES"))) found.publish = () => ask("askToPublish", message);
-  if (own && poll && !poll.results?.is_finalized) found.endPoll = () => ask("askToEndPoll", message);
+  if (own && poll && !poll.results?.is_finalized && !isReadOnly(of.guild_id)) found.endPoll = () => ask("askToEndPoll", message);
   if (may(channel, "READ_MESSAGE_HISTORY")) {
     found.unread = () => void attempt(() => actions.unread(message));
     found.later = () => void attempt(async () => {

@@ -12,6 +12,7 @@ import { guildList, guilds, memberOf, nameIn, roles } from "./guilds.ts";
 import { place } from "./place.ts";
 import { myId } from "./session.ts";
 import { isDeleted, users } from "./users.ts";
+import { unmet } from "./verification.ts";
 import { keptWhileViewing } from "./viewAs.ts";
 
 type Told = Channel & { recipients?: User[] };
@@ -103,7 +104,18 @@ export function permissionsIn(guildId: Id | undefined, channel: Channel | undefi
   if (!world) return 0n;
   if (world.owner_id === userId) return resolve(world, { user: { id: userId }, roles: [], communication_disabled_until: null }, null, 0);
   const member = memberOf(guildId, userId);
-  return member ? resolve(world, member, channel ?? null, wallMs) : 0n;
+  if (!member) return 0n;
+  const bits = resolve(world, member, channel ?? null, wallMs);
+  // Like a timeout, the verification level leaves the access to messages. A hold has rules of its own.
+  const unverified = userId === myId() && unmet[world.id] && !member.holds && wallMs !== Infinity;
+  return unverified ? bits & (P.VIEW_CHANNEL | P.READ_MESSAGE_HISTORY) : bits;
+}
+
+/** Return whether a timeout, a hold or the verification level lets the person only read in a guild. */
+export function isReadOnly(guildId: Id | undefined): boolean {
+  const me = memberOf(guildId, myId());
+  const sanctioned = me?.holds || unmet[guildId ?? ""] || Date.parse(me?.communication_disabled_until ?? "") > Date.now();
+  return Boolean(sanctioned) && !mayIn(guildId, "ADMINISTRATOR");
 }
 
 /** Return whether members without further roles can't see a channel. */

@@ -40,6 +40,7 @@ function shown(d: Whole): Guild {
     emojis: d.emojis ?? [],
     stickers: d.stickers ?? [],
     sounds: d.soundboard_sounds ?? [],
+    verification_level: d.verification_level ?? 0,
     mfa_level: d.mfa_level ?? 0,
     features: d.features ?? [],
     home_header: d.home_header,

@@ -92,7 +92,7 @@ function Card(props: { guildId: Id; bot: GuildBot; capped: boolean }): JSX.Eleme
             {text.commands}
           </Button>
         </Show>
-        <Show when={props.capped && application().bot && props.bot.integration.user?.id !== myId()}>
+        <Show when={props.bot.paused || (props.capped && application().bot && props.bot.integration.user?.id !== myId())}>
           <Button onClick={takeOver}>{text.takeOver}</Button>
         </Show>
         <Button kind="quiet" onClick={() => askToRemove(props.guildId, props.bot)}>

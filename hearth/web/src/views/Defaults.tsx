@@ -1,10 +1,13 @@
-// The settings of a community that every member meets: default notifications and the welcome channel.
-import type { JSX } from "solid-js";
+// The settings of a community that every member meets: default notifications, the welcome channel and the verification level.
+import { createResource, For, type JSX } from "solid-js";
 import { changeGuild } from "../actions/guilds.ts";
+import { getVerification } from "../actions/verification.ts";
 import { ChannelType, type Guild } from "../core/types.ts";
 import { community } from "../i18n/community.ts";
+import { verification } from "../i18n/verification.ts";
 import { channelTree, mayIn } from "../store/channels.ts";
 import { SelectField } from "../ui/Field.tsx";
+import { loaded } from "../ui/loaded.ts";
 import { attempt, say } from "../ui/toast.tsx";
 import styles from "./Settings.module.css";
 
@@ -31,11 +34,20 @@ export function Defaults(props: { guild: Guild }): JSX.Element {
     const hidden: [string, string][] = chosen && !seen.some((one) => one.id === chosen) ? [[chosen, text.hidden]] : [];
     return [["", text.none], ...hidden, ...seen.map((one): [string, string] => [one.id, `#${one.name}`])];
   };
+  const level = () => props.guild.verification_level ?? 0;
+  const [status] = createResource(() => level() || false, () => getVerification(props.guild.id));
+  const levels = (): [string, string][] => {
+    const { none, low, medium, high, highest } = verification.levels;
+    // Only imports, templates and bots set the level that needs a phone number.
+    return [none, low, medium, high, ...(level() === 4 ? [highest] : [])].map((label, value) => [String(value), label]);
+  };
   return (
     <section class={styles.part}>
       <h2>{text.title}</h2>
       {menu(text.channel, text.channelHint, welcome, channels, choose)}
       {menu(text.notifications, text.notificationsHint, () => String(props.guild.default_message_notifications), () => [["0", text.all], ["1", text.mentions]], (level) => ({ default_message_notifications: Number(level) }))}
+      {menu(verification.label, verification.hint, () => String(level()), levels, (value) => ({ verification_level: Number(value) }))}
+      <For each={level() ? loaded(status)?.skipped : []}>{(check) => <p class="small" role="status">{verification.skipped[check]}</p>}</For>
     </section>
   );
 }

@@ -184,7 +184,7 @@ function facts(one: Invite): string {
   const used = one.max_uses ? words.usedOf({ used: uses, count: one.max_uses }) : uses ? words.used({ count: uses }) : words.unused;
   const date = one.expires_at && new Date(one.expires_at).toLocaleString(locale, { dateStyle: "medium", timeStyle: "short" });
   const special = [...(one.roles ?? []).map(({ name }) => words.gives({ name })), ...((one.flags ?? 0) & TARGETED ? [words.targeted] : [])];
-  return [words.to({ channel: one.channel?.name ?? "" }), words.by({ name: userName(one.inviter) }), used, ...(date ? [words.until({ date })] : []), ...special].join(" · ");
+  return [words.to({ channel: one.channel?.name ?? "" }), words.by({ name: userName(one.inviter) }), used, ...(date ? [words.until({ date })] : []), ...special, ...(one.paused ? [words.paused] : [])].join(" · ");
 }
 
 /** With more invites than this, the list has a search field. */

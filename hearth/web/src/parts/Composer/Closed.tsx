@@ -8,6 +8,7 @@ import { threadLinks } from "../../i18n/threadLinks.ts";
 import { memberOf } from "../../store/guilds.ts";
 import { myId } from "../../store/session.ts";
 import { isDeleted, users } from "../../store/users.ts";
+import { unmet } from "../../store/verification.ts";
 import { viewing } from "../../store/viewAs.ts";
 import { Icon } from "../../ui/Icon.tsx";
 import { KeptText } from "../KeptText.tsx";
@@ -17,7 +18,7 @@ export function Closed(props: { channel: Channel; label: string; text: string })
   const why = () => {
     if (isDeleted(users[props.channel.recipient_ids?.[0] ?? ""])) return composer.closed.deleted;
     if (viewing()) return composer.closed.viewing({ channel: props.label });
-    if (memberOf(props.channel.guild_id, myId())?.holds) return composer.closed.held;
+    if (memberOf(props.channel.guild_id, myId())?.holds || unmet[props.channel.guild_id ?? ""]) return composer.closed.held;
     const until = memberOf(props.channel.guild_id, myId())?.communication_disabled_until;
     const thread = props.channel.thread_metadata;
     if (thread?.locked) return threadLinks.locked;

@@ -43,6 +43,7 @@ export function Rights(props: { guildId: Id; bot: GuildBot }): JSX.Element {
   const sponsor = () => userName(props.bot.integration.user);
   const whole = () => {
     if (!props.bot.integration.application.bot) return <p>{text.onlyCommands}</p>;
+    if (props.bot.paused) return <p class={styles.warn}>{text.paused}</p>;
     if (props.bot.stranded) return <p class={styles.warn}>{text.stranded({ name: sponsor() })}</p>;
     return has() & P.ADMINISTRATOR ? <p class={styles.warn}>{text.administrator}</p> : undefined;
   };

@@ -3,6 +3,7 @@ import { createMemo, createSignal, type JSX, lazy, onMount, Show, Suspense } fro
 import { changeChannel, voiceRegions } from "../../actions/guilds.ts";
 import { hasThreads, isForum } from "../../core/threads.ts";
 import { ChannelType, type Id } from "../../core/types.ts";
+import { copies } from "../../i18n/copies.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
 import { forums } from "../../i18n/forums.ts";
 import { threadLinks } from "../../i18n/threadLinks.ts";
@@ -17,11 +18,12 @@ import { askToDeleteChannel } from "../questions.ts";
 
 const Overwrites = lazy(() => import("../Overwrites.tsx"));
 const ThreadSettings = lazy(() => import("../forum/ThreadSettings.tsx"));
+const FollowerList = lazy(() => import("../webhooks/FollowerList.tsx"));
 const WebhookList = lazy(() => import("../webhooks/WebhookList.tsx"));
 
 const text = dialogs.channel;
 
-type Tab = "overview" | "threads" | "permissions" | "webhooks";
+type Tab = "overview" | "threads" | "permissions" | "webhooks" | "followers";
 
 export default function EditChannel(props: { channelId: Id; onClose: () => void }): JSX.Element {
   const channel = () => channels[props.channelId];
@@ -50,6 +52,7 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
   const hasWebhooks = createMemo(() => !category() && may(channel(), "MANAGE_WEBHOOKS"));
   const tabs = (): [Tab, string][] => {
     const hooks: [Tab, string][] = hasWebhooks() ? [["webhooks", text.webhooks]] : [];
+    if (hasWebhooks() && channel()?.type === ChannelType.ANNOUNCEMENT) hooks.push(["followers", copies.followers.title]);
     const threads: [Tab, string][] = manage() && (forum() || hasThreads(channel())) ? [["threads", forum() ? forums.posts : threadLinks.list]] : [];
     return [["overview", text.overview], ...threads, ["permissions", text.permissions], ...hooks];
   };
@@ -97,6 +100,9 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
               </Show>
               <Show when={tab() === "webhooks"}>
                 <WebhookList guildId={one().guild_id as Id} channelId={props.channelId} />
+              </Show>
+              <Show when={tab() === "followers"}>
+                <FollowerList channelId={props.channelId} />
               </Show>
             </Suspense>
           }>

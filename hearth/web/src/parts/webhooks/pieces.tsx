@@ -34,6 +34,7 @@ export function Summary(props: { webhook: Webhook; withChannel: boolean }): JSX.
     const now = Date.now();
     return [
       ...(isFollower(props.webhook) ? [[sourceOf(props.webhook)]] : []),
+      ...(props.webhook.paused ? [[text.paused, !isFollower(props.webhook) && text.resume]] : []),
       [props.withChannel && placeOf(channel_id), used ? text.used({ time: ago(Math.min(Date.parse(used), now), now) }) : text.unused],
       [user && text.by({ name: creatorOf(props.webhook) }), application_id && text.ofApp],
     ];

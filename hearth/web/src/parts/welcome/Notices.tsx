@@ -11,30 +11,16 @@ import { memberOf } from "../../store/guilds.ts";
 import { requestChanges } from "../../store/joinRequests.ts";
 import { remembered } from "../../store/kept.ts";
 import { myId } from "../../store/session.ts";
-import { Button } from "../../ui/Button.tsx";
-import { Icon, type IconName } from "../../ui/Icon.tsx";
 import { loaded } from "../../ui/loaded.ts";
 import { navigate } from "../../ui/router.ts";
 import { dialog, openDialog } from "../dialogs.ts";
-import styles from "./Welcome.module.css";
+import { Banner } from "./Banner.tsx";
 
 const text = newcomers.notice;
 const EVERY_MS = 5000;
 
 /** The parts that opened by themselves on this device, each with its community and the time of joining. */
 const [offered, setOffered] = remembered<string[]>("welcomed", []);
-
-function Banner(props: { icon: IconName; alarm?: boolean; text: string; action?: string; onClick?: () => void }): JSX.Element {
-  return (
-    <div class={`${styles.banner} ${props.alarm ? styles.alarm : ""}`}>
-      <Icon name={props.icon} size={18} />
-      <p role="status">{props.text}</p>
-      <Show when={props.action}>
-        <Button onClick={() => props.onClick?.()}>{props.action}</Button>
-      </Show>
-    </div>
-  );
-}
 
 export default function Notices(props: { guild: Guild }): JSX.Element {
   const guildId = props.guild.id;
