@@ -20,8 +20,10 @@ from hearth.core.events.voice import (
     VoiceServerUpdate,
     VoiceStateUpdate,
 )
+from hearth.core.models.guilds import Snapshot
 from hearth.core.models.messages import CallRecord, Message, MessageType
 from hearth.core.models.voice import Call, StageInstance, VoiceChannel, VoiceState
+from hearth.core.permissions import is_read_only
 from hearth.core.ports.message_log import Entry, Kind
 from hearth.core.record import BadRecord, decode, encode
 from hearth.core.voice import Ticket, settled
@@ -198,11 +200,21 @@ def settle(world: World, home: Home) -> None:
     wall_ms = world.wall_ms()
     moved: list[StateChange] = []
     for state in snapshot.voice_states.values():
-        after = settled(snapshot, state, wall_ms)
+        silenced = _has_read_only_owner(world, snapshot, state.user_id)
+        after = None if silenced else settled(snapshot, state, wall_ms)
         if after is not state:
             moved.append((state, after))
     if moved:
         change(world, home, moved)
+
+
+def _has_read_only_owner(world: World, snapshot: Snapshot, bot_id: int) -> bool:
+    """Return whether a bot shares its owner's timeout or hold. IDENTIFY caches its application."""
+    application = world.applications.get(bot_id)
+    owner = application and snapshot.members.get(application.owner_id)
+    if owner is None or snapshot.is_vouched_for(bot_id, owner.user_id):
+        return False
+    return is_read_only(snapshot, owner, world.wall_ms())
 
 
 def node_for(world: World, home: Home, channel_id: int) -> str:

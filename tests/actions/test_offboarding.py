@@ -195,3 +195,13 @@ async def test_a_new_password_holds_what_other_sessions_scheduled(house: House) 
     assert [message["content"] for message in await history(house)] == ["mine"]
     (held,) = await do(house, mine, "list_scheduled_messages")
     assert (held["content"], held["error"]["code"]) == ("spam", 50014)
+
+
+@pytest.mark.parametrize("kind", ["timeout", "ban"])
+async def test_the_persons_bot_leaves_voice(house: House, working: Probe, kind: str) -> None:
+    room = await in_guild(house, "create_guild_channel", ANN, {"name": "Room", "type": 2})
+    body = {"guild_id": GUILD, "channel_id": room["id"]}
+    await in_guild(house, "request_voice_state", APP, body, session_id="s")
+    assert APP in (await house.snapshot()).voice_states
+    await sanction(house, kind)
+    assert (await house.snapshot()).voice_states == {}
