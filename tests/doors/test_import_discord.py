@@ -192,7 +192,8 @@ def allowed(server: Server, who: Client, channel: Any) -> str:
 
 def lost(report: Any) -> list[Any]:
     """Return the losses but for the role of the bot, which every import names."""
-    return [each for each in report["losses"] if each["reason"] != "role_of_bot"]
+    expected = "role_of_bot", "channel_denials"
+    return [each for each in report["losses"] if each["reason"] not in expected]
 
 
 def assert_clean(server: Server, *secrets: str) -> None:

@@ -10,9 +10,11 @@ import pytest
 from playwright.async_api import Browser, Page, Route, expect
 from yarl import URL
 
+from tests import dce_export as dce
 from tests.dce_export import save_media, write_export
 from tests.discord_sample import sample
 from tests.discord_stand_in import stand_in_thread
+from tests.doors.test_imports import reached, started
 from tests.e2e.people import Reader
 from tests.e2e.test_screens import Inspector
 from tests.harness import PASSWORD, Server
@@ -290,3 +292,35 @@ async def test_an_upload_survives_a_lost_answer_and_a_closed_tab(
     assert files == {
         str(p.relative_to(tmp_path)): p.read_bytes() for p in folder.rglob("*.*") if p.is_file()
     }
+
+
+_RECORD_VIDEO = """async () => {
+    const canvas = document.createElement("canvas"), chunks = [];
+    const painting = setInterval(() => canvas.getContext("2d").fillRect(0, 0, 300, 150), 20);
+    const recorder = new MediaRecorder(canvas.captureStream(), { mimeType: "video/webm" });
+    recorder.ondataavailable = ({ data }) => data.size && chunks.push(data) > 3 && recorder.stop();
+    await new Promise((done) => { recorder.onstop = done; recorder.start(100); });
+    clearInterval(painting);
+    return [...new Uint8Array(await new Blob(chunks).arrayBuffer())];
+}"""
+
+
+@pytest.mark.slow
+async def test_an_imported_gif_plays_and_an_old_link_leads_here(
+    server: Server, browser: Browser, tmp_path: Path
+) -> None:
+    page = (await Reader.open(browser, server, "ann")).page
+    folder, path = tmp_path / "old", f"/channels/{dce.GUILD_ID}/{dce.GUILD_ID + 1}"
+    video = {"url": save_media(folder, "cat.webm", bytes(await page.evaluate(_RECORD_VIDEO)))}
+    text, embed = (
+        f"[Back](https://old.example{path})",
+        {"url": "https://gif.example/a", "video": video},
+    )
+    message = dce.message(dce.id_at(1), dce.user(1, "eve"), text, embeds=[embed])
+    dce.write_channel(folder / "a.json", dce.channel(dce.GUILD_ID + 1, "gifs"), [message])
+    reached(server, started(server, folder), "done")
+    await page.emulate_media(reduced_motion="no-preference")
+    await page.goto(server.url + path)
+    await expect(page.locator("article video")).to_have_js_property("videoWidth", 300)
+    await expect(page.locator("article video")).to_have_js_property("paused", False)
+    await expect(page.locator("article a", has_text="Back")).to_have_attribute("href", path)

@@ -126,7 +126,7 @@ def _time(wall_ms: int | None) -> str | None:
 
 def users_of(message: Message) -> list[int]:
     """Return the users that `Describer.message` needs, beside those of reactions and votes."""
-    asked = [] if message.interaction is None else message.interaction.user_ids
+    asked = () if message.interaction is None else message.interaction.user_ids
     wrote = [] if message.by_webhook else [message.author_id]
     return [*wrote, *(message.forward or message).mentions, *asked]
 

@@ -126,7 +126,7 @@ class SlackConverter:
     def __init__(self) -> None:
         self.everyone = False
         """Whether a text has notified the whole channel."""
-        self.skipped = 0
+        self.skipped: int = 0
         """The number of elements that could not be converted."""
         self._budget = 3 * self.max_text
 

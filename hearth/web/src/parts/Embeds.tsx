@@ -19,8 +19,10 @@ const THUMBNAIL = { width: 80, height: 80 };
 /** Show embeds. `text` is the message's: previews of links within a spoiler wait for a click. */
 export function Embeds(props: { list: Embed[] | undefined; guildId?: string; text?: string }): JSX.Element {
   const hidden = createMemo(() => (props.list?.length && props.text?.includes("||") ? spoilerLinks(props.text) : []));
+  // A reload of the channel brings equal embeds as new objects. Drawing them anew would restart their videos.
+  const list = createMemo(() => props.list, undefined, { equals: (a, b) => JSON.stringify(a) === JSON.stringify(b) });
   return (
-    <For each={props.list}>
+    <For each={list()}>
       {(embed) => (
         <Spoiler hidden={hidden().some((url) => url === safeUrl(embed.url ?? ""))}>
           <Show when={embed.type !== "image"} fallback={<Media embed={embed} most={IMAGE} class={`${styles.image} ${styles.alone}`} />}>
