@@ -9,6 +9,7 @@ import pytest
 from hearth.actions.bots.deadlines import fail_overdue
 from hearth.actions.bots.ephemeral import trim_interactions
 from hearth.core.errors import (
+    ACCOUNT_DISABLED,
     ALREADY_ACKNOWLEDGED,
     EMPTY_MESSAGE,
     INVALID_FORM,
@@ -31,7 +32,9 @@ from hearth.core.permissions import EVERYONE, P
 from hearth.core.wire import timestamp
 from hearth.world.gate import call
 from hearth.world.interactions import MOST_KEPT, Interactions
+from tests.actions.accounts import operate
 from tests.actions.house import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, House
+from tests.actions.sanctioning import set_member
 from tests.actions.test_attachments import sent
 from tests.actions.test_commands import BOT, OTHER, add_bots, slash
 from tests.actions.test_voice_messages import FLAG, SAID, sound
@@ -577,3 +580,15 @@ async def test_commands_work_in_a_dm_with_the_bot(play: Play) -> None:
     assert await play.history() == [shown]
     play.channel = int((await play.house.call("create_dm", BOB, {"recipient_id": CAT}))["id"])
     await refused(UNKNOWN_APPLICATION, play.run())
+
+
+async def test_sanctions_cover_interaction_tokens(play: Play) -> None:
+    house, got = play.house, await play.run()
+    await play.say(got)
+    await set_member(house, BOT, communication_disabled_until_ms=house.owner.wall_ms() + 5000)
+    await refused(MISSING_PERMISSIONS, play.follow(got))
+    house.clock.seconds += 6
+    await play.follow(got)
+    await operate(house, "suspend_user", {"user": "ann"})  # The bot's owner.
+    await refused(ACCOUNT_DISABLED, play.follow(got))
+    await refused(MISSING_ACCESS, play.run())

@@ -4,8 +4,9 @@ from typing import Any
 
 import pytest
 
+from hearth.actions.messages.polls import end_due_polls
 from hearth.core.account_errors import NO_FRIEND_REQUESTS
-from hearth.core.errors import CANNOT_MESSAGE_USER, MISSING_ACCESS, Refused
+from hearth.core.errors import BANNED, CANNOT_MESSAGE_USER, MISSING_ACCESS, UNKNOWN_MEMBER, Refused
 from hearth.core.operations import OPERATIONS, Operation, Principal
 from hearth.core.permissions import ALL, P
 from hearth.world.gate import call
@@ -15,6 +16,7 @@ from tests.actions.house import ANN, BOB, CAT, GUILD, TEXT, House
 from tests.actions.newcomers import in_guild, invite, member
 from tests.actions.sanctioning import HOLDS, let_everyone, sanction, set_member
 from tests.actions.test_calls import dial, dm, snapshot
+from tests.actions.test_polls import question
 from tests.actions.undoing import say
 
 
@@ -185,3 +187,21 @@ async def test_rejoining_lifts_nothing_and_posts_nothing(house: House, kind: str
     assert await member(house, BOB) | {"joined_at": before["joined_at"]} == before
     assert "MESSAGE_CREATE" not in house.told()
     assert bool((await house.snapshot()).the_guild.raid_detected_at_ms) == (kind == "queue")
+
+
+@pytest.mark.parametrize("kind", ["block", "ban", "suspend"])
+async def test_the_persons_poll_ends_without_a_new_message(house: House, kind: str) -> None:
+    channel = TEXT if kind == "ban" else await dm(house, BOB, ANN)
+    await house.call("create_message", BOB, {"poll": question(duration=1)}, channel_id=channel)
+    await sanction(house, kind)
+    house.clock.seconds += 3601
+    await end_due_polls(house.owner)
+    (message,) = await house.call("list_messages", ANN, channel_id=channel)
+    assert message["poll"]["results"]["is_finalized"]
+
+
+async def test_a_kick_does_not_lift_a_ban(house: House) -> None:
+    code = await invite(house)
+    await sanction(house, "ban")
+    await house.refused(UNKNOWN_MEMBER, "delete_guild_member", ANN, guild_id=GUILD, user_id=BOB)
+    await house.refused(BANNED, "accept_invite", BOB, code=code)

@@ -27,6 +27,7 @@ from hearth.core.errors import (
 from hearth.core.events.messages import MessageCreate, MessageUpdate
 from hearth.core.events.polls import PollVoteAdd, PollVoteRemove
 from hearth.core.limits import Rate
+from hearth.core.models.channels import ChannelType
 from hearth.core.models.messages import Message, MessageObject, MessageReference, MessageType
 from hearth.core.models.polls import (
     OpenPoll,
@@ -43,6 +44,7 @@ from hearth.core.permissions import P
 from hearth.core.ports.message_log import Entry, Exists, Kind, Missing
 from hearth.core.record import encode
 from hearth.world.gate import call
+from hearth.world.paused import is_paused
 from hearth.world.scopes import InChannel, InMessages
 from hearth.world.world import World
 
@@ -172,7 +174,8 @@ async def _end(here: InChannel, message_id: int) -> None:
     if poll.counts is None:
         message, poll = await _count(here, message_id)
     assert poll.result_id is not None
-    if readable(world.log.get(here.channel.id, poll.result_id)) is None:
+    announced = readable(world.log.get(here.channel.id, poll.result_id)) is not None
+    if not announced and not await _is_sanctioned(here, message.author_id):
         await load_named(world, [message])
         guild = here.snapshot.guild
         result = Message(
@@ -188,6 +191,18 @@ async def _end(here: InChannel, message_id: int) -> None:
         entry = Entry(Kind.CREATE, result.channel_id, result.id, encode(result))
         await world.post(here.home, entry, MessageCreate(result))
     await world.write([], [OpenPoll(message_id=message_id, channel_id=0, ends_at_ms=0)])
+
+
+async def _is_sanctioned(here: InChannel, author_id: int) -> bool:
+    """Return whether a poll ends silently. Its result would be a new message of its author."""
+    world, snapshot = here.world, here.snapshot
+    if snapshot.guild is not None:
+        return await is_paused(world, snapshot, author_id, P.VIEW_CHANNEL, here.channel.id)
+    if here.channel.type == ChannelType.DM:
+        for user_id in snapshot.recipients.keys() - {author_id}:
+            if await world.ties.blocked(author_id, user_id):
+                return True
+    return await world.standing.is_suspended(author_id)
 
 
 async def _count(here: InChannel, message_id: int) -> tuple[Message, Poll]:
