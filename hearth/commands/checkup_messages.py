@@ -37,7 +37,8 @@ def check_messages(address: str | None, known: str) -> list[Finding]:
         return _look(line, known)
     except StorageAway as error:
         if error.failure is Failure.OPERATOR:
-            return [Finding("keyspace", "trouble", str(error))]
+            todo = "Correct the role or the settings in Cassandra, and run this check again."
+            return [Finding("keyspace", "trouble", str(error), todo)]
         todo = "Start the missing nodes: most copies of a keyspace must be there."
         return [Finding("connection", "trouble", str(error), todo)]
     finally:

@@ -7,8 +7,10 @@ import pytest
 from aiohttp import test_utils, web
 
 from hearth.config import load
+from hearth.core.ports.failures import StorageAway
 from hearth.net.outside.releases import download
 from hearth.server.issuers import AcmeIssuer, NotIssued
+from hearth.store.bucket import Bucket, Place
 
 SOURCE = Path(__file__).parents[2] / "hearth"
 NAME = "hearth-1.2.0-linux-amd64"
@@ -73,3 +75,20 @@ async def test_an_announced_release_can_be_downloaded(tmp_path: Path, page: str,
         for name in (NAME, f"{NAME}.minisig"):
             await download(str(server.make_url("/latest")), None, tmp_path / name)
             assert (tmp_path / name).read_text() == name
+
+
+async def test_buckets_follow_the_proxy_of_the_environment(monkeypatch: pytest.MonkeyPatch) -> None:
+    methods: list[str] = []
+
+    async def refuse(request: web.BaseRequest) -> web.Response:
+        methods.append(request.method)
+        return web.Response(status=403)
+
+    async with test_utils.RawTestServer(refuse) as proxy:
+        for name, value in (("https_proxy", f"http://127.0.0.1:{proxy.port}"), ("no_proxy", "")):
+            monkeypatch.setenv(name, value)
+            monkeypatch.setenv(name.upper(), value)
+        bucket = Bucket(Place("files", "", f"https://127.0.0.1:{proxy.port}", "r", "id", "secret"))
+        with pytest.raises(StorageAway):
+            await bucket.whole("name")
+    assert set(methods) == {"CONNECT"}

@@ -166,7 +166,7 @@ export const consoleServer = texts("consoleServer", {
     current: "Up to date",
     unknown: "Unknown",
     look: "Look now",
-    off: "Hearth looks for new versions only if you name their page below.",
+    off: "Update checks are off. They use the release page below.",
     install: "Install {version}",
     installTitle: "Install version {version}?",
     installText: "Hearth downloads it, verifies its signature, tries it, and restarts. It makes a snapshot before it changes the form of your data.",
