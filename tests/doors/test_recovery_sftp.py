@@ -63,10 +63,9 @@ async def test_a_new_machine_restores_with_a_typed_password(sftp: SftpServer, st
     found = server.operate("show_server")["tasks"]["find"]["value"]
     assert [each["name"] for each in found] == [first["backup"]]
 
-    sftp.cut_after_bytes = 300
-    assert "127.0.0.1" in await step(server, "prepare", **first, place=place)
+    assert "127.0.0.1" in await step(server, "prepare", **first, place=wrong)
     assert not any(server.data.glob("restore*"))
-    sftp.cut_after_bytes = 1 << 60
+    sftp.cuts = [300]  # The fetch reconnects.
     assert await step(server, "prepare", **first, place=place) == ""
     await go_back(server, "restore", **confirmation(server))
     assert await history(server, lived) == [*TEXTS, *FILES]
