@@ -21,19 +21,35 @@ os.environ["HEARTH_PREVIEWS_ENABLED"] = "false"
 # On a busy machine, a bot can need more than 3 seconds for its answer.
 os.environ["HEARTH_INTERACTIONS_ANSWER_SECONDS"] = "60"
 
-LONGEST = (
-    "tests/e2e/test_voice.py",
-    "tests/packages",
-    "tests/e2e/test_screens.py",
-    "tests/sfu/test_browsers.py",
-    "tests/e2e/test_client.py",
+MEDIA = (
+    "tests/e2e/test_cluster_rooms.py",
+    "tests/e2e/test_direct.py",
     "tests/e2e/test_firefox.py",
+    "tests/e2e/test_turn.py",
+    "tests/e2e/test_voice.py",
     "tests/e2e/test_voice_trouble.py",
+    "tests/e2e/test_voice_workers.py",
+    "tests/sfu/test_browsers.py",
+    "tests/sfu/test_networks.py",
+)
+"""Files that send audio and video in real time. Two of them at once would starve each other."""
+
+LONGEST = (
+    "media",
+    "tests/packages",
+    "tests/doors/test_rollback_cassandra.py",
+    "tests/doors/test_cassandra_ring.py",
+    "tests/doors/test_import_discord.py",
+    "tests/doors/test_imports.py",
+    "tests/e2e/test_without_mouse.py",
+    "tests/e2e/test_cluster_hang.py",
+    "tests/e2e/test_console.py",
+    "tests/doors/test_upgrade_from_earlier.py",
+    "tests/e2e/test_screens.py",
+    "tests/e2e/test_client.py",
     "tests/doors/test_schemathesis.py",
     "tests/e2e/test_offline.py",
     "tests/doors/test_operations.py",
-    "tests/sfu/test_networks.py",
-    "tests/e2e/test_direct.py",
     "tests/unit/test_web.py",
     "tests/doors/test_leaks.py",
     "tests/conformance/discord_py",
@@ -107,6 +123,8 @@ def group(nodeid: str) -> str:
     The tests of packages share one build.
     """
     file = nodeid.partition("::")[0]
+    if file in MEDIA:
+        return "media"
     folder = file.rpartition("/")[0]
     return folder if folder.startswith(("tests/conformance/", "tests/packages")) else file
 

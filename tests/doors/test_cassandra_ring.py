@@ -16,6 +16,7 @@ from hearth.store.cassandra.line import Line
 from tests import cassandra
 from tests.coturn import free_port
 from tests.harness import Client, Server
+from tests.sizes import size
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
@@ -106,7 +107,7 @@ class Poster:
             found += [each["id"] for each in reversed(page)]
 
 
-async def test_messages_survive_the_failure_of_each_node(ring: Ring, tmp_path: Path) -> None:
+async def test_messages_survive_the_failure_of_a_node(ring: Ring, tmp_path: Path) -> None:
     server = Server(tmp_path / "data", HEARTH_STORAGE_MESSAGES=ring.address)
     await asyncio.to_thread(server.start)
     ann = server.person("ann")
@@ -131,9 +132,9 @@ async def test_messages_survive_the_failure_of_each_node(ring: Ring, tmp_path: P
         assert await poster.stored() == poster.ids
 
     try:
-        for host in HOSTS:
-            for fail in hang, kill:
-                await poster.go_on(asyncio.create_task(fail(host)), f"{fail.__name__} {host}")
+        failures = [(fail, host) for host in HOSTS for fail in (hang, kill)]
+        for fail, host in failures[:: size(3, 1)]:
+            await poster.go_on(asyncio.create_task(fail(host)), f"{fail.__name__} {host}")
 
         # A start needs no answer from the first address.
         ring.nodes[HOSTS[0]].send_signal(signal.SIGSTOP)

@@ -14,6 +14,7 @@ from tests.command import hearth
 from tests.discord_sample import Community, sample
 from tests.discord_stand_in import MEMBERS_INTENT, StandIn, stand_in_thread
 from tests.harness import Client, Refusal, Server, until
+from tests.sizes import size
 
 # This table was worked out by hand, from the overwrites in `discord_sample.py` and Discord's
 # documented order. The letters are those of `LETTERS`.
@@ -265,24 +266,26 @@ async def test_a_community_comes_over_through_a_revocation_and_follows(
 
 @pytest.mark.slow
 @pytest.mark.timeout(1800)
-async def test_100_000_messages_come_over_through_errors_and_a_kill(tmp_path: Path) -> None:
-    it = sample(100_000, seed=2)
+async def test_many_messages_come_over_through_errors_and_a_kill(tmp_path: Path) -> None:
+    count = size(20_000, 100_000)
+    it = sample(count, seed=2)
     with stand_in_thread(it) as discord:
         discord.limit, discord.window_s, discord.per_second = 10, 0.1, 250
         server = Server(tmp_path / "data", **discord.settings()).start()
         async with person(server, "owner") as owner:
             move = Move(server, owner, token=discord.token, guild_id=str(discord.guild_id))
             check = (await move.reach("checked"))["check"]
-            assert 95_000 < check["counts"]["messages"] < 105_000
+            assert 0.95 * count < check["counts"]["messages"] < 1.05 * count
+            checked = discord.requests["list_messages"]
             discord.misbehave(every=41)
             await move.step("start", None)
-            await until(lambda: discord.requests["list_messages"] > 400)
+            await until(lambda: discord.requests["list_messages"] > checked + count // 250)
             discord.expire_links()
             assert discord.violations == []
             server.kill()
             server.start()
             done = await move.reach("done")
-            assert (done["done"]["messages"], lost(done)) == (100_000, [])
+            assert (done["done"]["messages"], lost(done)) == (count, [])
             await assert_arrived(owner, it)
         await assert_table(server, it)
         assert discord.violations == []

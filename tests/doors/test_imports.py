@@ -24,6 +24,7 @@ from tests.discord_stand_in import stand_in
 from tests.harness import PAUSE_S, Server, until
 from tests.nodes import cluster, linked, owner
 from tests.s3_server import S3Server
+from tests.sizes import size
 
 
 def admin(data: Path, *words: Any, stdin: str = "", code: int = 0) -> Any:
@@ -108,7 +109,7 @@ def storage(request: pytest.FixtureRequest) -> Iterator[dict[str, str]]:
     ("storage", "messages", "kills"),
     [
         ("local", 1_500, 1),
-        pytest.param("local", 12_000, 15, marks=pytest.mark.slow),
+        pytest.param("local", size(5_000, 12_000), size(3, 15), marks=pytest.mark.slow),
         pytest.param("postgres", 5_000, 3, marks=pytest.mark.slow),
         pytest.param("cassandra", 5_000, 3, marks=pytest.mark.slow),
     ],

@@ -52,10 +52,14 @@ async def _is_new(page: Page, new: bool) -> None:
     )
 
 
-OFFER_LOADED = (
-    "performance.getEntriesByType('resource').some((one) => one.name.includes('/assets/Hints-'))"
-)
-"""Whether the page can show the line that offers to reload."""
+OFFER_LOADED = """async () => {
+  const names = performance.getEntriesByType("resource").map((one) => one.name);
+  const script = names.find((name) => name.includes("/assets/Hints-") && name.endsWith(".js"));
+  if (!script) return false;
+  await import(script);
+  return [...document.querySelectorAll("link[rel=stylesheet]")].every((link) => link.sheet);
+}"""
+"""Whether the line that offers to reload has arrived, with all of its imports and styles."""
 
 SCROLL = """async () => {
   const timeline = document.querySelector("[data-timeline]");
@@ -72,7 +76,7 @@ IS_BACK = (
 """Whether the first message is at its former place."""
 
 
-@pytest.mark.parametrize("workers", ["allow", pytest.param("block", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("workers", ["allow", "block"])
 @pytest.mark.slow
 async def test_an_update_keeps_everything_typed(
     server: Server, browser: Browser, clients: Callable[[str], Client], tmp_path: Path, workers: str
