@@ -11,6 +11,7 @@ import json
 from collections.abc import AsyncIterator, Iterator
 from typing import Any
 
+import aiohttp
 import pytest
 
 from hearth.actions.all import MODULES
@@ -19,6 +20,7 @@ from hearth.core.operations import OPERATIONS, Operation
 from hearth.core.permissions import P
 from tests.doors.conftest import Den
 from tests.harness import Client, Server, until, until_yes
+from tests.pictures import data_uri, still
 
 assert MODULES
 
@@ -353,3 +355,20 @@ async def test_reads_during_a_permission_change_reveal_nothing(house: House) -> 
     )
     del house.words[channel], house.sees[channel], house.reads[channel]
     await house.do("DELETE", f"/channels/{channel}")
+
+
+async def test_the_widget_serves_avatars_without_user_ids(house: House) -> None:
+    await house.do("PATCH", "/users/@me", {"avatar": data_uri(still())})
+    await house.do("PATCH", f"/guilds/{house.guild}/widget", {"enabled": True})
+    await house.ann.connect()
+    urls: list[str] = []
+
+    async def is_listed() -> bool:
+        members = (await house.do("GET", f"/guilds/{house.guild}/widget.json"))["members"]
+        urls.extend(each["avatar_url"] for each in members if each["username"] == house.ann.name)
+        return bool(urls)
+
+    await until_yes(is_listed)
+    assert str(house.ann.id) not in urls[0]
+    async with aiohttp.request("GET", urls[0]) as reply:
+        assert (reply.status, reply.content_type) == (200, "image/png")

@@ -930,11 +930,15 @@ REST: dict[str, Row] = {
     "invite_resolve": Row(dict.fromkeys(ROLES, 200), prepare=an_invite),
     "invite_revoke": Row(in_guild(200) | {"blind": 50013}, P.MANAGE_CHANNELS, prepare=an_invite),
     "accept_invite": Row(signed_in(200) | {"bot": 20001}, prepare=an_invite_elsewhere),
-    "get_invite_target_users": Row(in_guild(200), P.MANAGE_GUILD, prepare=a_targeted_invite),
-    "get_invite_target_users_job_status": Row(
-        in_guild(200), P.MANAGE_GUILD, prepare=a_targeted_invite
+    "get_invite_target_users": Row(
+        in_guild(200) | {"blind": 50001}, P.MANAGE_GUILD, prepare=a_targeted_invite
     ),
-    "update_invite_target_users": Row(in_guild(50035), P.MANAGE_GUILD, {}, an_invite),
+    "get_invite_target_users_job_status": Row(
+        in_guild(200) | {"blind": 50001}, P.MANAGE_GUILD, prepare=a_targeted_invite
+    ),
+    "update_invite_target_users": Row(
+        in_guild(50035) | {"blind": 50001}, P.MANAGE_GUILD, {}, an_invite
+    ),
     "get_guild_vanity_url": Row(in_guild(200), P.MANAGE_GUILD),
     "update_guild_vanity_url": Row(in_guild(200), P.MANAGE_GUILD, {"code": None}),
     "update_guild_incident_actions": Row(in_guild(200), P.MANAGE_GUILD, {}),
