@@ -83,7 +83,9 @@ export async function request<T = unknown>(method: string, path: string, options
       const timeout = AbortSignal.timeout(options.timeoutMs ?? TIMEOUT_MS);
       const signal = options.signal ? AbortSignal.any([options.signal, timeout]) : timeout;
       reply = await fetch(url, { method, headers, body, signal, keepalive });
-      if (reply.status !== 204) data = await reply.json();
+      // A proxy refuses with a page of its own. Retrying as after a lost connection would not help.
+      if (reply.status === 413 || reply.status === 403) data = await reply.json().catch(() => null);
+      else if (reply.status !== 204) data = await reply.json();
     } catch (error) {
       if (options.signal?.aborted) throw error;
       throw new Refusal(0, 0, refusals.silent);
@@ -107,15 +109,16 @@ export async function request<T = unknown>(method: string, path: string, options
 
 /** Return the refusal that a reply stands for. */
 export function refusalOf(status: number, data: unknown): Refusal {
-  const { code = 0, message = refusals.status({ status: String(status) }), errors } = (data ?? {}) as {
+  const { code = 0, message = status === 413 ? refusals.code[40005] : refusals.status({ status: String(status) }), reason, errors } = (data ?? {}) as {
     code?: number;
     message?: string;
+    reason?: string;
     errors?: unknown;
   };
   const fields: Record<string, string> = {};
   collect(errors, [], fields);
   const first = Object.values(fields)[0];
-  return new Refusal(status, code, first ?? wordsOf(code, message), fields);
+  return new Refusal(status, code, first ?? wordsOf(code, message, reason), fields);
 }
 
 function collect(errors: unknown, path: string[], into: Record<string, string>): void {

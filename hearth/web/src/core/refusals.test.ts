@@ -23,3 +23,11 @@ test("each field of a refused form has its own sentence", () => {
     password: "Use 8 to 128 characters.",
   });
 });
+
+test("a refusal names its cause", () => {
+  expect(refusalOf(503, { code: 130000, message: "Overloaded", reason: "disk full" }).message).toMatch("disk is full");
+  expect(refusalOf(503, { code: 130000, message: "Overloaded", reason: "database away" }).message).toMatch("storage");
+  expect(refusalOf(413, { code: 40005, message: "Too large", reason: "user quota" }).message).toMatch("your file storage");
+  expect(refusalOf(413, null).message).toMatch("too large");
+  expect(fieldWords("BASE_TYPE_MAX_LENGTH", "Must be 200 or fewer saved messages.")).toMatch("saved messages");
+});

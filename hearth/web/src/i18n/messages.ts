@@ -48,6 +48,7 @@ export const messages = texts("messages", {
     embed: "Embed",
     none: "Message without text",
   },
+  replyHidden: "The original message isn't available.",
   replyGone: "The original message was deleted.",
   replyTo: "In reply to",
   editor: {

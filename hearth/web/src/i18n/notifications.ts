@@ -123,6 +123,7 @@ export const notifications = texts("notifications", {
       everyone_suppressed: "You ignore @everyone and @here in this community.",
       channel_muted: "You muted the channel.",
       category_muted: "You muted the category of the channel.",
+      push_off: "You turned off push notifications here.",
       community_muted: "You muted the community.",
       dms_muted: "You muted direct messages.",
       deleted: "The message was deleted before you were notified.",

@@ -13,7 +13,7 @@ export function ReplyBar(props: { message: Message; guildId?: string; onJump: (i
   const original = () => messages[id()] ?? props.message.referenced_message;
   return (
     <div class={styles.reply}>
-      <Show when={original()} fallback={<span class={styles.gone}>{words.replyGone}</span>}>
+      <Show when={original()} fallback={<span class={styles.gone}>{original() === null ? words.replyGone : words.replyHidden}</span>}>
         {(found) => {
           const name = () => authorName(props.guildId, found().author);
           const text = () => firstLine(found(), props.guildId);
