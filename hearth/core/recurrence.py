@@ -66,6 +66,8 @@ def _falls_on(rule: Recurrence, first: date, day: date) -> bool:
     if rule.frequency == YEARLY and day.month not in (rule.months or (first.month,)):
         return False
     if rule.n_weekdays:
+        if (day + 7 * _DAY).month != day.month and (-1, day.weekday()) in rule.n_weekdays:
+            return True
         return ((day.day + 6) // 7, day.weekday()) in rule.n_weekdays
     days = rule.month_days or (first.day,)
     return day.day in days or (-1 in days and (day + _DAY).day == 1)

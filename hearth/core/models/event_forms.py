@@ -42,9 +42,9 @@ def _time_problems(form: Struct, *names: str) -> Iterable[Problem]:
 
 
 class NthWeekday(Struct, kw_only=True):
-    """A day such as the second Monday of a month."""
+    """A day such as the second Monday of a month. Hearth adds `n` = -1 for the last one."""
 
-    n: Annotated[int, Meta(ge=1, le=5)]
+    n: Literal[-1, 1, 2, 3, 4, 5]
     day: Weekday
 
 

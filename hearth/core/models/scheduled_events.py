@@ -28,7 +28,7 @@ class Recurrence(Struct, frozen=True, gc=False, kw_only=True, omit_defaults=True
     """The days on which an event repeats. Days and the time of day count in `time_zone`.
 
     `start_ms` gives the time of day, and the day if no list does. Monday is weekday 0.
-    `n_weekdays` has pairs such as (2, 0) for the second Monday. Month day -1 is the last one.
+    `n_weekdays` has pairs such as (2, 0) for the second Monday. Week and day -1 are the last.
     """
 
     start_ms: int

@@ -48,7 +48,7 @@ export interface Occurrence {
   attends: boolean;
 }
 
-export const RHYTHMS = ["never", "daily", "weekdays", "weekly", "fortnightly", "monthlyWeekday", "monthlyDay", "yearly"] as const;
+export const RHYTHMS = ["never", "daily", "weekdays", "weekly", "fortnightly", "monthlyWeekday", "monthlyLastWeekday", "monthlyDay", "monthlyLastDay", "yearly"] as const;
 /** Only bots create `custom` rules. */
 export type Rhythm = (typeof RHYTHMS)[number] | "custom";
 
@@ -58,6 +58,13 @@ export const timeZone = (): string => new Intl.DateTimeFormat().resolvedOptions(
 
 /** Return the number of a day among the same weekdays of its month: 2 for the second Monday. */
 export const nthOf = (day: Date): number => Math.ceil(day.getDate() / 7);
+
+/** Return whether a series with this rhythm can begin at `start`. */
+export function canStartOn(rhythm: Rhythm, start: Date): boolean {
+  const daysLeft = new Date(start.getFullYear(), start.getMonth() + 1, 0).getDate() - start.getDate();
+  if (rhythm === "monthlyLastWeekday") return daysLeft < 7;
+  return rhythm !== "monthlyLastDay" || daysLeft === 0;
+}
 
 /** Return the rule of a series that begins at `start`, in the reader's time zone. */
 export function ruleOf(rhythm: (typeof RHYTHMS)[number], start: Date, end: Date | null): Rule | null {
@@ -71,6 +78,8 @@ export function ruleOf(rhythm: (typeof RHYTHMS)[number], start: Date, end: Date 
     fortnightly: { frequency: Frequency.WEEKLY, interval: 2, by_weekday: [day] },
     monthlyWeekday: { frequency: Frequency.MONTHLY, by_n_weekday: [{ n: nthOf(start), day }] },
     monthlyDay: { frequency: Frequency.MONTHLY, by_month_day: [start.getDate()] },
+    monthlyLastWeekday: { frequency: Frequency.MONTHLY, by_n_weekday: [{ n: -1, day }] },
+    monthlyLastDay: { frequency: Frequency.MONTHLY, by_month_day: [-1] },
     yearly: { frequency: Frequency.YEARLY, by_month: [start.getMonth() + 1], by_month_day: [start.getDate()] },
   }[rhythm];
   return days && { ...days, start: start.toISOString(), end: end?.toISOString() ?? null, time_zone: timeZone() };
@@ -81,7 +90,9 @@ export function rhythmOf(rule: Rule | null): Rhythm {
   if (!rule) return "never";
   const { frequency, by_weekday, by_n_weekday, by_month, by_month_day } = rule;
   if (frequency === Frequency.DAILY) return !by_weekday ? "daily" : by_weekday.join() === WEEKDAYS.join() ? "weekdays" : "custom";
-  if ([by_weekday, by_n_weekday, by_month, by_month_day].some((list) => list && list.length > 1) || by_month_day?.[0] === -1) return "custom";
+  if ([by_weekday, by_n_weekday, by_month, by_month_day].some((list) => list && list.length > 1)) return "custom";
+  if (by_month_day?.[0] === -1) return frequency === Frequency.MONTHLY ? "monthlyLastDay" : "custom";
+  if (by_n_weekday?.[0]?.n === -1) return "monthlyLastWeekday";
   if (frequency === Frequency.WEEKLY) return rule.interval === 2 ? "fortnightly" : "weekly";
   if (frequency === Frequency.MONTHLY) return by_n_weekday ? "monthlyWeekday" : "monthlyDay";
   return "yearly";

@@ -31,7 +31,9 @@ export const events = texts("events", {
     weekly: "Every week",
     fortnightly: "Every two weeks",
     monthlyWeekday: "Every month",
+    monthlyLastWeekday: "Every month",
     monthlyDay: "Every month",
+    monthlyLastDay: "Monthly on the last day",
     yearly: "Every year",
     custom: "On certain days",
   },
@@ -86,6 +88,7 @@ export const events = texts("events", {
     weekly: "Every {weekday}",
     fortnightly: "Every other {weekday}",
     monthlyDay: "Monthly on day {day}",
+    monthlyLastWeekday: "Monthly on the last {weekday}",
     nth: {
       1: "Monthly on the first {weekday}",
       2: "Monthly on the second {weekday}",

@@ -2,7 +2,7 @@
 import { createEffect, createSignal, type JSX, on, Show } from "solid-js";
 import { createStore } from "solid-js/store";
 import { changeEvent, createEvent } from "../../actions/planned.ts";
-import { coverUrl, fieldTime, nthOf, type Planned, RHYTHMS, type Rhythm, rhythmOf, ruleOf, Status, Where } from "../../core/planned.ts";
+import { canStartOn, coverUrl, fieldTime, nthOf, type Planned, RHYTHMS, type Rhythm, rhythmOf, ruleOf, Status, Where } from "../../core/planned.ts";
 import { Refusal, reasonOf } from "../../core/refusal.ts";
 import { addFieldWords } from "../../core/refusals.ts";
 import { ChannelType, type Id } from "../../core/types.ts";
@@ -90,6 +90,7 @@ export function EventForm(props: { guildId: Id; event?: Planned; onSaved: () => 
     if (!form.start) return events.rhythms[rhythm];
     const weekday = start.toLocaleDateString(locale, { weekday: "long" });
     if (rhythm === "monthlyWeekday") return text.nth[nthOf(start) as 1]({ weekday });
+    if (rhythm === "monthlyLastWeekday") return text.monthlyLastWeekday({ weekday });
     if (rhythm === "monthlyDay") return text.monthlyDay({ day: start.getDate() });
     return rhythm === "weekly" || rhythm === "fortnightly" ? text[rhythm]({ weekday }) : events.rhythms[rhythm];
   };
@@ -122,7 +123,7 @@ export function EventForm(props: { guildId: Id; event?: Planned; onSaved: () => 
       <div class={`${pair.pair} ${styles.times}`}>
         <TextField required label={text.start} type="datetime-local" disabled={running} value={form.start} error={fault("scheduled_start")} onChange={(input) => moveStart(input.currentTarget.value)} />
         <TextField required={elsewhere()} label={elsewhere() ? text.end : text.optionalEnd} type="datetime-local" value={form.end} error={fault("scheduled_end")} onChange={(input) => set("end", input.currentTarget.value)} />
-        <SelectField label={text.repeat} value={form.rhythm} options={rhythms.map((one) => [one, rhythmName(one)])} error={fault("recurrence_rule")} onChange={(input) => set("rhythm", input.currentTarget.value as Rhythm)} />
+        <SelectField label={text.repeat} value={form.rhythm} options={rhythms.filter((one) => one === form.rhythm || canStartOn(one, new Date(form.start))).map((one) => [one, rhythmName(one)])} error={fault("recurrence_rule")} onChange={(input) => set("rhythm", input.currentTarget.value as Rhythm)} />
         <Show when={form.rhythm !== "never" && form.rhythm !== "custom"}>
           <TextField label={text.until} type="date" min={form.start.slice(0, 10)} value={form.until} onChange={(input) => set("until", input.currentTarget.value)} />
         </Show>
