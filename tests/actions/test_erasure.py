@@ -7,11 +7,16 @@ from typing import Any
 
 import pytest
 
+from hearth.actions.imports.erasure import apply_objections
 from hearth.actions.imports.ledger import page_of
+from hearth.actions.imports.moving import sweep_all
 from hearth.actions.messages.consumers import unread
 from hearth.actions.webhooks import crossposts
 from hearth.core.erasure import as_copy
-from hearth.core.errors import CANNOT_MESSAGE_USER, Refused
+from hearth.core.errors import CANNOT_MESSAGE_USER, MISSING_PERMISSIONS, Refused
+from hearth.core.imports.people import mark_of
+from hearth.core.models.authors import ERASED, Objection
+from hearth.core.models.channels import Channel
 from hearth.core.models.erasure import DELETED_NAME, Erasure
 from hearth.core.models.forwards import Forward
 from hearth.core.models.messages import Message, MessageFlag, MessageReference, MessageType
@@ -23,6 +28,7 @@ from hearth.server.compaction import finish_pending
 from hearth.store.directory.schema import TABLES
 from hearth.world.gate import call
 from tests.actions.house import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, House
+from tests.actions.imported import EVE, Imported
 from tests.actions.test_attachments import sent
 from tests.actions.test_automod import ALERT, NAMES, rule
 from tests.actions.test_departures import operate
@@ -170,6 +176,7 @@ UNDOABLE: dict[str, Path] = {
 }
 PATHS: dict[str, Path] = UNDOABLE | {
     "author": (lambda s: s.delete_each(BOB), MESSAGE),
+    "own post": (lambda s: s.call("delete_channel", BOB, channel_id=s.threads[0]), {"lonely"}),
     "edit": (
         lambda s: s.call(
             "update_message", BOB, {"content": "x"}, channel_id=s.news, message_id=s.messages[2]
@@ -262,6 +269,34 @@ async def test_a_refill_shows_nothing_that_was_never_forwarded(scene: Scene) -> 
 async def test_a_new_title_replaces_the_old_one_in_the_channel(scene: Scene) -> None:
     await scene.call("update_channel", BOB, {"name": "calm"}, channel_id=scene.threads[2])
     assert "thread" not in await scene.shown()
+
+
+async def test_authors_cannot_delete_what_others_wrote(scene: Scene) -> None:
+    scene.house.told()
+    for who, id in zip((CAT, BOB, BOB), scene.threads, strict=True):
+        await scene.house.refused(MISSING_PERMISSIONS, "delete_channel", who, channel_id=id)
+
+
+async def test_a_restored_author_is_erased_again_with_their_titles(house: House) -> None:
+    world, old = house.owner, await Imported.open(house)
+    await old.write(EVE, "zqtext0")
+    thread = Channel(
+        id=77,
+        guild_id=GUILD,
+        type=11,
+        name="zqthread0",
+        parent_id=TEXT,
+        owner_id=EVE.id,
+        archived=True,
+        created_at_ms=world.wall_ms(),
+    )
+    await world.write(
+        [thread, Objection(mark=mark_of(world.settings.key, GUILD, EVE.id), state=ERASED)]
+    )
+    assert (await remains(house)).keys() == {"text", "thread"}
+    await apply_objections(world)
+    await sweep_all(world)
+    assert await remains(house) == {}
 
 
 async def test_copies_from_before_the_index_are_found(house: House) -> None:

@@ -16,7 +16,8 @@ from hearth.core.errors import THREAD_ARCHIVED, THREAD_LOCKED, Refused, invalid_
 from hearth.core.events.messages import MessageUpdate
 from hearth.core.events.threads import ThreadDelete, ThreadUpdate, shown_thread
 from hearth.core.models.audit import AuditAction
-from hearth.core.models.channels import NAMELESS, Channel, ChannelPatch, ChannelType
+from hearth.core.models.channels import FORUMS, NAMELESS, Channel, ChannelPatch, ChannelType
+from hearth.core.models.erasure import DELETED_NAME
 from hearth.core.models.messages import MessageFlag
 from hearth.core.models.threads import ThreadObject, searchable
 from hearth.core.patch import Change, changes
@@ -24,6 +25,7 @@ from hearth.core.permissions import P
 from hearth.core.ports.message_log import Entry, Kind, Missing
 from hearth.core.record import encode
 from hearth.world.scopes import Audit, InChannel, InGuild
+from hearth.world.upkeep import purge, redact
 
 AUDITED = (
     "name",
@@ -119,19 +121,36 @@ def _may_change(here: InChannel, thread: Channel, values: dict[str, Any]) -> Non
 
 
 async def delete_thread(here: InChannel) -> ThreadObject:
-    """Delete a thread, which can be restored for a time. The message that it started from stays."""
-    here.require(P.MANAGE_THREADS)
+    """Delete a thread, which can be restored for a time. The message that it started from stays.
+
+    Without MANAGE_THREADS, people can erase their own posts until somebody replies.
+    """
     thread = here.thread
     channel, shown = thread.channel, shown_thread(here.home, thread)
-    await here.commit(
-        hide=[channel],
-        audit=[thread_audit(channel, None)],
-        tell=[ThreadDelete(channel.id, channel, tuple(thread.members.values()))],
-    )
+    tell = [ThreadDelete(channel.id, channel, tuple(thread.members.values()))]
+    if not here.may(P.MANAGE_THREADS) and await _is_own_unanswered_post(here):
+        await redact(here.world.directory.redact_titles([channel.id]))
+        audit = [thread_audit(replace(channel, name=DELETED_NAME), None)]
+        await here.commit(delete=[channel], audit=audit, tell=tell, recorded=True)
+        purge(here.world, [channel.id])
+        return shown
+    here.require(P.MANAGE_THREADS)
+    await here.commit(hide=[channel], audit=[thread_audit(channel, None)], tell=tell)
     with suppress(Refused):  # The disk is full. A flag without a thread does no harm.
         await mark_message(here, channel.parent_id or 0, channel.id, has_thread=False)
     await update_notices(here, channel.id)
     return shown
+
+
+async def _is_own_unanswered_post(here: InChannel) -> bool:
+    post, world = here.channel, here.world
+    return (
+        post.owner_id == here.who.user_id
+        and not post.locked
+        and here.snapshot.channels[post.parent_id or 0].type in FORUMS
+        and not await world.directory.has_kept_replies(post.id, here.who.user_id)
+        and world.log.last_id(post.id) in (None, post.id)
+    )
 
 
 async def update_notices(here: InGuild, thread_id: int) -> None:

@@ -60,6 +60,8 @@ export function threadMenu(thread: Channel, at: Spot): MenuItem[] {
     const flags = (thread.flags ?? 0) ^ ChannelFlag.PINNED;
     if (isPost(thread)) managing.push({ text: isPinned(thread) ? text.unpin : text.pin, icon: "pin", run: () => change(thread, { flags, archived: false }) });
     managing.push({ text: locked ? words.unlock : words.lock, icon: "lock", run: () => change(thread, { locked: !locked }) });
+  }
+  if (moderates(thread) || (isPost(thread) && thread.owner_id === myId() && !locked && !thread.message_count)) {
     managing.push({ text: words.delete, icon: "trash", bad: true, run: () => askToDelete(thread) });
   }
   return [...own, ...managing.map((item, at) => ({ ...item, apart: at === 0 || item.bad }))];
