@@ -10,6 +10,7 @@ from pathlib import Path
 
 import lmdb
 
+from hearth.actions.imports.moving import sweep_all
 from hearth.actions.messages.collection import collect_blobs
 from hearth.actions.messages.consumers import attachments, search
 from hearth.actions.messages.consumers.follow import drain
@@ -107,6 +108,7 @@ class DataCompactor:
 async def finish_pending(world: World) -> None:
     """Do now what background jobs still have to delete."""
     await finish_deletions(world)
+    await sweep_all(world)
     await erase_expired(world)
     await finish_purges(world)
     await sync_stale(world)

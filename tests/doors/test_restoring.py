@@ -9,7 +9,7 @@ import pytest
 
 from tests.command import hearth
 from tests.doors.test_move import moved, shown, sides
-from tests.harness import Client, Server
+from tests.harness import Client, Server, until_yes
 from tests.outages import three_nodes
 from tests.s3_server import S3Server
 
@@ -59,11 +59,16 @@ class Wreck:
         assert (await self.bob.delete(f"{self.at}/roles/{self.role['id']}")).status == 204
         assert (await self.bob.delete(f"/channels/{self.channel}")).status == 200
 
-    async def undo(self) -> None:
+    async def undo(self, *, after_crash: bool = False) -> None:
         """Take back all that bob did, and compare with the beginning."""
         answer = await self.ann.post(f"{self.at}/actions/undo", {"user_id": self.bob.id})
         assert (answer.status, answer.body["left"]) == (200, [])
+        if after_crash:  # A start finishes an interrupted undo in the background.
+            await until_yes(self._is_restored)
         assert await self.seen() == self.before
+
+    async def _is_restored(self) -> bool:
+        return await self.seen() == self.before
 
     async def close(self) -> None:
         """Close the connections. New requests open new ones."""
@@ -116,7 +121,7 @@ async def test_a_kill_during_a_deletion_or_restore_loses_nothing(tmp_path: Path)
             await asyncio.gather(running, return_exceptions=True)
             await wreck.close()
             server.start()
-            await wreck.undo()
+            await wreck.undo(after_crash=True)
         assert server.operate("check_storage")["faults"] == []
     finally:
         await wreck.close()

@@ -182,6 +182,20 @@ def test_a_rollback_names_the_version_and_warns_of_undone_removals(data: Path) -
     assert (data / "version").read_text() == "0.0.9\n"
 
 
+def stays_deleted(data: Path, **env: str) -> None:
+    """Delete a bot after the upgrade, roll back, and let the server finish the deletion."""
+    admin = "admin", "--data", data
+    *_, bot = json.loads(good(hearth(*admin, "--json", "bot", "list", **env)))["bots"]
+    good(hearth(*admin, "user", "delete", bot["id"], "--yes", **env))
+    assert "stay deleted" in good(rollback(data, **env))
+    good(hearth(*admin, "compact", **env))
+    assert "deleted_user_" in good(hearth(*admin, "user", "show", bot["id"], **env))
+
+
+def test_a_rollback_keeps_accounts_deleted(data: Path) -> None:
+    stays_deleted(data)
+
+
 def test_a_rollback_says_that_damage_has_cost_the_objections(data: Path) -> None:
     good(upgrade(data))
     with closing(sqlite3.connect(data / "metadata.db")) as sql:
@@ -491,6 +505,7 @@ def test_postgresql_goes_there_and_back(tmp_path: Path) -> None:
     assert "later" not in good(hearth("admin", "--data", data, "user", "list", **env))
     with closing(sqlite3.connect(kept_in(data) / "metadata.db")) as sql:
         assert sql.execute("SELECT 1 FROM users WHERE username = 'later'").fetchone()
+    stays_deleted(data, **env)
 
 
 def test_a_copy_of_messages_in_cassandra_is_never_taken_for_them(data: Path) -> None:

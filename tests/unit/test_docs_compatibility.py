@@ -60,6 +60,7 @@ error. |
 These differences are intended:
 
 - `discriminator` is always `"0"`. Users have unique usernames only.
+- Deleting a message also empties its forwards and its poll result, with a `MESSAGE_UPDATE`.
 - Applications still have the field `summary`, because interactions.py needs it to log in.
 - `GET /gateway/bot` always recommends one shard. 16 shards can identify at the same time.
 - Presences in IDENTIFY and opcode 3 are never refused. The page on events says how they are read.
