@@ -119,3 +119,16 @@ def test_sqlite_loses_rows_that_were_deleted_without_overwriting(tmp_path: Path)
         assert files_with(tmp_path) == []
         assert connection.all("SELECT text FROM t") == [(b"kept",)] * 500
         assert connection.one("PRAGMA journal_mode") == ("wal",)
+
+
+def test_sqlite_keeps_its_rows_if_somebody_deletes_the_copy(tmp_path: Path):
+    def clean_up() -> bool:
+        (tmp_path / "a.db.compacting").unlink(missing_ok=True)
+        return False
+
+    rows = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 300000)"
+    with closing(Sqlite(tmp_path / "a.db").connect(write=True)) as connection:
+        connection.execute(f"CREATE TABLE t AS {rows} SELECT i FROM n")
+        with pytest.raises(sqlite3.OperationalError):
+            connection.compact(0, clean_up)
+        assert connection.one("SELECT count(*) FROM t") == (300_000,)

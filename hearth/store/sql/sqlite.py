@@ -55,6 +55,8 @@ _PAGES, _PAGE_BYTES = 1_024, 4_096
 
 _COPY_SUFFIX = ".compacting"
 
+_COUNT_SCHEMA = "SELECT count(*) FROM sqlite_schema"
+
 _FLUSH_PAGES, _CANCEL_STEPS = 256, 500_000
 """During a compaction: pages between two flushes, and steps between two checks for cancellation."""
 
@@ -209,7 +211,10 @@ class SqliteConnection:
             raw.execute("VACUUM INTO ?", (str(copy),))
             if pragma("data_version") != version:
                 raise Unusable(f"Another program is writing to {path}.")
-            with closing(sqlite3.connect(copy)) as source:
+            # If the copy was deleted, a writable connection would put an empty one in its place.
+            with closing(sqlite3.connect(f"{copy.as_uri()}?mode=ro", uri=True)) as source:
+                if source.execute(_COUNT_SCHEMA).fetchall() != self.all(_COUNT_SCHEMA):
+                    raise Unusable(f"Another program has changed {copy}.")
                 source.backup(raw, pages=_FLUSH_PAGES, progress=flush)
         finally:
             raw.set_progress_handler(None, 0)
