@@ -113,6 +113,21 @@ def test_other_content_stays():
     assert not any(map(may_have_location, ("a.zip", "a.pdf", "a.wav")))
 
 
+@pytest.mark.parametrize("tag", [GPS_IFD, 0x8769], ids=["gps", "exif"])
+def test_a_stale_directory_offset_damages_no_pixels(tag):
+    """Editors that rewrite a TIFF can copy the offset of a directory without the directory."""
+    out = io.BytesIO()
+    noise = Image.frombytes("L", (800, 800), random.Random(1).randbytes(640_000))
+    noise.save(out, "tiff", tiffinfo={65000: 70_000})
+    for offset in range(1000, 1020):
+        before, after = (
+            struct.pack("<HHII", t, 4, 1, at) for t, at in ((65000, 70_000), (tag, offset))
+        )
+        data = out.getvalue().replace(before, after)
+        assert after in data
+        assert hash(strip("tiff", data)) == hash(data)
+
+
 @pytest.mark.parametrize("form", VIDEOS)
 def test_ffmpeg_plays_a_cleaned_video_and_finds_no_location_or_time(form):
     def played(data):

@@ -10,7 +10,10 @@ from typing import Literal
 
 from hearth.core.metadata.edits import Data, Edit
 
-MAX_DIRECTORIES = 10_000
+MAX_DIRECTORIES, MAX_ENTRIES = 10_000, 1_000
+
+MAX_GPS_VALUES = 4_096
+"""Limit on the length of a GPS tag. The longest ones are short texts."""
 
 TAG_BYTES = 64 << 10
 """Length of the start of a video in which coordinates are looked for as text."""
@@ -68,6 +71,11 @@ def directories(data: Data, base: int, *, is_gps: bool = False) -> Iterator[Edit
 
     word, count_bytes = (8, 8) if number(base + 2, 2) == 43 else (4, 2)
     entry_bytes = 4 + 2 * word
+
+    def is_valid(entry: int, is_gps: bool) -> bool:
+        limit = MAX_GPS_VALUES if is_gps else len(data)
+        return 1 <= number(entry + 2, 2) <= max(_TYPE_BYTES) and number(entry + 4, word) <= limit
+
     pending, seen = [(number(base + word, word), is_gps)], {0}
     while pending and len(seen) < MAX_DIRECTORIES:
         offset, is_gps = pending.pop()
@@ -76,7 +84,11 @@ def directories(data: Data, base: int, *, is_gps: bool = False) -> Iterator[Edit
         seen.add(offset)
         first = base + offset + count_bytes
         end = min(first + number(base + offset, count_bytes) * entry_bytes, len(data))
-        for entry in range(first, end, entry_bytes):
+        entries = range(first, end, entry_bytes)
+        valid = [entry for entry in entries[:MAX_ENTRIES] if is_valid(entry, is_gps)]
+        if 2 * len(valid) < len(entries):
+            continue  # An editor has left a stale offset, which can point into the pixels.
+        for entry in valid:
             tag, unit = number(entry, 2), _TYPE_BYTES.get(number(entry + 2, 2), 1)
             count, value = number(entry + 4, word), entry + 4 + word
             if unit * count > word:
