@@ -285,7 +285,7 @@ class MemoryLog:
             pins = self._pins_of(entry.channel_id)
             if entry.most is not None and len(pins) >= entry.most:
                 return TooMany()
-            self._pins[key] = max(entry.at_ms, pins[0][0] + 1) if pins else entry.at_ms
+            self._pins[key] = entry.pin_time_ms(pins)
             return None
         if entry.kind is Kind.UNPIN:
             return Missing() if self._pins.pop(key, None) is None else None

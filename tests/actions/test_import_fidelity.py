@@ -19,6 +19,7 @@ from hearth.core.imports.state import SourceWish
 from hearth.core.models.attachments import IS_SPOILER
 from hearth.core.permissions import P
 from hearth.core.ports.imports import Source
+from hearth.core.ports.message_log import Kind
 from hearth.store.imports.archive import Archive
 from hearth.store.imports.hearth_export import HearthExport
 from tests.actions.console import command
@@ -97,6 +98,9 @@ async def test_pins_keep_their_times_across_pages(move: Move) -> None:
     pins = (await move.house.call("list_pins", move.owner, channel_id=TALK))["items"]
     shown = [(each["message"]["content"], each["pinned_at"][9]) for each in pins]
     assert shown == [("word0", "9"), ("word15", "5"), ("word1", "2"), ("word30", "1")]
+    # A crash after the removal of a pin would lose it.
+    rows = await move.world.log.journal(0, 1 << 20)
+    assert Kind.UNPIN not in {kind for row in rows for kind, _, _ in row.entries}
 
 
 @one_world

@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
-from itertools import chain, dropwhile, islice
+from itertools import chain, islice
 from math import ceil
 
 from hearth.actions.imports import convert_messages, ledger
@@ -199,32 +199,9 @@ class ChannelCopy:
             self._has_written = True
             await self._post(chain(entries, marks), len(messages) + len(marks))
         self._ids += ids
-        if pins := {each.id: each.at_ms for each in marks if each.kind == Kind.PIN}:
-            await self._sort_pins(pins)
         sizes = [file.size for each in messages for file in each.attachments]
         self._files += len(sizes)
         self._file_bytes += sum(sizes)
-
-    async def _sort_pins(self, times_ms: dict[int, int]) -> None:
-        """Move new pins to their times. The log puts each pin on top, so later ones are redone."""
-        world, channel_id, home = self._world, self._place.id, await self._structure.home()
-        stored = world.log.pins_now(channel_id)[::-1]
-        wanted = sorted((times_ms.get(id, at_ms), id) for at_ms, id in stored)
-        moved = [
-            pin for pin, _ in dropwhile(lambda p: p[0] == p[1], zip(wanted, stored, strict=True))
-        ]
-        if not moved:
-            return
-        self._pace.require_room()  # A full disk would accept only the removals.
-        # No await parts these entries, so they share a batch.
-        posted = [
-            world.post(home, Entry(kind, channel_id, id, at_ms=at_ms))
-            for kind in (Kind.UNPIN, Kind.PIN)
-            for at_ms, id in moved
-        ]
-        for error in await asyncio.gather(*posted, return_exceptions=True):
-            if error is not None and not isinstance(error, Exists | Missing):
-                raise error
 
     async def _post(self, entries: Iterator[Entry], count: int) -> None:
         """Give `count` entries to the log, a few at a time, and wait until all are stored.

@@ -362,7 +362,9 @@ class Recorder(Struct, kw_only=True):
             return
         self.pins += 1
         at_ms = within(moment(told.pinned_at) or 0, created_ms(told.id), self.wall_ms)
-        self.marks.append(Entry(Kind.PIN, self.channel.id, told.id, at_ms=at_ms, most=MOST_PINS))
+        self.marks.append(
+            Entry(Kind.PIN, self.channel.id, told.id, at_ms=at_ms, most=MOST_PINS, backdated=True)
+        )
 
 
 def _shows_more(made: Message) -> bool:

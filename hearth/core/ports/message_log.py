@@ -66,6 +66,16 @@ class Entry(Struct, gc=False):
     """The row of the journal, which the log notes in the last entry of each transaction."""
     patient: bool = False
     """Whether the entry may wait a moment for an urgent one, and share its flush to disk."""
+    backdated: bool = False
+    """Whether a pin goes among the others by its time, instead of on top."""
+
+    def pin_time_ms(self, pins: Sequence[tuple[int, int]]) -> int:
+        """Return a time that none of the channel's `pins` has, because clients page by time."""
+        taken = {at_ms for at_ms, _ in pins}
+        at_ms = self.at_ms if self.backdated else max([self.at_ms, *taken])
+        while at_ms in taken:
+            at_ms += 1
+        return at_ms
 
 
 class Tally(Struct, frozen=True, gc=False):

@@ -117,9 +117,7 @@ class AttachedTables:
         pins = self.pins(txn, entry.channel_id)
         if entry.most is not None and len(pins) >= entry.most:
             return TooMany()
-        # Clients page through pins by time, so each pin of a channel gets a time of its own.
-        at_ms = max(entry.at_ms, pins[0][0] + 1) if pins else entry.at_ms
-        txn.put(key, _number.pack(at_ms), db=self._pins)
+        txn.put(key, _number.pack(entry.pin_time_ms(pins)), db=self._pins)
         return None
 
     def _delete_range(self, txn: "Txn", table: Any, prefix: bytes) -> None:
