@@ -33,7 +33,7 @@ WITH_FORMS = ("create_my_guild", "execute_webhook", "execute_github_compatible_w
 
 
 class Cost(NamedTuple):
-    """What one request cost the server. `status` is a close code for gateway commands."""
+    """The cost of one request to the server. `status` is a close code for gateway commands."""
 
     cpu_ms: float
     memory_mb: float

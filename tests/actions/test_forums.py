@@ -70,7 +70,7 @@ async def test_a_tag_keeps_its_id_and_the_audit_log_keeps_the_old_tags(house: Ho
 @pytest.mark.parametrize(
     ("body", "path"),
     [
-        ({"available_tags": [{"name": " "}]}, "available_tags.0.name"),
+        ({"available_tags": [{"name": "a" * 51}]}, "available_tags.0.name"),
         ({"available_tags": [{"name": "a", "emoji_name": "bug"}]}, "available_tags.0.emoji_name"),
         ({"available_tags": [{"name": str(i)} for i in range(21)]}, "available_tags"),
         ({"default_reaction_emoji": {"emoji_id": "77"}}, "default_reaction_emoji.emoji_id"),
