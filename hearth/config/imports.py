@@ -34,7 +34,7 @@ class Imports(Struct, frozen=True, kw_only=True):
 
     slack_files: Switch = True
     """Whether an import from Slack downloads attachments and profile pictures from Slack's file
-    hosts. Turn it off on a server that cannot reach them."""
+    hosts, and GIFs from Giphy's. Turn it off on a server that cannot reach them."""
 
     slack_files_url: Origin | None = None
     """An address that gets the requests for Slack's file hosts. Set it only to try an import with a

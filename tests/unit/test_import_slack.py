@@ -9,6 +9,7 @@ from aiohttp import web
 from aiohttp.test_utils import RawTestServer
 
 from hearth.core.ids import created_ms
+from hearth.core.imports.contents import pictures_in
 from hearth.core.imports.slack_ids import created_id, slot_of, timeless_id
 from hearth.core.permissions import P
 from hearth.core.ports.imports import FileLost, SourceFailed
@@ -193,6 +194,28 @@ async def test_a_link_to_an_external_file_has_no_token(tmp_path: Path) -> None:
     file = {"id": "F1", "is_external": True, "url_private": f"{HOST}/doc?t=xoxe-1-a"}
     write_export(tmp_path, {DAY: [said(1, ":simple_smile:", files=[file])]})
     assert (await read(tmp_path)).texts("general") == [f"🙂\n{HOST}/doc?"]
+
+
+async def test_gifs_come_from_giphy_whose_outage_stops_nothing(tmp_path: Path, host: Host) -> None:
+    gif = "https://media2.giphy.com/cat?t=1"
+    blocks = [{"type": "image", "image_url": url} for url in (gif, f"{host.url}/other")]
+    messages = [
+        said(1, "cat", blocks=blocks),
+        said(2, "cat", attachments=[{"blocks": blocks}]),
+        said(3, "cat", attachments=[{"image_url": gif}]),
+    ]
+    write_export(tmp_path, {DAY: messages})
+    for files, offered in ((host.files(), [gif]), (None, [])):
+        found = (await read(tmp_path, files)).of("general")
+        assert [[url for _, url in pictures_in(m.embeds) if url] for m in found] == [offered] * 3
+
+    source = SlackSource(Archive(tmp_path), host.files())
+    assert [each async for each in source.file(gif, 3)] == [b"cat"]
+    for url in (gif.replace("cat", "down"), gif):
+        with pytest.raises(FileLost, match="download_failed"):
+            await anext(source.file(url, 3))
+    assert [each async for each in source.file(f"{HOST}/cat?t=1", 3)] == [b"cat"]
+    await source.close()
 
 
 async def test_files_come_from_the_export_or_from_slack_only(tmp_path: Path, host: Host) -> None:

@@ -1,4 +1,4 @@
-"""Downloads the files that Slack's export links to, from Slack's own hosts only."""
+"""Downloads the files that Slack's export links to, from Slack's and Giphy's hosts only."""
 
 import asyncio
 from collections.abc import AsyncIterator, Iterable
@@ -8,6 +8,7 @@ from time import time
 from aiohttp import ClientError, ClientResponse, ClientSession, ClientTimeout
 from yarl import URL
 
+from hearth.core.imports.giphy import is_giphy
 from hearth.core.ports.blobs import PIECE_BYTES
 from hearth.core.ports.imports import FileLost, SourceFailed
 from hearth.core.retry import Failure, classify_status, parse_retry_after
@@ -49,18 +50,21 @@ class SlackFiles:
         )
         self._pauses_s = tuple(pauses_s)
         self._session: ClientSession | None = None
+        self._giphy_down = False
 
     def has(self, url: str) -> bool:
-        """Return whether an address belongs to one of Slack's file hosts."""
+        """Return whether an address belongs to Slack's or Giphy's file hosts."""
         try:
             parsed = URL(url)
             place = parsed.scheme, parsed.port, parsed.user
         except ValueError:
             return False
-        return parsed.raw_host in HOSTS and place == ("https", 443, None)
+        return (parsed.raw_host in HOSTS or is_giphy(url)) and place == ("https", 443, None)
 
     async def read(self, url: str, most_bytes: int) -> AsyncIterator[bytes]:
         """Yield a file. Raises `FileLost`, or `SourceFailed` if trying later could help."""
+        if self._giphy_down and is_giphy(url):
+            raise FileLost("download_failed")
         given, rate_limited = 0, False
         for pause_s in (*self._pauses_s, None):
             try:
@@ -75,7 +79,7 @@ class SlackFiles:
                             yield piece[start:]
                 return
             except Refused:
-                raise SourceFailed("slack_unreachable") from None
+                raise self._unreachable(url) from None
             except _Busy as busy:
                 asked_s, rate_limited = busy.retry_after_s, busy.rate_limited
             except (ClientError, TimeoutError, OSError):
@@ -84,13 +88,20 @@ class SlackFiles:
                 await asyncio.sleep(max(pause_s, min(asked_s, _MOST_WAIT_S)))
         # One broken file must not stop the import at each resumption.
         if rate_limited or not await self._is_up(URL(url).with_path("/")):
-            raise SourceFailed("slack_unreachable")
+            raise self._unreachable(url)
         raise FileLost("download_failed")
 
     async def close(self) -> None:
         """Close the connections."""
         if self._session is not None:
             await self._session.close()
+
+    def _unreachable(self, url: str) -> Exception:
+        """Return the error for an outage. Only one of Slack stops the import."""
+        if not is_giphy(url):
+            return SourceFailed("slack_unreachable")
+        self._giphy_down = True
+        return FileLost("download_failed")
 
     async def _follow(self, url: str) -> ClientResponse:
         """Return the response with a file. An expired link leads to the workspace's login page."""

@@ -1,11 +1,12 @@
 """Resolves the mentions in a workspace's messages while their texts become Markdown."""
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 
 from hearth.core.imports.foreign import ForeignUser
+from hearth.core.imports.giphy import is_giphy
 from hearth.core.markdown_writer import Span
-from hearth.core.webhooks.slack import SlackReader
+from hearth.core.webhooks.slack import SlackBlock, SlackReader
 from hearth.core.webhooks.slack_text import unescaped
 
 _LABELED = re.compile(r"<(?:[@#]|!subteam\^)([A-Z0-9]{2,30})\|([^<>]{1,500})>")
@@ -26,6 +27,12 @@ class Markup(SlackReader):
         self._labels: dict[str, str] = {}
         self._names: dict[str, str] = {}
         self.mentions: dict[int, ForeignUser] = {}
+        self.gifs: list[str] = []
+
+    def blocks(self, blocks: Sequence[SlackBlock] | None) -> str:
+        """Return the text of blocks, and collect their GIFs."""
+        self.gifs += filter(is_giphy, (block.image_url or "" for block in blocks or ()))
+        return super().blocks(blocks)
 
     def learn_labels(self, text: str) -> None:
         """Note the names that mrkdwn gives to IDs. Rich text has only the IDs."""

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Callable
+from typing import cast
 
 import msgspec
 
@@ -11,6 +12,7 @@ from hearth.core.imports.foreign import (
     ForeignMessage,
     ForeignReaction,
 )
+from hearth.core.imports.giphy import is_giphy
 from hearth.core.imports.slack_ids import micros_of
 from hearth.core.text.shortcodes import emoji_named
 from hearth.core.webhooks.fitting import address, fitted
@@ -72,6 +74,7 @@ class Messages:
             # The import cuts embeds to size, and counts what it cuts.
             embeds = (embed_of(markup, each) for each in attachments)
             message.embeds = msgspec.to_builtins([each for each in embeds if fitted([each])])
+        self._add_gifs(message, markup.gifs)
         message.parts_left_out = markup.skipped + items.count(None)
         if not (message.content or message.attachments or message.embeds):
             tally.add("slack_messages_empty", conversation.name)
@@ -95,6 +98,15 @@ class Messages:
             return shown
         return max(shown, markup.markdown(text), key=len)
 
+    def _add_gifs(self, message: ForeignMessage, urls: list[str]) -> None:
+        """Show the GIFs of blocks as embeds, and offer all GIFs in embeds for download."""
+        if gifs := [{"image": {"url": url}} for url in urls if self._can_fetch(url)]:
+            message.embeds = [*message.embeds, *gifs]
+        for embed in message.embeds:
+            image = cast("dict[str, str]", embed.get("image") or {})
+            if is_giphy(url := image.get("url") or "") and self._can_fetch(url):
+                image["file_url"] = url
+
     def _add_file(
         self, message: ForeignMessage, file: File, conversation: Conversation, tally: Tally
     ) -> None:
@@ -104,7 +116,11 @@ class Messages:
             return
         if file.is_external and not saved:
             link = address(TOKEN.sub(b"", (file.url_private or "").encode()).decode())
-            if link and link not in message.content and not self._can_fetch(link):
+            if (
+                link
+                and link not in message.content
+                and (is_giphy(link) or not self._can_fetch(link))
+            ):
                 message.content = _lines(message.content, link)
             return
         if not (saved or (url and self._can_fetch(url))):
