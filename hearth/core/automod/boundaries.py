@@ -29,6 +29,10 @@ _INNER_PUNCTUATION = re.compile(
 _KOREAN_PARTICLE = re.compile(
     "들?(?:[이가은는을를의에도만과와아야로랑]|에서|에게|한테|으로|처럼|입니다|이?[다야냐네])?(?![가-힣])"
 )
+_CHINESE_EITHER = "我你妳您他她它们們是的了在和跟很太就也都还還又这這那不没沒吗嗎呢吧啊呀啦嘛"
+_CHINESE_BEFORE = frozenset(_CHINESE_EITHER + "个個些群真别別要想去来來有说說叫像被把大小死臭")
+_CHINESE_AFTER = frozenset(_CHINESE_EITHER + "哦喔哈才")
+"""Pronouns, particles and other characters that usually are words of their own."""
 
 
 @lru_cache(4096)
@@ -61,6 +65,9 @@ def is_boundary(text: str, at: int, keyword: str, *, end: bool) -> bool:
         return neighbor != "letter" or not edge.isascii()
     if before == after == "hangul":
         return end and len(keyword) > 1 and _KOREAN_PARTICLE.match(text, at) is not None
+    if before == after == "han" and len(keyword) == 2:
+        # Two ideographs often occur by chance across other words, as 京都 does in 東京都.
+        return text[at] in _CHINESE_AFTER if end else text[at - 1] in _CHINESE_BEFORE
     # Hiragana after an ideograph is usually the ending of the same word.
     if before == after or (before, after) == ("han", "hiragana"):
         return after in _WEIGHTS and _is_distinct(keyword)
