@@ -4,10 +4,10 @@ Addresses have ASCII names, as Discord's do. The name as written is kept as the 
 """
 
 import re
-from unicodedata import category, normalize
+from unicodedata import category
 from urllib.parse import quote
 
-from hearth.core.text.unicode import truncate, truncate_bytes
+from hearth.core.text.unicode import normalize, truncate, truncate_bytes
 
 MAX_ADDRESS_NAME = 128
 MAX_WRITTEN_NAME = 1024

@@ -11,7 +11,7 @@ from urllib.parse import urljoin
 
 from msgspec import Struct
 
-from hearth.core.text.unicode import ellipsize
+from hearth.core.text.unicode import codec_for, ellipsize
 
 HEAD_BYTES = 2 << 20
 """Maximum size of a page that was compressed."""
@@ -130,7 +130,7 @@ def _text(data: bytes, content_type: str) -> str:
     for said in (content_type, data[:2048].decode("latin-1")):
         if found := _CHARSET.search(said):
             try:
-                name = codecs.lookup(found[1]).name
+                name = codec_for(found[1])
                 return data.decode(_WIDER.get(name, name), "replace")
             except (LookupError, ValueError):
                 continue

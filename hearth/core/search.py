@@ -9,7 +9,6 @@ import hashlib
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Protocol
-from unicodedata import normalize
 
 import msgspec
 from msgspec import Struct
@@ -22,6 +21,7 @@ from hearth.core.text.addresses import readable_url
 from hearth.core.text.markdown import URL_ENDS, parse, visible_text
 from hearth.core.text.parts import message_parts, shown_files
 from hearth.core.text.shortcodes import with_emoji
+from hearth.core.text.unicode import normalize
 from hearth.core.text.words import GAP, findable_words, stands_alone, with_extras, words
 
 MOST = 10_000

@@ -16,6 +16,9 @@ _DECIMALS = re.compile(r",(?<=[0-9],)[0-9]{0,20}+[eE]\+?[0-9]+")
 _HEADINGS = ("userid", "userids", "id", "ids")
 """Names of the column with the IDs, in order of preference."""
 
+_WIDTH_VARIANTS = "\xa0\u202f\u3000" + "".join(map(chr, range(0xFF01, 0xFF5F)))
+"""Spaces, and the full-width ASCII of East Asian keyboards."""
+
 _SHOWN = 40
 """Maximum characters of a wrong value in its error."""
 
@@ -66,8 +69,10 @@ def _text(data: bytes) -> str:
     wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
     # IDs are ASCII, so names in an older encoding do no harm.
     text = data.decode("utf-16" if wide else "utf-8", "replace")
+    for variant in _WIDTH_VARIANTS:  # Normalizing the whole file could take minutes.
+        text = text.replace(variant, unicodedata.normalize("NFKC", variant))
     _check_size(text)
-    return unicodedata.normalize("NFKC", re.sub("[\x00\x1a\ufeff\u200b-\u200f]+", "", text))
+    return re.sub("[\x00\x1a\ufeff\u200b-\u200f]+", "", text)
 
 
 def _check_size(text: str) -> None:

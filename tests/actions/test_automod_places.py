@@ -95,3 +95,14 @@ async def test_file_names_are_checked_without_counters_and_endings(house: House)
     with pytest.raises(Refused) as refused:
         await house.call("update_message", BOB, edit, channel_id=TEXT, message_id=int(made["id"]))
     assert refused.value.error is MESSAGE_BLOCKED
+
+
+async def test_a_message_with_many_long_urls_is_checked_to_its_end(house: House) -> None:
+    await rule(house)
+    embeds = [
+        {"title": "a", "url": f"https://a.test/{'x' * 2000}/{n}"} for n in (1, 2, 3, 4, "cat")
+    ]
+    await house.call("create_message", BOB, {"embeds": embeds[:-1]}, channel_id=TEXT)
+    with pytest.raises(Refused) as refused:
+        await house.call("create_message", BOB, {"embeds": embeds}, channel_id=TEXT)
+    assert refused.value.error is MESSAGE_BLOCKED

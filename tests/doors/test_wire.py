@@ -484,6 +484,20 @@ async def test_invalid_multipart_bodies_are_refused(den: Den) -> None:
         assert answer.status == 400
 
 
+async def test_expensive_multipart_bodies_are_refused(den: Den) -> None:
+    async def status(preamble: bytes = b"", header: bytes = b"A: b", parts: int = 1) -> int:
+        part = b'--x\r\nContent-Disposition: form-data; name="content"\r\n%b\r\n\r\nhi-\r\n'
+        raw = preamble + part % header * parts + b"--x--\r\n"
+        headers = {"Content-Type": "multipart/form-data; boundary=x"}
+        path = f"/channels/{den.channel}/messages"
+        return (await den.ann.post(path, data=raw, headers=headers)).status
+
+    assert await status(b"A preamble\r\n", b"Content-Type: text/plain; charset=latin1", 100) == 200
+    assert await status(preamble=b"\n" * 1000) == 400
+    assert await status(header=b"A: " + b";" * 8000, parts=10) == 400
+    assert await status(header=b"Content-Type: text/plain; charset=punycode") == 400
+
+
 async def test_urlencoded_forms_are_accepted(den: Den) -> None:
     answer = await den.ann.post(
         f"/channels/{den.channel}/messages", data={"content": "grüß dich", "tts": "false"}

@@ -3,6 +3,7 @@
 import json
 import random
 import sys
+import unicodedata
 from urllib.parse import unquote_to_bytes
 
 import pytest
@@ -12,10 +13,13 @@ from hearth.actions.all import MODULES
 from hearth.core import json_limits
 from hearth.core.errors import INVALID_FORM, Refused, invalid_form
 from hearth.core.json_limits import MAX_CONTAINERS, MAX_TEXT_BYTES, MAX_VALUES, check_json_size
+from hearth.core.models.accounts import password_problem
 from hearth.core.models.command_forms import CommandCreate, CommandList
 from hearth.core.models.messages import MessageCreate
 from hearth.core.operations import OPERATIONS
 from hearth.core.target_lists import MAX_CELLS, MAX_LINES, BadList, read_user_ids
+from hearth.core.text.unicode import normalize, truncate
+from hearth.core.webhooks.slack import SlackBlock, SlackMessage, SlackReader, from_slack
 from hearth.core.wire import decode, encode
 from hearth.net.rest.urlencoded import MAX_ESCAPES, MAX_FIELDS, MAX_SLOW_ESCAPES, parse_form
 from tests.overfill import fields_of
@@ -183,3 +187,55 @@ def test_an_error_does_not_echo_a_long_value():
     reply = encode(invalid_form(((long,), "INVALID", f"{long} is no feature.")).body)
     assert len(reply) < 1000
     assert b"is no feature." in reply
+
+
+def calls_of(function, *arguments):
+    """Return the functions written in C that a call uses, once for each use."""
+    called = []
+    sys.setprofile(lambda _frame, event, callee: event == "c_call" and called.append(callee))
+    try:
+        function(*arguments)
+    finally:
+        sys.setprofile(None)
+    return called
+
+
+def test_a_huge_password_is_refused_without_sorting_its_marks():
+    text = "\u0301\u0316" * 5000
+    assert password_problem(text)[1] == "BASE_TYPE_BAD_LENGTH"
+    assert unicodedata.normalize not in calls_of(password_problem, text)
+
+
+@pytest.mark.parametrize("marks", ["\u0301\u0316", "\u0f73\u0f73", "\u0301\uff9e"])
+def test_a_pile_of_marks_is_normalized_in_pieces(marks):
+    assert calls_of(normalize, "NFKC", marks * 1600).count(unicodedata.normalize) >= 100
+
+
+@pytest.mark.parametrize("form", ["NFC", "NFD", "NFKC", "NFKD"])
+def test_ordinary_text_is_normalized_as_by_the_standard_library(form):
+    text = ("Vie\u0302\u0323t ﾊﾞｶ 한글 हिन्दी " + "🔥" * 40) * 9
+    assert normalize(form, text) == unicodedata.normalize(form, text)
+
+
+@pytest.mark.parametrize("length", [1000, 1001])
+def test_a_long_row_of_flags_is_cut_between_two_of_them(length):
+    assert truncate("🇩🇪" * 600, length) == "🇩🇪" * 500
+
+
+@pytest.mark.parametrize(
+    "attachment",
+    [
+        {"blocks": [{"image_url": "https://a.test/" + "`" * 2000}] * 40},
+        {"blocks": [{"rows": [[{}] * 50] * 100}]},
+        {"blocks": [{"fields": [{}] * 50}] * 50},
+        {"blocks": [{"elements": [{"type": "plain_text", "text": ""}] * 50}] * 50},
+    ],
+)
+def test_every_part_of_a_slack_message_counts_against_its_budget(attachment):
+    sent = decode(SlackMessage, encode({"attachments": [attachment] * 10}))
+    assert len(calls_of(from_slack, sent)) < 200_000
+
+
+def test_the_alt_text_of_a_slack_image_is_cut_before_it_is_escaped():
+    image = SlackBlock(image_url="https://a.test/", alt_text="*" * 100_000)
+    assert len(SlackReader().blocks([image])) < 20_000

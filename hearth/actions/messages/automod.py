@@ -29,6 +29,9 @@ from hearth.core.models.messages import Message
 from hearth.core.text.parts import message_parts
 from hearth.world.scopes import InChannel, InGuild
 
+LONG_TEXT = 8000
+"""Characters from which a message is parsed in a thread. Embeds can have 120,000 in their URLs."""
+
 SLOW_S = 0.02
 """Seconds of matching from which a guild's texts are matched in a thread for a minute."""
 
@@ -94,6 +97,8 @@ async def _catches(
     member = here.member
     if not submission.parts or member is None or here.who.kind != "user":
         return []
+    if sum(len(part.text) for part in submission.parts) > LONG_TEXT:
+        await asyncio.to_thread(lambda: submission.readings)
     caught: list[Catch] = []
     for rule in here.snapshot.automod_rules.values():
         if not rule.enabled or rule.trigger_type == Trigger.MEMBER_PROFILE:

@@ -6,10 +6,9 @@ Ordinary words keep their spelling, accents included: German "schön" is not "sc
 
 import re
 from collections.abc import Iterator, Mapping
-from unicodedata import normalize
 
 from hearth.core.emoji import spelled
-from hearth.core.text.unicode import ACCENTS, INVISIBLE, VOWEL_POINTS, unicode_pattern
+from hearth.core.text.unicode import ACCENTS, INVISIBLE, VOWEL_POINTS, normalize, unicode_pattern
 
 _ALIKE = {
     # Cyrillic, Greek, Armenian, Cherokee, and small capitals and other Latin variants.

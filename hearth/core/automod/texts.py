@@ -2,7 +2,6 @@
 
 import re
 from collections.abc import Iterable, Iterator
-from functools import cached_property
 from typing import NamedTuple
 
 from hearth.core.automod.folding import caseless, normalized, undisguised
@@ -10,6 +9,9 @@ from hearth.core.text.addresses import readable_url
 from hearth.core.text.markdown import Token, parse, visible_text
 from hearth.core.text.parts import Part
 from hearth.core.text.shortcodes import with_emoji
+
+MAX_PROSE = 12_000
+"""Maximum characters that are compared for repeats. Only the URLs of embeds can exceed it."""
 
 _NAME_NOISE = re.compile(r"[0-9][0-9._ -]{2,}[0-9]|[._]")
 """Counters, dates and separators. Rules against phone numbers or domains must not block photos."""
@@ -34,6 +36,9 @@ class Submission:
 
     def __init__(self, parts: Iterable[Part]) -> None:
         self.parts = [each for each in parts if each.kind != "preview"]
+        # Python 3.11's `cached_property` has one lock for all instances, so a thread that reads a
+        # slow text would block the event loop.
+        self._readings: list[Reading] | None = None
 
     @classmethod
     def of(cls, *texts: str) -> "Submission":
@@ -45,19 +50,22 @@ class Submission:
         """Everything as it was written, for alerts."""
         return "\n".join(each.text for each in self.parts)
 
-    @cached_property
+    @property
     def readings(self) -> list[Reading]:
         """The readings of all parts."""
-        return [reading for part in dict.fromkeys(self.parts) for reading in _readings(part)]
+        if self._readings is None:
+            parts = dict.fromkeys(self.parts)
+            self._readings = [reading for part in parts for reading in _readings(part)]
+        return self._readings
 
-    @cached_property
+    @property
     def prose(self) -> str:
         """The text without markup and disguises, equal for repeats that only look different."""
         pieces: list[str] = []
         for kind, text in self.parts:
             if kind != "name":  # Pasted screenshots all have the same name.
                 pieces += [*(each.text for each in parse(text)), " "]
-        joined = "".join(pieces)
+        joined = "".join(pieces)[:MAX_PROSE]
         return caseless(normalized(next(undisguised(joined), joined)))
 
 

@@ -29,7 +29,8 @@ def normal_password(text: str) -> str:
 def password_problem(text: str) -> Problem | None:
     """Return what is wrong with the length of a new password, or None."""
     least, most = PASSWORD_LENGTH
-    if least <= len(normal_password(text)) <= most:
+    # Normalizing takes quadratic time at worst, and joins at most four characters into one.
+    if len(text) <= 4 * most and least <= len(normal_password(text)) <= most:
         return None
     return ("password",), "BASE_TYPE_BAD_LENGTH", f"Must be between {least} and {most} in length."
 

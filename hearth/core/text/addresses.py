@@ -1,10 +1,13 @@
 """Converts internationalized domains, URLs and email addresses between their spellings."""
 
 import re
-from unicodedata import normalize
 from urllib.parse import unquote
 
+from hearth.core.text.unicode import normalize
+
 _PUNYCODE = re.compile(r"\bxn--([a-z0-9-]{1,59})", re.IGNORECASE | re.ASCII)
+_AUTHORITY = re.compile(r"^(?:\w+:/+)?[^/]{1,300}")
+"""The part of a URL that browsers normalize. NFKC can make a text 18 times as long."""
 _MAX_LABELS = 8
 """Maximum labels of one URL that are decoded."""
 
@@ -29,7 +32,8 @@ def deliverable_email(address: str) -> str:
 
 def readable_url(url: str) -> str:
     """Return a URL or a host name as a browser displays it, without escapes and Punycode."""
-    url = normalize("NFKC", unquote(url)).replace("\u3002", ".")
+    url = _AUTHORITY.sub(lambda found: normalize("NFKC", found[0]), unquote(url))
+    url = url.replace("\u3002", ".")
     return _PUNYCODE.sub(_decode_label, url, _MAX_LABELS)
 
 

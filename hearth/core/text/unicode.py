@@ -1,8 +1,11 @@
-"""Character classes, and ways to shorten text that keep graphemes whole."""
+"""Character classes, charsets, normalization, and truncation that keeps graphemes whole."""
 
+import codecs
 import re
+import unicodedata
 from functools import cache
-from typing import cast
+from itertools import pairwise
+from typing import Literal, cast
 
 INVISIBLE = (
     "\u00ad\u034f\u061c\u115f\u1160\u17b4\u17b5\u180b-\u180f\u200b-\u200f\u202a-\u202e"
@@ -24,6 +27,36 @@ JOINERS = frozenset("\u180e\u200c\u200d") | frozenset(map(chr, range(0xE0061, 0x
 """Invisible characters that Mongolian, Persian, Indic scripts, emoji and regional flags need."""
 
 _CONTROLS = re.compile("[\x00-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069\ud800-\udfff]")
+_NOT_CHARSETS = frozenset(("idna", "punycode", "raw-unicode-escape", "unicode-escape"))
+_MARK_RUN = re.compile(r"[^\x00-\u02ff\w]{32}")
+"""Also matches symbols, between which a cut changes nothing."""
+_FLAG_LETTERS = "".join(map(chr, range(0x1F1E6, 0x1F200)))
+_MAX_GRAPHEME = 128
+
+
+def codec_for(charset: str) -> str:
+    """Return the codec for a charset that a sender names, or raise `LookupError`.
+
+    Some of Python's codecs are no charsets, and take quadratic time.
+    """
+    name = codecs.lookup(charset).name
+    if name in _NOT_CHARSETS:
+        raise LookupError(charset)
+    return name
+
+
+def normalize(form: Literal["NFC", "NFD", "NFKC", "NFKD"], text: str) -> str:
+    """Normalize a text in linear time.
+
+    Python sorts combining marks in quadratic time, so longer runs than any language has are
+    normalized in pieces.
+    """
+    if len(text) <= _MAX_GRAPHEME or text.isascii():
+        return unicodedata.normalize(form, text)
+    if "K" in form:  # These two letters become marks.
+        text = text.replace("\uff9e", "\u3099").replace("\uff9f", "\u309a")
+    cuts = 0, *(run.end() for run in _MARK_RUN.finditer(text)), len(text)
+    return "".join(unicodedata.normalize(form, text[start:end]) for start, end in pairwise(cuts))
 
 
 @cache
@@ -39,7 +72,10 @@ def truncate(text: str, length: int) -> str:
     head = text[: length + 1]
     if len(text) <= length or head.isascii():
         return text[:length]
-    last = unicode_pattern(r"\X").findall(head)[-1]
+    # Only the end is searched, because a row of flags takes quadratic time. Flags are pairs.
+    skipped = head[:-_MAX_GRAPHEME]
+    start = len(skipped) - (len(skipped) - len(skipped.rstrip(_FLAG_LETTERS))) % 2
+    last = unicode_pattern(r"\X").findall(head[start:])[-1]
     return head.removesuffix(last) or text[:length]
 
 

@@ -9,9 +9,9 @@
 
 import re
 from collections.abc import Sequence
-from unicodedata import category, normalize
+from unicodedata import category
 
-from hearth.core.text.unicode import ACCENTS, INVISIBLE, VOWEL_POINTS
+from hearth.core.text.unicode import ACCENTS, INVISIBLE, VOWEL_POINTS, normalize
 
 GAP = "¶"
 """A word that no text has. It keeps its neighbors from matching as one phrase."""

@@ -6,6 +6,7 @@
 import re
 from collections.abc import Iterator, Sequence
 from itertools import takewhile
+from typing import TypeVar
 
 from msgspec import Struct
 
@@ -31,6 +32,8 @@ MAX_CONTENT = 2000
 
 MAX_BLOCKS = 50
 """Maximum blocks that are read of a list, as on Slack."""
+
+T = TypeVar("T")
 
 COLORS = {"good": 0x2EB67D, "warning": 0xECB22E, "danger": 0xE01E5A}
 
@@ -122,7 +125,7 @@ def from_slack(sent: SlackMessage) -> WebhookExecute:
     texts += [reader.markdown(each.pretext) for each in attachments]
     # Only Slack's own marks ask for everybody, and only outside of attachments.
     mentions = AllowedMentions(parse=["users", "everyone"] if reader.everyone else ["users"])
-    name = cut(display_names.clean(sent.username or ""), NAME_LENGTH)
+    name = cut(display_names.clean((sent.username or "")[:MAX_READ]), NAME_LENGTH)
     return WebhookExecute(
         content=cut("\n".join(filter(None, texts)), MAX_CONTENT),
         embeds=fitted(embed_of(reader, each) for each in attachments),
@@ -181,10 +184,19 @@ def _time(seconds: float | str | None) -> str | None:
 class SlackReader(SlackConverter):
     """Converts the blocks of one message to Markdown."""
 
+    def __init__(self) -> None:
+        super().__init__()
+        self._label_budget = 3 * self.max_text
+        """Separate from the budget of texts, so that a long text leaves room for its title."""
+
     def blocks(self, blocks: Sequence[SlackBlock] | None) -> str:
         """Return the texts and links of blocks, each block on a line of its own."""
-        lines = (line for block in (blocks or ())[:MAX_BLOCKS] for line in self._lines(block))
+        lines = (line for block in self._affordable(blocks) for line in self._lines(block))
         return "\n".join(filter(None, lines))
+
+    def _affordable(self, items: Sequence[T] | None) -> Iterator[T]:
+        """Yield the first items of a list while the budget lasts. Empty items cost work too."""
+        return takewhile(lambda _: self._spend(), (items or ())[:MAX_BLOCKS])
 
     def _lines(self, block: SlackBlock) -> Iterator[str]:
         if block.type == "markdown" and isinstance(block.text, str):
@@ -193,26 +205,27 @@ class SlackReader(SlackConverter):
         self.skipped += block.type not in _SHOWN_BLOCKS
         yield from map(self._row, takewhile(lambda _: self._spend(), block.rows or ()))
         yield self.link(block.title, block.title_url or block.video_url)
-        text, elements = self._text(block.text), (block.elements or [])[:MAX_BLOCKS]
+        text, elements = self._text(block.text), self._affordable(block.elements)
         yield f"### {text}" if block.type == "header" and text else text
-        yield from (self._text(each) for each in (block.fields or [])[:MAX_BLOCKS])
+        yield from map(self._text, self._affordable(block.fields))
         if block.type == "rich_text":
             yield self.rich_text(block.elements or ())
         elif line := " · ".join(filter(None, map(self._element, elements))):
             yield f"-# {line}" if block.type == "context" else line
         if block.accessory is not None:
             yield self._element(block.accessory)
-        if block.image_url and address(block.image_url):
-            yield link(block.alt_text, block.image_url)
+        if block.image_url and address(block.image_url) and self._take(block.image_url):
+            yield link(self._take(block.alt_text), block.image_url)
 
     def label(self, text: str | None) -> str:
         """Return a text for a place without Markdown, such as a title."""
-        text = plain_text((text or "")[:MAX_READ])
-        return with_emoji(text) if ":" in text and self._take(text) else text
+        text = (text or "")[: min(MAX_READ, self._label_budget)]
+        self._label_budget -= len(text)
+        return with_emoji(plain_text(text))
 
     def link(self, label: str | SlackText | None, url: str | None) -> str:
         """Return a link, or nothing without a valid URL."""
-        if not (url and self._spend() and address(url)):
+        if not (url and self._spend() and address(url) and self._take(url)):
             return ""
         return link(self.plain(label.text if isinstance(label, SlackText) else label), url)
 
@@ -221,7 +234,7 @@ class SlackReader(SlackConverter):
         texts = (
             self.rich_text(cell.elements or ())
             or self.literal("" if cell.text is None else str(cell.text))
-            for cell in cells[:MAX_BLOCKS]
+            for cell in self._affordable(cells)
             if cell is not None
         )
         return " | ".join(texts).replace("\n", " ")

@@ -18,6 +18,7 @@ from hearth.core.models.attachments import MOST_FILES, Upload
 from hearth.core.operations import Operation, RawBody
 from hearth.core.ports.blobs import PIECE_BYTES
 from hearth.core.wire import decode, decode_query
+from hearth.net.rest.multipart import BoundedMultipartReader, read_text
 from hearth.net.rest.ordinary import Ordinary
 from hearth.net.rest.replies import JSON
 from hearth.net.rest.urlencoded import parse_form
@@ -163,7 +164,7 @@ async def _parts(
     files: list[Upload] = []
     # aiohttp limits each part. This limits all fields together.
     left = request.client_max_size
-    async for part in await request.multipart():
+    async for part in BoundedMultipartReader(request):
         if not isinstance(part, BodyPartReader):
             raise ValueError("nested multipart")
         if len(fields) + len(files) == MOST_PARTS:
@@ -183,7 +184,7 @@ async def _parts(
             said = part.headers.get("Content-Type")
             files.append(await receive(world, sender, name, part.filename, said, _chunks(part)))
         else:
-            text = await part.text()
+            text = await read_text(part)
             left -= len(text)
             if left < 0:
                 raise web.HTTPRequestEntityTooLarge(request.client_max_size)
