@@ -439,6 +439,17 @@ def is_read_only(snapshot: Snapshot, member: Member, wall_ms: int) -> bool:
     )
 
 
+def read_only_reason(member: Member) -> str:
+    """Return the `reason` that refusals give to a read-only member."""
+    if member.holds & Hold.RULES:
+        return "rules pending"
+    if member.holds & Hold.QUEUE:
+        return "raid queue"
+    if member.holds & Hold.AUTOMOD:
+        return "profile blocked"
+    return "bot paused" if member.holds else "timed out"
+
+
 def has_message_access(snapshot: Snapshot, member: Member, channel: Channel, bits: int) -> bool:
     """Return whether `member`, who has the permissions `bits` in `channel`, may use its messages.
 

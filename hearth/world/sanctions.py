@@ -24,7 +24,7 @@ from hearth.core.models.guilds import Snapshot
 from hearth.core.models.members import Hold, Member
 from hearth.core.models.social import RelationshipType
 from hearth.core.operations import Operation
-from hearth.core.permissions import P, is_read_only
+from hearth.core.permissions import P, is_read_only, read_only_reason
 from hearth.world.paused import is_silenced, is_webhook_paused
 from hearth.world.scopes import InGuild
 from hearth.world.verification import unmet_requirement
@@ -79,7 +79,7 @@ async def enforce(here: InGuild, operation: Operation, body: Any = None) -> None
     world, snapshot, who, name = here.world, here.snapshot, here.who, operation.name
     if who.kind == "webhook":
         if await is_webhook_paused(world, snapshot, snapshot.webhooks[who.user_id]):
-            raise Refused(MISSING_PERMISSIONS)
+            raise Refused(MISSING_PERMISSIONS, {"reason": "webhook paused"})
         return
     # Interaction tokens are signed, so disabling an account cannot revoke them.
     if here.token_in_path and await world.standing.is_suspended(who.user_id):
@@ -90,20 +90,21 @@ async def enforce(here: InGuild, operation: Operation, body: Any = None) -> None
     if snapshot.guild is None:
         if name not in ALWAYS_ALLOWED:
             await _enforce_block(here, name)
-    elif error := await sanction_of(world, snapshot, member):
-        if name not in ALWAYS_ALLOWED and not _is_harmless(here, member, error, name, body):
-            raise Refused(error)
+    elif refusal := await sanction_of(world, snapshot, member):
+        if name not in ALWAYS_ALLOWED and not _is_harmless(here, member, refusal.error, name, body):
+            raise refusal
         here.restrict(_PERMISSIONS_KEPT)
 
 
-async def sanction_of(world: World, snapshot: Snapshot, member: Member) -> Error | None:
-    """Return the error for a member who may only read in a guild, or None."""
+async def sanction_of(world: World, snapshot: Snapshot, member: Member) -> Refused | None:
+    """Return the refusal for a member who may only read in a guild, or None."""
     if is_read_only(snapshot, member, world.wall_ms()):
-        return MISSING_PERMISSIONS
+        return Refused(MISSING_PERMISSIONS, {"reason": read_only_reason(member)})
     if world.user(member.user_id).bot:
-        return MISSING_PERMISSIONS if await _shares_sanction(world, snapshot, member) else None
+        is_paused = await _shares_sanction(world, snapshot, member)
+        return Refused(MISSING_PERMISSIONS, {"reason": "bot paused"}) if is_paused else None
     if snapshot.the_guild.verification_level and await unmet_requirement(world, snapshot, member):
-        return VERIFICATION_TOO_HIGH
+        return Refused(VERIFICATION_TOO_HIGH)
     return None
 
 
@@ -147,9 +148,9 @@ async def _enforce_block(here: InGuild, name: str) -> None:
         return
     ties, me = here.world.ties, here.who.user_id
     for other in here.snapshot.recipients.keys() - {me}:
+        unpins = name in ("delete_pin", "deprecated_delete_pin")
+        if not unpins and await ties.of(me, other) == RelationshipType.BLOCKED:
+            raise Refused(CANNOT_MESSAGE_USER, {"reason": "blocked by you"})
         if await ties.of(other, me) == RelationshipType.BLOCKED:
             is_reaction = name == "add_my_message_reaction"
             raise Refused(REACTION_BLOCKED if is_reaction else CANNOT_MESSAGE_USER)
-        unpins = name in ("delete_pin", "deprecated_delete_pin")
-        if not unpins and await ties.of(me, other) == RelationshipType.BLOCKED:
-            raise Refused(CANNOT_MESSAGE_USER)

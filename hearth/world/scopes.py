@@ -39,7 +39,15 @@ from hearth.core.models.roles import Role
 from hearth.core.models.threads import Thread
 from hearth.core.operations import Principal
 from hearth.core.patch import Change
-from hearth.core.permissions import ALL, GUARDED, P, has_message_access, resolve
+from hearth.core.permissions import (
+    ALL,
+    GUARDED,
+    P,
+    has_message_access,
+    is_read_only,
+    read_only_reason,
+    resolve,
+)
 from hearth.world.home import Home
 from hearth.world.limits import LONG_S, count_call, refund_call
 from hearth.world.offboarding import offboard
@@ -262,7 +270,7 @@ class InGuild(Scope):
             if self.member is None:
                 raise Refused(stranger)
             if who.kind == "bot" and snapshot.is_stranded(who.user_id) and not self.for_stranded:
-                raise Refused(MISSING_ACCESS)
+                raise Refused(MISSING_ACCESS, {"reason": "bot paused"})
         else:
             self.member = None
 
@@ -311,8 +319,15 @@ class InGuild(Scope):
 
     def require(self, needs: int) -> None:
         if self.permissions & needs != needs:
-            raise lacking(needs & ~self.permissions)
+            raise self._lacking(needs)
         self.require_factor(needs)
+
+    def _lacking(self, needs: int) -> Refused:
+        """Return the refusal for missing permissions. It names the caller's timeout or hold."""
+        refused = lacking(needs & ~self.permissions)
+        if self.member and is_read_only(self.snapshot, self.member, self.world.wall_ms()):
+            refused.more = {"reason": read_only_reason(self.member)}
+        return refused
 
     def require_factor(self, needs: int) -> None:
         """Raise 60003 if the guild demands a second factor for `needs` and the person has none."""
@@ -458,7 +473,7 @@ class InChannel(InGuild):
         if self.permissions & needs != needs:
             if self.snapshot.guild is None:
                 raise Refused(NOT_IN_DM)
-            raise lacking(needs & ~self.permissions)
+            raise self._lacking(needs)
         self.require_factor(needs)
 
 

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from hearth.actions.messages.assets import PictureChange, set_picture
 from hearth.actions.messages.channel_settings import forget_settings
-from hearth.actions.messages.reach import Opened, may_write_to, open_for
+from hearth.actions.messages.reach import Opened, cannot_message, may_write_to, open_for
 from hearth.actions.messages.system_messages import write_system_message
 from hearth.core.commits import Noun
 from hearth.core.display_names import clean
@@ -91,7 +91,7 @@ async def _dm(world: World, me: int, other: int) -> int:
     if found is not None:
         return found
     if world.user(other).is_deleted:
-        raise Refused(CANNOT_MESSAGE_USER)
+        raise await cannot_message(world, world.user(me), world.user(other))
     made = world.make_id()
     channel = Channel(id=made, guild_id=None, type=ChannelType.DM, name="", pair=pair)
     try:
@@ -157,7 +157,7 @@ async def _require_addable(world: World, one: User, other: User) -> None:
         raise Refused(INVALID_RECIPIENTS)
     dm = await world.directory.dm_of(pair_of(one.id, other.id))
     if not await may_write_to(world, one, other, dm):
-        raise Refused(CANNOT_MESSAGE_USER)
+        raise await cannot_message(world, one, other)
 
 
 def _recipients(world: World, channel_id: int, user_ids: Sequence[int]) -> list[Recipient]:

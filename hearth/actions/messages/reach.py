@@ -74,6 +74,18 @@ async def is_unsanctioned_in(world: World, user_id: int, guild_ids: Iterable[int
     return False
 
 
+async def cannot_message(world: World, writer: User, reader: User) -> Refused:
+    """Return the refusal of a DM. No reason names the reader's blocks or settings."""
+    if reader.is_deleted:
+        return Refused(CANNOT_MESSAGE_USER, {"reason": "account deleted"})
+    if await world.ties.of(writer.id, reader.id) == RelationshipType.BLOCKED:
+        return Refused(CANNOT_MESSAGE_USER, {"reason": "blocked by you"})
+    guilds = await world.directory.shared_guilds(writer.id, reader.id, world.wall_ms())
+    if guilds and not await is_unsanctioned_in(world, writer.id, guilds):
+        return Refused(CANNOT_MESSAGE_USER, {"reason": "read-only member"})
+    return Refused(CANNOT_MESSAGE_USER)
+
+
 async def require_reachable(here: InChannel) -> None:
     """Refuse with 50007 if the caller may not write in this DM now. Groups are always open."""
     if here.channel.type != ChannelType.DM or here.member is None:
@@ -83,7 +95,7 @@ async def require_reachable(here: InChannel) -> None:
         if user_id != here.member.user_id:
             writer, reader = world.user(here.member.user_id), world.user(user_id)
             if not await may_write_to(world, writer, reader, here.channel.id):
-                raise Refused(CANNOT_MESSAGE_USER)
+                raise await cannot_message(world, writer, reader)
 
 
 async def open_for_all(here: InChannel) -> None:
