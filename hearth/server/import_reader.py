@@ -228,7 +228,11 @@ def main() -> None:
 
 async def _serve(asked: BinaryIO, answers: BinaryIO) -> None:
     def heard() -> Any:
-        return _value(asked.read(int.from_bytes(asked.read(_SIZE_BYTES))))
+        size = int.from_bytes(asked.read(_SIZE_BYTES))
+        data = asked.read(size)
+        if not data or len(data) < size:
+            raise EOFError  # The server has ended.
+        return _value(data)
 
     reading: Reading = heard()
     source: Source | None = None
