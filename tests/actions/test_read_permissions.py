@@ -213,6 +213,18 @@ async def test_without_history_live_messages_keep_their_edits_and_replies(scene:
     assert re.findall("bygone|fresh|amended", scene.heard()) == ["fresh", "amended", "amended"]
 
 
+@pytest.mark.parametrize("bot", [False, True])
+async def test_without_history_only_bots_get_edits_of_old_messages(house: House, bot: bool) -> None:
+    scene = Scene(house)
+    scene.session = Session("cat", CAT, b"", intents=EVERYTHING, bot=bot)
+    await scene.begin()
+    at: dict[str, Any] = {"channel_id": TEXT, "message_id": scene.messages[TEXT][0]}
+    await scene.do("update_message", {"content": "amended"}, BOB, **at)
+    house.clock.seconds += 60
+    await scene.do("create_pin", **at)
+    assert scene.heard().count("amended") == bot
+
+
 async def test_moderators_notice_no_report_flag_or_note_about_themselves(scene: Scene) -> None:
     before = await scene.log(CAT)
     await scene.do("report_member", {"category": "spam"}, BOB, user_id=CAT)

@@ -14,6 +14,7 @@ from hearth.core.models.guilds import Snapshot
 from hearth.core.models.threads import Thread
 from hearth.core.permissions import P, resolve
 from hearth.core.visibility import Views
+from hearth.core.wire import parse_timestamp
 from hearth.net.gateway import common
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.session import Session
@@ -214,10 +215,12 @@ class Oracle:
             own = message["author"]["id"] == str(member.user_id)
             return own or int(message["id"]) >= live.get(message["channel_id"], 1 << 63)
 
+        edited_ms = parse_timestamp(d["edited_timestamp"] or "") or 0
+        edit_age_ms = self.gateway.world.wall_ms() - edited_ms
         if not resolve(snapshot, member, channel, 0) & P.READ_MESSAGE_HISTORY:
             if name == "MESSAGE_CREATE":
                 live.setdefault(d["channel_id"], int(d["id"]))
-            elif not known(d):
+            elif not known(d) and (session.wants_all or edit_age_ms >= 30_000):
                 return
             if d.get("referenced_message") and not known(d["referenced_message"]):
                 del d["referenced_message"]

@@ -141,8 +141,9 @@ class Audience:
     ) -> None:
         """Tell sessions that lack READ_MESSAGE_HISTORY, without messages from before their time."""
         payloads: dict[tuple[int | None, bool], Payload] = {}
+        now = self._world.wall_ms()
         for session in (session for cohort in cohorts for session in cohort.sessions):
-            if not session.intents & event.intent or not guild.history.admit(session, event):
+            if not session.intents & event.intent or not guild.history.admit(session, event, now):
                 continue
             quotes = event.referenced is None or guild.history.has_seen(session, event.referenced)
             bot_id = None if session.intents & CONTENT else session.user_id

@@ -1,7 +1,8 @@
 """Keeps earlier messages out of the events of sessions that lack READ_MESSAGE_HISTORY.
 
 Such a session gets new messages and their edits. A reply, a pin or an edit must not bring it the
-text of a message from before its time.
+text of a message from before its time. Bots do get edits of older messages, as on Discord: a
+moderation bot would otherwise miss spam that is edited in after each reconnect.
 """
 
 from collections.abc import Hashable, Mapping
@@ -11,6 +12,9 @@ from hearth.core.models.guilds import Snapshot
 from hearth.core.models.messages import Message
 from hearth.core.thread_access import reads_history
 from hearth.net.gateway.session import Cohort, Session
+
+FRESH_EDIT_MS = 30_000
+"""Age up to which an edit is taken as the cause of an update, and not a pin or a flag."""
 
 
 class HistoryFilter:
@@ -43,9 +47,12 @@ class HistoryFilter:
             )
         return keys
 
-    def admit(self, session: Session, event: MessageCreate) -> bool:
+    def admit(self, session: Session, event: MessageCreate, wall_ms: int) -> bool:
         """Return whether a restricted session gets an event, and note a new message."""
         if isinstance(event, MessageUpdate):
+            is_bot, edited_ms = not session.wants_all, event.message.edited_at_ms
+            if is_bot and edited_ms is not None and wall_ms - edited_ms < FRESH_EDIT_MS:
+                return True
             return self.has_seen(session, event.message)
         self._first_live.setdefault(session, {}).setdefault(event.channel_id, event.message.id)
         return True
