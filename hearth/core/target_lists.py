@@ -72,7 +72,9 @@ def _text(data: bytes) -> str:
     for variant in _WIDTH_VARIANTS:  # Normalizing the whole file could take minutes.
         text = text.replace(variant, unicodedata.normalize("NFKC", variant))
     _check_size(text)
-    return re.sub("[\x00\x1a\ufeff\u200b-\u200f]+", "", text)
+    for invisible in "\x00\x1a\ufeff\u200b\u200c\u200d\u200e\u200f":
+        text = text.replace(invisible, "")
+    return text
 
 
 def _check_size(text: str) -> None:
