@@ -1,5 +1,7 @@
 """The users of a targeted invite, read from the CSV file of a request."""
 
+import asyncio
+
 from hearth.core.errors import Refused, invalid_form
 from hearth.core.models.welcome import InviteTargets
 from hearth.core.target_lists import AS_TEXT, BadList, read_user_ids
@@ -28,7 +30,7 @@ async def read_targets(here: InGuild, code: str, text: str | None) -> InviteTarg
     else:
         return None
     try:
-        lines = read_user_ids(data)
+        lines = await asyncio.to_thread(read_user_ids, data)
     except BadList as bad:
         raise _refusal(str(bad)) from None
     if len(lines) > MOST_TARGETS:
