@@ -2,7 +2,7 @@
 
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
-from typing import Any
+from typing import Any, cast
 
 from msgspec import Struct
 
@@ -282,6 +282,10 @@ async def _run(
         here = _enter(world, operation, home, who, params)
     if isinstance(here, InGuild):
         await enforce(here, operation, sent.body)
+        # The first check can wait for SQL, and a ban can commit meanwhile. The second is cached.
+        if here.n != home.n:
+            here = cast("InGuild", _enter(world, operation, home, who, params))
+            await enforce(here, operation, sent.body)
     here.reason = sent.reason
     here.uploads = sent.uploads
     refuse_deferred(operation.name, sent.body)
