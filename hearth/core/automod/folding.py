@@ -55,8 +55,18 @@ _DISTINCT = frozenset("кмтЬεκτγχ")
 _EVERYDAY = re.compile("[\u0386-\u03ce\u0400-\u0454\u0456-\u045f\u0490-\u04ff\u0531-\u0586]+")
 """Letters in common use in Greek, Cyrillic and Armenian."""
 
-_SAME_LETTER = {"ς": "σ", "\u2019": "'", "\u06cc": "\u064a", "\u06a9": "\u0643", "ş": "ș", "ţ": "ț"}  # noqa: RUF001
-"""Characters that differ only by position in a word, or by keyboard."""
+_SAME_LETTER = {
+    "ς": "σ",  # noqa: RUF001
+    "\u2019": "'",
+    "\u06cc": "\u064a",
+    "\u06a9": "\u0643",
+    "ş": "ș",
+    "ţ": "ț",
+    "\u0451": "\u0435",  # Russian yo
+    "\u0623": "\u0627",  # Alef with hamza above
+    "\u0625": "\u0627",  # Alef with hamza below
+}
+"""Characters that differ only by position in a word, by keyboard, or by an optional mark."""
 
 _HIDDEN = re.compile(f"[{INVISIBLE}\x00-\x08\x0e-\x1f\x7f-\x9f]")
 _POINTS = re.compile(f"[{VOWEL_POINTS}]")
