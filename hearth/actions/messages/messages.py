@@ -377,10 +377,8 @@ async def compose_edit(
     ready = await prepare(here, body, before.attachments)
     if edits and here.snapshot.automod_rules:
         embeds = embeds_json(body.embeds) if body.embeds else before.embeds
-        draft = msgspec.structs.replace(
-            before, content=content, embeds=embeds, attachments=ready.files, **values
-        )
-        await screen_message(here, draft, before)
+        draft = values | {"content": content, "embeds": embeds, "attachments": ready.files}
+        await screen_message(here, msgspec.structs.replace(before, **draft), before)
     if body.attachments is not UNSET or here.uploads:
         values["attachments"] = await attach(here, ready)
     # Read the message again, because another edit may have come in. Nothing awaits from here on.
