@@ -42,11 +42,21 @@ class ServiceHealth:
             return
         self._failing_since = min(self._failing_since, now)
         if kind is Failure.OPERATOR or now - self._failing_since >= OUTAGE_S:
-            # Replies contain request IDs, and each new text would show the alert again.
-            same = self._problem is not None and self._problem.remedy == problem.remedy
-            self._update(self._problem if same else problem, now)
+            self._update(problem if self._is_new(kind, problem) else self._problem, now)
+
+    def _is_new(self, kind: Failure, problem: Problem) -> bool:
+        """Return whether the cause has changed. Each new text shows a hidden alert again."""
+        shown = self._problem
+        if shown is None or shown.remedy != problem.remedy:
+            return True
+        return kind is Failure.OPERATOR and _wording(shown) != _wording(problem)
 
     def _update(self, problem: Problem | None, now: float) -> None:
         if problem != self._problem or now - self._reported_at >= REPEAT_S:
             self._problem, self._reported_at = problem, now
             self._report(problem)
+
+
+def _wording(problem: Problem) -> list[str]:
+    """Return the words of a problem, without request IDs and times."""
+    return [word for word in problem.text.split() if not any(map(str.isdigit, word))]

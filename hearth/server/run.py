@@ -54,6 +54,7 @@ from hearth.server.stored_settings import live_settings
 from hearth.server.stores import opened
 from hearth.server.voice import open_voice, place_voice
 from hearth.server.ways import open_ways
+from hearth.store.file_move import DISK
 from hearth.store.messages.log import LmdbLog
 from hearth.store.share import share_of
 from hearth.store.sql.migrate import migrations
@@ -187,7 +188,8 @@ async def serve(
         assert world.compactor is not None
         compacting = run_schedule(config, world.compactor.run)
         consumers.append(world.tasks.start(compacting, name="compaction"))
-        consumers.append(world.tasks.start(watch_services(world, valkey), name="services"))
+        watching = watch_services(world, valkey, has_bucket=config.storage.files != DISK)
+        consumers.append(world.tasks.start(watching, name="services"))
         start_jobs(world, gateway, http, gateway.uses if owner is None else owner.uses)
         keep_mailing(live, world)
         start_move(config, world)  # Before backups, which wait for it.

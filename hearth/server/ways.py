@@ -25,12 +25,13 @@ def open_ways(config: Config, world: World) -> Sender:
     sender, names = open_sender(config, world)
     way = PushAlerts(world, _Shared(world, sender), config.outside.allowed_hosts)
     world.ways |= dict.fromkeys(names, Results(world).of(way))
-    if "gcm" not in names:
+    problem = None
+    if config.push.fcm_account is not None and "gcm" not in names:
         problem = Problem(
-            f"{config.push.fcm_account} is no readable service account for Firebase.",
+            f"{config.push.fcm_account} is not a readable Firebase service account file.",
             "Check fcm_account in section [push], and restart the server.",
         )
-        reporter(world, "push-firebase")(None if config.push.fcm_account is None else problem)
+    reporter(world, "push-firebase")(problem)
     return sender
 
 

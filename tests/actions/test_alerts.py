@@ -1,5 +1,6 @@
 """Alerts for operators: how they are stored, logged, shown and mailed."""
 
+import json
 import shutil
 from collections.abc import AsyncGenerator
 from pathlib import Path
@@ -9,18 +10,26 @@ import pytest
 from hearth.actions.operator.alert_letters import mail_alerts
 from hearth.actions.operator.alerts import clear_alert, raise_alert, settle_alerts
 from hearth.actions.people.letters import deliver
+from hearth.config import Config
+from hearth.config.sections import Push
 from hearth.core.errors import INVALID_ACCOUNT_TYPE, UNAUTHORIZED
 from hearth.core.events.operators import ServerAlertsUpdate
 from hearth.core.models.users import User
+from hearth.core.ports.failures import Unusable
 from hearth.net.outside.mail import MailAccount, Smtp
 from hearth.server.alerts import watch_disk
 from hearth.server.releases import OFFER, offer_checks
+from hearth.server.service_alerts import check_services
+from hearth.server.ways import open_ways
+from hearth.store.health import StoreHealth
 from hearth.store.sql.database import Connection
 from hearth.world.alerting import Alerting
 from tests.actions.house import ANN, BOB, House
 from tests.actions.test_emails import ADDRESS, confirmed
 from tests.actions.test_moderation import is_refused, operate
+from tests.harness import until
 from tests.mailbox import Mailbox, mailbox, text_of
+from tests.push_service import Google
 
 OVEN = "oven", "The oven is cold.", "Light it."
 DAY_S = 86_400
@@ -202,3 +211,37 @@ async def test_the_disk_raises_and_clears_alerts(house: House, tmp_path: Path) -
     # After an alert, the disk must have a tenth more space than the limit.
     assert await keys(int(shutil.disk_usage(tmp_path).free * 0.91)) == ["disk-low"]
     assert await keys(-(1 << 40)) == []
+
+
+def keys(house: House) -> set[str]:
+    return {each.key for each in house.owner.alerts.active()}
+
+
+async def test_a_dismissed_alert_returns_while_the_service_fails(house: House) -> None:
+    valkey = StoreHealth()
+    valkey.failed(Unusable("Wrong password."))
+    for _ in range(2):
+        check_services(house.owner, valkey, has_bucket=False)
+        await until(lambda: keys(house) == {"valkey"})
+        await operate(house, "delete_alert", key="valkey")
+        assert not keys(house)
+
+
+async def test_the_alert_of_a_former_bucket_ends(house: House) -> None:
+    for key in ("bucket-write", "valkey"):
+        await raise_alert(house.owner, key, "It is full.", "Free space.")
+    check_services(house.owner, StoreHealth(), has_bucket=True)
+    await until(lambda: "valkey" not in keys(house))
+    assert keys(house) == {"bucket-write"}
+    check_services(house.owner, StoreHealth(), has_bucket=False)
+    await until(lambda: not keys(house))
+
+
+async def test_a_repaired_firebase_account_ends_its_alert(house: House, tmp_path: Path) -> None:
+    file = tmp_path / "firebase.json"
+    config = Config(push=Push(fcm_account=file))
+    await open_ways(config, house.owner).close()
+    await until(lambda: keys(house) == {"push-firebase"})
+    file.write_text(json.dumps(Google(set()).account("http://127.0.0.1")))
+    await open_ways(config, house.owner).close()
+    await until(lambda: not keys(house))
