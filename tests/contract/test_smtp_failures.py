@@ -41,7 +41,19 @@ REPLIES = [
     (".", "554 5.6.0 Malformed", DROP),
     (".", "554 5.7.1 Spam", DROP),
     (".", "554 No", ASK),
+    ("RCPT", "504 5.5.2 <den>: Helo command rejected", SENDER),
+    ("RCPT", "550 5.1.0 Sender rejected", SENDER),
+    ("RCPT", "550 SMTP AUTH is required", LOGIN),
+    ("RCPT", "503 This server requires authentication", LOGIN),
+    ("RCPT", "550 Host is not permitted to relay", LOGIN),
+    ("RCPT", "553 Not in rcpthosts (#5.7.1)", LOGIN),
+    ("RCPT", "554 5.7.1 Listed by Spamhaus", ASK),
+    ("RCPT", "550 5.2.1 This account is suspended", DROP),
+    # Zoho
+    (".", "550 5.4.6 Unusual sending activity", ASK),
+    ("RCPT", "553 Relaying disallowed", SENDER),
     # Gmail
+    ("RCPT", "550 5.2.1 The user is receiving mail at a rate that is too high", RETRY),
     ("AUTH", "534 5.7.9 Use an app password", LOGIN),
     ("DATA", "550-5.4.5 Enough\r\n550 5.4.5 for today", LIMIT),
     ("MAIL", "550 5.4.5 Enough", LIMIT),
@@ -54,6 +66,8 @@ REPLIES = [
     (".", "554 5.2.0 SubmissionQuotaExceededException", LIMIT),
     (".", "554 5.2.0 OutboundSpamException", ASK),
     (".", "554 5.2.252 SendAsDenied", SENDER),
+    (".", "550 5.2.122 Recipient's per hour limit", RETRY),
+    (".", "550 5.7.501 Spam abuse", ASK),
     # Amazon SES, SendGrid and GMX
     (".", "454 Maximum sending rate exceeded", RETRY),
     (".", "454 Daily message quota exceeded", LIMIT),
@@ -122,6 +136,21 @@ async def test_a_long_outage_raises_an_alert(provider, step, alerts):
     await provider.send()
     provider.now = OUTAGE_S
     assert (await provider.send(), bool(provider.alert)) == ("later", alerts)
+
+
+async def test_an_alert_follows_its_cause_but_not_request_ids(provider):
+    async def alert_after(step, reply):
+        provider.replies, provider.now = {step: reply}, provider.now + OUTAGE_S
+        await provider.send()
+        return provider.alert
+
+    await alert_after("greeting", "421 Busy")
+    outage = await alert_after("greeting", "421 Busy")
+    assert await alert_after("greeting", "421 Restarting") == outage
+    refusal = await alert_after("AUTH", "535 5.7.8 Wrong a1-bc")
+    assert "password" in refusal.text
+    assert await alert_after("AUTH", "535 5.7.8 Wrong d2-ef") == refusal
+    assert "Set sender" in (await alert_after("MAIL", "553 Not yours")).text
 
 
 async def test_rejections_of_everybody_raise_an_alert(provider):

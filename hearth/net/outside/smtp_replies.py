@@ -34,23 +34,37 @@ SENDER = Refusal(
 POLICY = Refusal(Failure.OPERATOR)
 
 _ANY_CLASS = (
+    (DEFERRED, r"^5\.2\.12[12]\b|receiving mail (at a rate|too quickly)"),  # One mailbox's limit.
     (
         QUOTA,
         r"^5\.4\.5\b|^5\.1\.90\b|^5\.7\.23[236]\b|submissionquota|credits exceeded"
         r"|(daily|hourly|monthly|sending|sender|send) (\w+ ){0,2}(limit|quota)|per (hour|day)",
     ),
-    (LOGIN, r"relay(ing)? (access )?(denied|not (permitted|allowed))|unable to relay"),
+    (
+        LOGIN,
+        r"relay(ing)? (access )?(denied|prohibited|not (permitted|allowed))|rcpthosts"
+        r"|(unable|not permitted|not allowed) to relay",
+    ),
 )
 """Amazon SES reports its daily quota with 454, and Postfix a refusal to relay."""
 
 _PERMANENT = (
-    (LOGIN, r"^5\.7\.(8|9|57|64|139)\b|authentication (is )?required|not authenticated|starttls"),
+    (
+        LOGIN,
+        r"^5\.7\.(8|9|57|64|139)\b|auth(entication)? (is )?required|not authenticated|starttls"
+        r"|(smtp|requires) authentication|must authenticate",
+    ),
     (
         SENDER,
         r"^5\.1\.[78]\b|^5\.7\.(2[0-7]|60|515)\b|sendasdenied|not verified|unverified"
-        r"|sender (address|identity|verify)|from address",
+        r"|sender (address|identity|verify|rejected)|from address|relaying disallowed|helo command",
     ),
-    (POLICY, r"outboundspam|client host|account (\w+ ){0,2}(suspended|paused)|sending suspended"),
+    (REJECTED, r"^5\.[12]\.1\b"),  # A suspended account is the recipient's here.
+    (
+        POLICY,
+        r"^5\.7\.(50[1-3]|70[058])\b|outboundspam|client host|spamhaus|spamcop|\b(dnsbl|rbl)\b"
+        r"|account (\w+ ){0,2}(suspended|paused)|sending suspended|unusual sending activity",
+    ),
     (DEFERRED, r"try again later|rate limit"),
     (
         REJECTED,
