@@ -4,6 +4,7 @@ import pytest
 
 from hearth.core.errors import CANNOT_MESSAGE_USER, MISSING_ACCESS, MISSING_PERMISSIONS
 from hearth.core.permissions import ALL, P
+from hearth.core.wire import timestamp
 from tests.actions.accounts import operate
 from tests.actions.house import ANN, BOB, CAT, TEXT, House
 from tests.actions.oauth import APP, NOBODY, add_bot, application
@@ -69,3 +70,6 @@ async def test_a_deleted_recipient_is_named(house: House) -> None:
     channel = await dm(house, ANN, BOB)
     await operate(house, "delete_user", {"user": "bob"})
     assert await dm_reason(house, ANN, channel) == "account deleted"
+    later = {"channel_id": str(channel), "scheduled_at": timestamp(house.owner.wall_ms() + 600_000)}
+    refused = await house.refused(CANNOT_MESSAGE_USER, "schedule_message", ANN, HELLO | later)
+    assert refused.body["reason"] == "account deleted"

@@ -143,3 +143,4 @@ async def test_a_deleted_account_shows_as_deleted_in_an_open_conversation(
     await expect(main).to_contain_text("This account was deleted.")
     await expect(main).to_contain_text("Deleted user")
     await expect(main).not_to_contain_text("gone")
+    await expect(main).not_to_contain_text("Only the two of you")

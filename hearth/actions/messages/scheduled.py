@@ -15,6 +15,7 @@ from msgspec.structs import replace
 
 from hearth.actions.messages.attachments import prepare, rows_of_message
 from hearth.actions.messages.messages import write_message
+from hearth.actions.messages.reach import require_reachable
 from hearth.actions.messages.reading import all_readable
 from hearth.actions.messages.schedule_nonces import Nonces
 from hearth.actions.messages.stickers import stickers_of
@@ -216,6 +217,7 @@ def shown(world: World, message: ScheduledMessage) -> ScheduledMessageObject:
 @operation(needs=P.SEND_MESSAGES, rate=Rate(20, per=10))
 async def check_scheduled(here: InMessages, body: ScheduleCreate) -> Prepared:
     """Return the files and stickers of a message that the caller can write in the channel."""
+    await require_reachable(here)
     form = MessageCreate(attachments=body.attachments or UNSET)
     return Prepared(await prepare(here, form), await stickers_of(here, body.sticker_ids or ()))
 

@@ -5,6 +5,7 @@ import { type Channel, ChannelType } from "../../core/types.ts";
 import { messages } from "../../i18n/messages.ts";
 import { may } from "../../store/channels.ts";
 import { guilds } from "../../store/guilds.ts";
+import { isDeleted, users } from "../../store/users.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { openDialog } from "../dialogs.ts";
@@ -45,7 +46,9 @@ export function Beginning(props: { channel: Channel; name: string }): JSX.Elemen
         <Match when={props.channel.type === ChannelType.DM}>
           <Face id={props.channel.recipient_ids?.[0] ?? "0"} size={64} />
           <h2 dir="auto">{props.name}</h2>
-          <p class="soft">{words.direct({ name: <bdi>{props.name}</bdi> })}</p>
+          <Show when={!isDeleted(users[props.channel.recipient_ids?.[0] ?? ""])}>
+            <p class="soft">{words.direct({ name: <bdi>{props.name}</bdi> })}</p>
+          </Show>
         </Match>
         <Match when={props.channel.type === ChannelType.GROUP_DM}>
           <Show

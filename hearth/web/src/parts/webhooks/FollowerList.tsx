@@ -3,6 +3,7 @@ import { createResource, type JSX, Show } from "solid-js";
 import { type Follower, listFollowers, removeFollower } from "../../actions/copies.ts";
 import type { Id } from "../../core/types.ts";
 import { copies } from "../../i18n/copies.ts";
+import { userName } from "../../store/users.ts";
 import { Avatar } from "../../ui/Avatar.tsx";
 import { Button } from "../../ui/Button.tsx";
 import { Rows } from "../../ui/Rows.tsx";
@@ -25,7 +26,7 @@ export default function FollowerList(props: { channelId: Id }): JSX.Element {
               <Avatar id={follower.guild.id} name={follower.guild.name} size={40} />
               <div>
                 <b dir="auto">{follower.guild.name}</b>
-                <span class="soft small">{text.by({ name: follower.user.username })}</span>
+                <span class="soft small">{text.by({ name: userName(follower.user) })}</span>
                 <Show when={follower.paused}>
                   <span class="soft small">{text.paused}</span>
                 </Show>
