@@ -89,7 +89,7 @@ async def enforce(here: InGuild, operation: Operation, body: Any = None) -> None
         return
     if snapshot.guild is None:
         if name not in ALWAYS_ALLOWED:
-            await _enforce_block(here, name)
+            await _enforce_frozen_dm(here, name)
     elif refusal := await sanction_of(world, snapshot, member):
         if name not in ALWAYS_ALLOWED and not _is_harmless(here, member, refusal.error, name, body):
             raise refusal
@@ -142,15 +142,34 @@ def _is_harmless(here: InGuild, member: Member, error: Error, name: str, body: A
             return False
 
 
-async def _enforce_block(here: InGuild, name: str) -> None:
-    """Freeze a DM for both people if either blocks the other. Both can still close it."""
+async def _enforce_frozen_dm(here: InGuild, name: str) -> None:
+    """Freeze a DM if either person is deleted or blocks the other. Both can still close it."""
     if here.snapshot.channels[here.home.key].type != ChannelType.DM or name == "delete_channel":
         return
     ties, me = here.world.ties, here.who.user_id
     for other in here.snapshot.recipients.keys() - {me}:
         unpins = name in ("delete_pin", "deprecated_delete_pin")
+        if not unpins and here.world.user(other).is_deleted:
+            raise Refused(CANNOT_MESSAGE_USER, {"reason": "account deleted"})
         if not unpins and await ties.of(me, other) == RelationshipType.BLOCKED:
             raise Refused(CANNOT_MESSAGE_USER, {"reason": "blocked by you"})
-        if await ties.of(other, me) == RelationshipType.BLOCKED:
+        if await ties.of(other, me) == RelationshipType.BLOCKED or (
+            here.world.user(me).bot and await _shares_block(here.world, me, other)
+        ):
             is_reaction = name == "add_my_message_reaction"
             raise Refused(REACTION_BLOCKED if is_reaction else CANNOT_MESSAGE_USER)
+
+
+async def _shares_block(world: World, bot_id: int, reader_id: int) -> bool:
+    """Return whether a reader blocks a bot's owner, and nobody else added it to a shared guild."""
+    application = await world.applications.find(bot_id)
+    if application is None:
+        return False
+    if await world.ties.of(reader_id, application.owner_id) != RelationshipType.BLOCKED:
+        return False
+    for guild_id in await world.directory.shared_guilds(bot_id, reader_id, world.wall_ms()):
+        if snapshot := (await world.home(guild_id)).snapshot:
+            added = snapshot.integrations.get(bot_id)  # None if the operator added the bot.
+            if added is None or added.user_id != application.owner_id:
+                return False
+    return True

@@ -73,3 +73,29 @@ async def test_a_deleted_recipient_is_named(house: House) -> None:
     later = {"channel_id": str(channel), "scheduled_at": timestamp(house.owner.wall_ms() + 600_000)}
     refused = await house.refused(CANNOT_MESSAGE_USER, "schedule_message", ANN, HELLO | later)
     assert refused.body["reason"] == "account deleted"
+
+
+async def test_the_dm_of_a_deleted_account_is_frozen(house: House) -> None:
+    at = {"channel_id": await dm(house, ANN, BOB)}
+    at["message_id"] = int((await house.call("create_message", ANN, HELLO, **at))["id"])
+    await house.call("create_pin", ANN, **at)
+    await operate(house, "delete_user", {"user": "bob"})
+    house.told()
+    for name in ("add_my_message_reaction", "update_message", "create_pin"):
+        refused = await house.refused(CANNOT_MESSAGE_USER, name, ANN, HELLO, emoji_name="👍", **at)
+        assert refused.body["reason"] == "account deleted"
+    for name in ("delete_pin", "delete_message", "delete_channel"):
+        await house.call(name, ANN, **at)
+
+
+@pytest.mark.parametrize("added_by", [BOB, CAT])
+async def test_a_block_covers_bots_that_only_their_owner_added(house: House, added_by: int) -> None:
+    await let_everyone(house, ALL & ~P.ADMINISTRATOR)
+    await application(house, owner_id=BOB)
+    await add_bot(house, added_by, 0)
+    channel = await dm(house, APP, ANN)
+    await sanction(house, "block")
+    if added_by == BOB:
+        assert await dm_reason(house, APP, channel) is None
+        await house.call("delete_relationship", ANN, user_id=BOB)
+    assert await house.call("create_message", APP, HELLO, channel_id=channel)

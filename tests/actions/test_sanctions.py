@@ -144,7 +144,6 @@ async def test_a_read_only_member_can_clean_up_report_and_leave(house: House, ki
 async def test_a_read_only_member_makes_first_contact_only_with_moderators(
     house: House, kind: str
 ) -> None:
-    await house.call("update_user_settings", CAT, {"friend_source_flags": {"mutual_guilds": True}})
     await sanction(house, kind)
     channel = await dm(house, BOB, CAT)
     await house.refused(

@@ -122,9 +122,11 @@ async def _may_ask(
     sources = await friend_sources(world, user_id)
     directory = world.directory
     guilds = await directory.shared_guilds(me, user_id, world.wall_ms())
+    if guilds and not await is_unsanctioned_in(world, me, guilds):
+        raise Refused(NO_FRIEND_REQUESTS, {"reason": "read-only member"})
     if not (
         sources.all
-        or (sources.mutual_guilds and await is_unsanctioned_in(world, me, guilds))
+        or (sources.mutual_guilds and guilds)
         or (sources.mutual_friends and await directory.share_a_friend(me, user_id))
     ):
         raise Refused(NO_FRIEND_REQUESTS)
