@@ -34,6 +34,15 @@ async def test_emojis_that_the_author_may_not_use_become_text(house: House) -> N
         sent = await house.call("create_message", who, body, **at)
         edited = await house.call("update_message", who, body, message_id=int(sent["id"]), **at)
         assert sent["content"] == edited["content"] == expected
+    for text in (
+        "`{0}` {1} ``{0}``",
+        "{1}\n```py\n{0}\n```",
+        "\\`{1}`",
+        "https://a.example/` {1} `",
+    ):
+        body = {"content": text.format("<a:foreign:77>", "<a:foreign:77>")}
+        sent = await house.call("create_message", BOB, body, **at)
+        assert sent["content"] == text.format("<a:foreign:77>", ":foreign:")
 
 
 async def test_the_mfa_level_covers_operations_with_their_own_checks(house: House) -> None:
