@@ -11,6 +11,7 @@ from hearth.core.ids import MAX_ID
 _ID = re.compile(r"""(?:="|'|<@!?)?([0-9]{1,19})(?:[.,]0+)?[">]?""")
 """An ID, also as a formula, as marked text, as a mention, or with zero decimals."""
 
+_LONG_NUMBER = re.compile("[0-9]{15,}")
 _ROUNDED = re.compile(r"[0-9][.,]?[0-9]{0,20}e\+?[0-9]+", re.IGNORECASE)
 _DECIMALS = re.compile(r",(?<=[0-9],)[0-9]{0,20}+[eE]\+?[0-9]+")
 _HEADINGS = ("userid", "userids", "id", "ids")
@@ -22,6 +23,9 @@ _WIDTH_VARIANTS = "\xa0\u202f\u3000" + "".join(map(chr, range(0xFF01, 0xFF5F)))
 _SHOWN = 40
 """Maximum characters of a wrong value in its error."""
 
+MAX_USERS = 10_000
+"""Maximum users of one invite."""
+
 MAX_LINES = 11_000
 """Maximum lines that are not empty: the users of one invite, with room for titles and repeats."""
 
@@ -29,6 +33,7 @@ MAX_CELLS = 150_000
 """Maximum cells of a file, including empty ones."""
 
 AS_TEXT = "Format the column as text before you enter the IDs."
+_TOO_MANY = f"An invite can have {MAX_USERS:,} users. Create several invites."
 
 Row = tuple[int, list[str]]
 """The number of a line, and its cells."""
@@ -44,7 +49,10 @@ def read_user_ids(data: bytes) -> dict[int, int]:
     >>> read_user_ids(b"Guests\\r\\n\\r\\nname;User ID\\r\\nAnn;12\\r\\nBob;'34\\r\\n")
     {12: 4, 34: 5}
     """
-    rows = _rows(_text(data))
+    text = _text(data)
+    if _count_obvious_ids(text) > MAX_USERS:
+        raise BadList(_TOO_MANY)
+    rows = _rows(text)
     column, start = _column(rows)
     found: dict[int, int] = {}
     for line, cells in rows[start:]:
@@ -60,7 +68,15 @@ def read_user_ids(data: bytes) -> dict[int, int]:
             raise BadList(f"Line {line}: {what}. Correct or delete the line.")
     if not found:
         raise BadList("The file has no user IDs. Write one ID in each line.")
+    if len(found) > MAX_USERS:
+        raise BadList(_TOO_MANY)
     return found
+
+
+def _count_obvious_ids(text: str) -> int:
+    """Count the distinct IDs that are their line's only long number, without parsing cells."""
+    lines = (_LONG_NUMBER.findall(line) for line in text.splitlines() if "# " not in line)
+    return len({numbers[0] for numbers in lines if len(numbers) == 1})
 
 
 def _text(data: bytes) -> str:

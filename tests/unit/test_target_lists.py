@@ -2,7 +2,7 @@
 
 import pytest
 
-from hearth.core.target_lists import BadList, read_user_ids
+from hearth.core.target_lists import MAX_USERS, BadList, read_user_ids
 
 A, B = 1234567890123456789, 1234567890123456790
 
@@ -40,3 +40,12 @@ def test_lists_are_read_in_the_forms_that_people_save(data: bytes) -> None:
 def test_a_wrong_list_is_refused_with_its_cause(data: bytes, text: str) -> None:
     with pytest.raises(BadList, match=text):
         read_user_ids(data)
+
+
+@pytest.mark.parametrize("row", ["{}", "guest 7;{}", f"{{}},{A}"])
+def test_only_distinct_users_count_toward_the_limit(row: str) -> None:
+    lines = [row.format(each) for each in ("user_id", A, *range(A, A + MAX_USERS + 1))]
+    with pytest.raises(BadList, match="10,000 users"):
+        read_user_ids("\n".join(lines).encode())
+    lines[-1] = f"# {lines[-1]}"
+    assert len(read_user_ids("\n".join(lines).encode())) == MAX_USERS

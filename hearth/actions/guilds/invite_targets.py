@@ -9,9 +9,6 @@ from hearth.world.scopes import InGuild
 
 PART = "target_users_file"
 
-MOST_TARGETS = 10_000
-"""Maximum users of one invite."""
-
 MOST_BYTES = 1 << 20
 """Maximum size of the file."""
 
@@ -33,8 +30,6 @@ async def read_targets(here: InGuild, code: str, text: str | None) -> InviteTarg
         lines = await asyncio.to_thread(read_user_ids, data)
     except BadList as bad:
         raise _refusal(str(bad)) from None
-    if len(lines) > MOST_TARGETS:
-        raise _refusal(f"An invite can have {MOST_TARGETS:,} users. Create several invites.")
     known = {user.id for user in await world.directory.users(list(lines))}
     for user_id, line in lines.items():
         if user_id not in known:
