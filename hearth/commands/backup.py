@@ -93,6 +93,7 @@ def restore(
             without_damaged=without_damaged,
             opened=lambda place: _bucket(config, place),
             newer=newer_data(operator, newer, revive=revive_accounts, backup=directory),
+            require_newer=newer is not None,
         )
     show_restored(operator, config, done)
 

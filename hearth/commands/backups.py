@@ -180,7 +180,14 @@ def restore(
         keys = _private_keys(key)
         with acting_for_owner(data), emptied(data):
             later = newer_data(operator, newer, revive=revive_accounts)
-            chosen, done = _restore(config, name, keys, later, without_damaged=without_damaged)
+            chosen, done = _restore(
+                config,
+                name,
+                keys,
+                later,
+                require_newer=newer is not None,
+                without_damaged=without_damaged,
+            )
     show_restored(
         operator,
         config,
@@ -203,13 +210,19 @@ def _how_to_take_over(operator: Operator) -> str:
 
 
 def _restore(
-    config: Config, name: str | None, keys: list[str], newer: list[Path], *, without_damaged: bool
+    config: Config,
+    name: str | None,
+    keys: list[str],
+    newer: list[Path],
+    *,
+    require_newer: bool,
+    without_damaged: bool,
 ) -> "tuple[str, Restored]":
     """Fill the locked data directory. Return the name of the backup, and what was restored."""
     from hearth.core.ports.backups import Manifest
     from hearth.store.copying import Copier
     from hearth.store.free_space import disk_full, free_bytes
-    from hearth.store.restore import Restored, settle, staged
+    from hearth.store.restore import Restored, select_newer, settle, staged
     from hearth.store.vault.failures import is_interruption
     from hearth.store.vault.fetching import fetch_files, fetch_stores, fetched_bytes
 
@@ -218,8 +231,10 @@ def _restore(
         copier = Copier(stage, reserve_bytes=storage.reserve_bytes)
 
         async def fetch(vault: "Vault") -> tuple[str, Manifest, list[str]]:
+            nonlocal newer
             chosen = await _choose(vault, name, keys)
             manifest = await fetch_stores(vault, chosen, stage, keys, copier)
+            newer = select_newer(stage, manifest, newer, required=require_newer)
             needed = manifest.counts.blob_bytes - fetched_bytes(stage) + storage.reserve_bytes
             if free_bytes(stage) < needed:
                 raise disk_full(stage.parent, needed)

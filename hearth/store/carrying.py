@@ -93,6 +93,23 @@ def shared_key(newer: Path, older: Path) -> bytes | None:
         return None
 
 
+def is_outdated(candidate: str, backup: str, *, was_idle: bool) -> bool:
+    """Return whether metadata are older than a backup's, as far as damaged data can tell.
+
+    The operator log only grows, and survives copying. `was_idle` says that `candidate` was last
+    written before the backup, so a deletion that only it has was taken back.
+    """
+    latest = "at_ms FROM operator_log ORDER BY at_ms DESC LIMIT 1"
+    try:
+        with closing(_open(candidate)) as new, closing(_open(backup)) as old:
+            if _rows(new, "operator_log", latest) < _rows(old, "operator_log", latest):
+                return True
+            return was_idle and bool(_deleted_since(new, old))
+    except sqlite3.DatabaseError as error:
+        _tolerate_damage(error)
+        return False
+
+
 def carry_objections(newer: str, older: Path) -> bool:
     """Copy the objections to imports into `older`, if it has their table. The stricter one wins.
 

@@ -6,6 +6,7 @@ import shutil
 import sqlite3
 from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from datetime import datetime
 from pathlib import Path
 
 import lmdb
@@ -28,7 +29,7 @@ from hearth.core.ports.backups import (
 from hearth.core.ports.failures import Unusable
 from hearth.store.backup import table_counts
 from hearth.store.bucket import Bucket, Listing
-from hearth.store.carrying import at_rest, carry_deletions, in_use, shared_key
+from hearth.store.carrying import at_rest, carry_deletions, in_use, is_outdated, shared_key
 from hearth.store.copying import Copier, flush, folders, part_of
 from hearth.store.file_place import keep_place, new_owner
 from hearth.store.free_space import disk_full, free_bytes
@@ -43,6 +44,9 @@ _FILE = re.compile(
 """Names that files of a backup may have."""
 
 _NEEDED = {METADATA, MESSAGES, KEY, BLOB_LIST}
+
+_IDLE_MARGIN_S = 3600
+"""A manifest has the time at which its backup ended, but the metadata were copied earlier."""
 
 
 class Restored(Struct):
@@ -77,6 +81,7 @@ def restore(
     without_damaged: bool = False,
     opened: Callable[[str], Bucket] = _no_bucket,
     newer: Sequence[Path] = (),
+    require_newer: bool = False,
 ) -> Restored:
     """Fill the empty directory `data`, which the caller has locked, with what `backup` has.
 
@@ -102,6 +107,7 @@ def restore(
                 raise Unusable(f"{backup / name} is missing from the backup.")
             if copier.copy(backup / name, stage / name) != part:
                 raise Unusable(f"{backup / name} is damaged: its bytes are not the manifest's.")
+        newer = select_newer(stage, manifest, newer, required=require_newer)
         if bucket is None:
             left_out = _blobs(copier, backup, stage, manifest, without_damaged)
         else:
@@ -178,12 +184,43 @@ def settle(
     return deleted
 
 
+def select_newer(
+    stage: Path, manifest: Manifest, candidates: Sequence[Path], *, required: bool
+) -> list[Path]:
+    """Return the directories with data of the same server that are not older than the backup.
+
+    With `required`, any other directory raises Unusable.
+    """
+    selected: list[Path] = []
+    for data in candidates:
+        if (problem := _why_not_newer(data, stage, manifest)) is None:
+            selected.append(data)
+        elif required:
+            raise Unusable(f"{data} {problem}. Name newer data of this server, or omit --newer.")
+    return selected
+
+
+def _why_not_newer(data: Path, stage: Path, manifest: Manifest) -> str | None:
+    if shared_key(data, stage) is None:
+        return "belongs to another server than the backup"
+    written = (data / METADATA).stat().st_mtime
+    with suppress(FileNotFoundError):
+        written = max(written, (data / f"{METADATA}-wal").stat().st_mtime)
+    was_idle = written + _IDLE_MARGIN_S < datetime.fromisoformat(manifest.made_at).timestamp()
+    if is_outdated(_address(data), _address(stage), was_idle=was_idle):
+        return "is older than the backup"
+    return None
+
+
+def _address(data: Path) -> str:
+    return (in_use if (data / f"{METADATA}-wal").exists() else at_rest)(data / METADATA)
+
+
 def _keep_deleted(stage: Path, newer: Sequence[Path]) -> int | None:
     counts: list[int] = []
     for data in newer:
-        address = in_use if (data / f"{METADATA}-wal").exists() else at_rest
         if (key := shared_key(data, stage)) is not None:
-            count = carry_deletions(address(data / METADATA), stage / METADATA, key)
+            count = carry_deletions(_address(data), stage / METADATA, key)
             counts += [] if count is None else [count]
     return sum(counts) if counts else None
 
