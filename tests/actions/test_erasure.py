@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from hearth.actions.imports.erasure import apply_objections
+from hearth.actions.imports.erasure import apply_objections, object_everywhere
 from hearth.actions.imports.ledger import page_of
 from hearth.actions.imports.moving import sweep_all
 from hearth.actions.messages.consumers import unread
@@ -305,6 +305,23 @@ async def test_copies_from_before_the_index_are_found(house: House) -> None:
     await scene.delete_each(BOB)
     await world.directory.consume(crossposts.NAME, world.log.last_row(), (), ())
     assert (await remains(house)).keys() == WRITTEN - MESSAGE
+
+
+@pytest.mark.parametrize("is_legacy", [False, True])
+async def test_an_objection_to_imports_is_no_purge(scene: Scene, is_legacy: bool) -> None:
+    await operate(scene.house, "delete_user", "bob")
+    await object_everywhere(scene.house.owner, BOB)
+    if is_legacy:
+        await scene.house.owner.write([], [Erasure(user_id=BOB, state=ERASED)])
+    assert (await remains(scene.house)).keys() == WRITTEN
+
+
+async def test_the_purge_of_an_earlier_version_is_finished(house: House) -> None:
+    await operate(house, "delete_user", "bob")
+    await object_everywhere(house.owner, BOB)
+    await house.owner.write([], [Erasure(user_id=BOB, state=ERASED)])
+    await finish_pending(house.owner)
+    assert await house.owner.directory.erasure_states() == {BOB: ERASED}
 
 
 async def test_an_interrupted_purge_is_finished(scene: Scene) -> None:

@@ -2,7 +2,7 @@
 
 from hearth.actions.imports.claims import claim_on, open_ends, sweep_of
 from hearth.core.commits import Noun
-from hearth.core.imports.people import EVERYWHERE, mark_of, nameless_user
+from hearth.core.imports.people import EVERYWHERE, PURGED, mark_of, nameless_user
 from hearth.core.models.authors import ERASED, NAMELESS, ImportedAuthor, Objection
 from hearth.core.operations import operation
 from hearth.world.scopes import OfUser
@@ -63,7 +63,11 @@ async def object_everywhere(world: World, foreign_id: int) -> int:
 async def lift_everywhere(world: World, foreign_id: int) -> None:
     """Delete a person's objections: the one for all imports, and those of the imported guilds."""
     async with world.claiming.rows:
-        places = {EVERYWHERE, *(each.foreign_id for each in await world.directory.origins())}
+        places = {
+            EVERYWHERE,
+            PURGED,
+            *(each.foreign_id for each in await world.directory.origins()),
+        }
         marks = (mark_of(world.settings.key, each, foreign_id) for each in places)
         await world.write([], [Objection(mark=mark, state=ERASED) for mark in marks])
 
@@ -77,8 +81,9 @@ async def withdraw_claimed(here: OfUser) -> None:
     world, user_id = here.world, int(here.params["user_id"])
     state = ERASED if here.params.get("purge") else NAMELESS
     async with world.claiming.rows:
-        mark = mark_of(world.settings.key, EVERYWHERE, user_id)
-        await world.write([Objection(mark=mark, state=state)])
+        places = [EVERYWHERE, PURGED] if state == ERASED else [EVERYWHERE]
+        marks = (mark_of(world.settings.key, each, user_id) for each in places)
+        await world.write([Objection(mark=mark, state=state) for mark in marks])
         for claim in await world.directory.claims_of(user_id):
             for author in await world.directory.authors(claim.guild_id, [claim.author_id]):
                 await withdraw(world, author, state)

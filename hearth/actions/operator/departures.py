@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from hearth.actions.operator.admin import UserNamed, find_user, operators_locked
 from hearth.actions.operator.exports import forget_export
 from hearth.actions.operator.operator_log import person_of, write_down
-from hearth.actions.operator.purging import purge_users
+from hearth.actions.operator.purging import adopt_legacy_purges, begun_purges, purge_users
 from hearth.actions.people.accounts import links_made_by
 from hearth.actions.people.auth import prove
 from hearth.actions.people.ended_sessions import ended
@@ -23,7 +23,6 @@ from hearth.core.errors import (
 from hearth.core.events.base import Event
 from hearth.core.events.private import PrivateChannelUpdate
 from hearth.core.events.social import RelationshipRemove
-from hearth.core.imports.people import EVERYWHERE, mark_of
 from hearth.core.models.accounts import (
     ACTIVE,
     DELETED,
@@ -208,14 +207,12 @@ async def finish_deletions(world: World) -> None:
         with suppress(Refused):
             await call(world, OPERATIONS["forget_user"], SYSTEM, {"user_id": user_id})
     states = await directory.erasure_states()
-    for user_id in [id for id, state in states.items() if state < NAMELESS]:
+    legacy = [id for id, state in states.items() if state < NAMELESS]
+    await adopt_legacy_purges(world, legacy)
+    for user_id in legacy:
         await redact(directory.redact_user(user_id, purge=False))
         await world.write([Erasure(user_id=user_id, state=NAMELESS)])
-    # A purge begins by recording an objection to imports, which every restore carries over.
-    key = world.settings.key
-    marks = {mark_of(key, EVERYWHERE, id): id for id, state in states.items() if state < ERASED}
-    wanted = await directory.objections(marks)
-    if purged := [marks[mark] for mark, state in wanted.items() if state == ERASED]:
+    if purged := await begun_purges(world, [id for id, state in states.items() if state < ERASED]):
         await purge_users(world, purged)
 
 

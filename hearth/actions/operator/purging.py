@@ -2,10 +2,12 @@
 
 from msgspec import Struct
 
+from hearth.actions.messages.reading import all_readable
 from hearth.actions.messages.sweeping import PAGE, sweep_channel
 from hearth.actions.threads.titles import TitleSweep, sweep_threads
 from hearth.core.errors import UNAUTHORIZED, Refused
-from hearth.core.models.authors import ERASED
+from hearth.core.imports.people import EVERYWHERE, PURGED, mark_of
+from hearth.core.models.authors import ERASED, Objection
 from hearth.core.models.erasure import Erasure
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.world.gate import call
@@ -43,6 +45,34 @@ async def purge_users(world: World, user_ids: list[int]) -> None:
     for user_id in user_ids:
         await redact(directory.redact_user(user_id, purge=True))
     await world.write([Erasure(user_id=user_id, state=ERASED) for user_id in user_ids])
+
+
+async def begun_purges(world: World, user_ids: list[int]) -> list[int]:
+    """Return the users whose purge has begun. An objection records that, so restores keep it."""
+    return await _erased_in(world, PURGED, user_ids)
+
+
+async def adopt_legacy_purges(world: World, user_ids: list[int]) -> None:
+    """Record the purges among the deletions of earlier versions.
+
+    Those left the same row as an objection to imports. Only a purge left no messages.
+    """
+    purged = {*await _erased_in(world, EVERYWHERE, user_ids)}
+    for channel_id in await world.log.channels() if purged else ():
+        before = (world.log.last_id(channel_id) or 0) + 1
+        while purged and before:
+            page = all_readable(await world.log.page(channel_id, PAGE, before=before))
+            purged -= {each.author_id for each in page}
+            before = page[-1].id if page else 0
+    if purged:
+        marks = (mark_of(world.settings.key, PURGED, id) for id in purged)
+        await world.write([Objection(mark=mark, state=ERASED) for mark in marks])
+
+
+async def _erased_in(world: World, place: int, user_ids: list[int]) -> list[int]:
+    marks = {mark_of(world.settings.key, place, id): id for id in user_ids}
+    states = await world.directory.objections(marks)
+    return [marks[mark] for mark, state in states.items() if state == ERASED]
 
 
 @operation()

@@ -20,6 +20,9 @@ NAME_LENGTH = 32
 EVERYWHERE = -1
 """Stands for all foreign communities. None of them has this ID."""
 
+PURGED = -2
+"""Stands for this server, in the objection that records the purge of an account."""
+
 _MENTION = re.compile(r"<@(!?)([0-9]{1,19})>")
 
 _OTHER_IDS = 1 << 56
