@@ -14,7 +14,7 @@ from tests import killing
 from tests.command import hearth
 from tests.contract.test_compaction import files_with
 from tests.doors.conftest import Den
-from tests.harness import Server
+from tests.harness import Server, until
 
 
 async def regret(den: Den) -> None:
@@ -116,6 +116,8 @@ async def test_workers_outlive_an_owner_that_dies_during_the_swap(tmp_path: Path
     assert hearth("admin", "--data", server.data, "compact").returncode == 1
     # Deleting the stage would kill each further owner too.
     (server.data / "messages/compacting").rename(tmp_path / "stage")
+    # A request that reaches a worker while its owner dies gets a 503.
+    await until(lambda: server.log.read_text().count("copies confirmed") >= 2)
     await den.say(den.ann, "later")
     assert await history(den) == ["later", "kept"]
     await den.ann.close()

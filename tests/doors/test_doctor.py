@@ -23,6 +23,7 @@ from hearth.config.sections import Mail
 from tests.command import hearth
 from tests.harness import PASSWORD, Server, own_port, until, until_yes
 from tests.mailbox import link_in, mailbox
+from tests.nodes import owner
 from tests.outages import kill, three_nodes
 from tests.s3_server import S3Server
 
@@ -217,11 +218,13 @@ def test_each_node_of_a_cluster_is_examined_and_shows_alerts(tmp_path: Path, s3:
             assert states(found, "server", "operators", "ports") == ["ok"] * 3
         with psycopg.connect(nodes[0].env["HEARTH_STORAGE_METADATA"]) as database:
             database.execute("INSERT INTO alerts VALUES ('oven', 'It is cold.', 'Light it.', 1, 0)")
-        kill(nodes[0])  # The next owner reads the alert.
-        assert "It is cold." in examine(nodes[0])[1]["alerts"][0]["text"]
+        first = asyncio.run(owner(nodes))
+        (successor,) = (node for node in nodes[:2] if node is not first)
+        kill(first)  # The next owner reads the alert.
+        assert "It is cold." in examine(first)[1]["alerts"][0]["text"]
 
         async def watch() -> None:
-            await until(lambda: "alert key=oven" in nodes[1].log.read_text())
+            await until(lambda: "alert key=oven" in successor.log.read_text())
             await ann.connect()
             assert len((await ann.event("SERVER_ALERTS_UPDATE"))["alerts"]) == 1
             nodes[2].operate("delete_alert", {"key": "oven"})
