@@ -13,7 +13,6 @@ from hearth.core.errors import (
 )
 from hearth.core.events.guilds import GuildEmojisUpdate
 from hearth.core.images import sniff
-from hearth.core.metadata import strip
 from hearth.core.models.assets import Asset
 from hearth.core.models.audit import AuditAction
 from hearth.core.models.emojis import (
@@ -49,9 +48,8 @@ async def move_pictures(world: World) -> int:
     moved = 0
     while images := await world.directory.emoji_images(20):
         for image in images:
-            kind = sniff(image.data)
-            blob = await keep(world, image.data if kind is None else strip(kind, image.data))
-            asset = _asset(image.emoji_id, blob.hash, kind or "png")
+            blob = await keep(world, image.data)
+            asset = _asset(image.emoji_id, blob.hash, sniff(image.data) or "png")
             await world.write([asset], [image])
         moved += len(images)
     return moved
