@@ -413,6 +413,10 @@ class Bucket:
         self._succeeded(access)
 
     def _succeeded(self, access: Access) -> None:
+        # One answer shows that the server is reachable, also for the other kinds of request.
+        for other, pause in list(self._pauses.items()):
+            if not pause.fault.status:
+                self._pauses[other] = pause._replace(until=0.0)
         if self._pauses.pop(access, None) is not None:
             logger.info("file storage available place=%s access=%s", self.place.name, access)
         self.fault = None
