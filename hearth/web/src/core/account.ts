@@ -12,7 +12,7 @@ export function normalUsername(text: string): string {
 
 function length(text: string, { least, most }: { least: number; most: number }): string {
   const count = [...text].length;
-  return count < least || count > most ? fieldWords("BASE_TYPE_BAD_LENGTH", `${least} ${most}`) : "";
+  return count < least || count > most ? fieldWords("BASE_TYPE_BAD_LENGTH", `Must be between ${least} and ${most} in length.`) : "";
 }
 
 /** Return what is wrong with a new account, by field. An empty object means that both fields are valid. */
