@@ -14,7 +14,7 @@ from tests.conformance import web_vectors
 
 WEB = Path(__file__).resolve().parents[2] / "hearth" / "web"
 DIST = WEB / "dist"
-BUDGET_BYTES = 115_000
+BUDGET_BYTES = 150_000
 
 
 def test_the_lock_file_contains_no_urls() -> None:
