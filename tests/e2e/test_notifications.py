@@ -1,6 +1,6 @@
 """Notifications of the web client while it is open, and its service worker."""
 
-import json
+import asyncio
 from collections.abc import Callable
 from typing import Any
 
@@ -35,14 +35,17 @@ WITHOUT_PUSH = """
 
 async def _shows(page: Page, expected: list[list[str]]) -> None:
     """Wait until exactly these notifications are shown."""
-    wanted = "async (expected) => JSON.stringify(await (" + SHOWN + ")()) === expected"
-    try:
-        await page.wait_for_function(
-            wanted, arg=json.dumps(expected, separators=(",", ":"), ensure_ascii=False)
-        )
-    except Exception:
-        assert await page.evaluate(SHOWN) == expected
-        raise
+    await _becomes(page, SHOWN, expected)
+
+
+async def _becomes(page: Page, script: str, expected: object) -> None:
+    """Poll an async script. `wait_for_function` would take its promise for a true result."""
+    for _ in range(60):
+        # Chromium forgets a notification if it is asked for the list while it still displays it.
+        await asyncio.sleep(0.5)
+        if await page.evaluate(script) == expected:
+            return
+    assert await page.evaluate(script) == expected
 
 
 def _push(title: str, tag: str, navigate: str, **more: Any) -> dict[str, Any]:
@@ -60,7 +63,7 @@ async def _open(server: Server, browser: Browser) -> Reader:
     await ann.page.reload()
     await ann.connected()
     # The page starts its worker, and then leaves it the texts in the person's language.
-    await ann.page.wait_for_function("async () => await caches.match('/person') !== undefined")
+    await _becomes(ann.page, "async () => await caches.match('/person') !== undefined", True)
     return ann
 
 
@@ -109,7 +112,7 @@ async def test_one_of_two_windows_notifies(server: Server, browser: Browser) -> 
     await context.expose_function("asked", lambda: asked.append(None))
     second = await ann.page.context.new_page()
     await second.goto(server.url)
-    await second.wait_for_function(JOINED)
+    await _becomes(second, JOINED, True)
     bob = await Reader.open(browser, server, "bob")
     await bob.go("Den")
     path = bob.page.url.removeprefix(server.url)
