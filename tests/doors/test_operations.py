@@ -1237,6 +1237,8 @@ INTERNAL = {
     "advance_event",
     "count_template_use",
     "archive_idle_threads",
+    "end_call",
+    "restrict_guild",
     "enter_thread",
     "open_webhook_post",
     "start_interaction",

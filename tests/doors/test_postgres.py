@@ -240,6 +240,7 @@ def test_a_node_without_the_driver_says_how_to_install_it(tmp_path: Path) -> Non
         s3_key_id = "hearth"
         s3_secret = "a-long-password"
     """)
+    file.chmod(0o600)
     code = "import sys; sys.modules['psycopg'] = None; import hearth.cli; hearth.cli.main()"
     words = "serve", "--config", file, "--data", tmp_path / "data", "--listen", "127.0.0.1:0"
     done = subprocess.run([sys.executable, "-c", code, *words], capture_output=True, text=True)

@@ -314,8 +314,11 @@ def test_kills_at_some_steps_lose_nothing(data: Path) -> None:
     trip, dice = Trip(data), random.Random(16)
     for step in dice.sample(range(5, 55), 3):
         assert trip.kill_upgrade(step), step
-    for step in (dice.randrange(5, 60), *dice.sample(range(66, 85), 4)):
-        assert trip.kill_rollback(step), step
+    assert trip.kill_rollback(dice.randrange(5, 60))
+    # The stores are replaced near the end, in more than ten steps.
+    for step in count(80, 8):
+        if not trip.kill_rollback(step):
+            break
     assert trip.interrupted
 
 
