@@ -184,7 +184,7 @@ def test_only_known_code_stores_bytes_as_they_are():
     }
     assert found == {
         "actions/messages/assets.py",  # Defines `keep`.
-        "actions/messages/emojis.py",  # Strips the emojis of early versions by itself.
+        "actions/messages/emojis.py",  # Moves the emojis of early versions unchanged.
         "actions/voice/soundboard.py",  # MP3, Ogg and WAV only.
         "actions/webhooks/pictures.py",  # A smaller copy of a cleaned picture.
     }
