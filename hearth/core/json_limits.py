@@ -4,7 +4,7 @@ A limit on bytes is not enough: `{},` is three bytes, and twenty times that once
 bodies are needed only for a few long base64 strings, which are cheap.
 """
 
-from hearth.core.errors import Refused, invalid_form
+from hearth.core.errors import INVALID_JSON, Refused, invalid_form
 
 MAX_VALUES = 200_000
 """Maximum values in a request. A hundred commands with 25 options in every language fit."""
@@ -52,6 +52,8 @@ def check_json_size(raw: bytes) -> None:
         if items > MAX_ITEMS:
             raise too_large(f"more than {MAX_ITEMS:,} values in one object or array")
         if containers > MAX_CONTAINERS:
+            if containers > 1000 * (commas + 1):  # Nested deeper than the decoder can read.
+                raise Refused(INVALID_JSON)
             raise too_large(f"more than {MAX_CONTAINERS:,} objects and arrays")
         # A value and its key have at most four quotes. Only invalid JSON has more.
         if max(commas, quotes // 4) > MAX_VALUES:

@@ -54,7 +54,7 @@ async def test_login_errors_do_not_reveal_the_wrong_field(den: Den) -> None:
         ({"login": "x"}, ["password"]),
         ({"login": "x", "password": "y" * 1025}, ["password"]),
         ({"login": "", "password": "y"}, ["login"]),
-        ({"login": 5, "password": "y"}, ["login"]),
+        ({"login": [5], "password": "y"}, ["login"]),
     ],
 )
 async def test_invalid_login_forms_are_refused(

@@ -217,11 +217,11 @@ def test_a_byte_order_mark_is_ignored() -> None:
         b'{"number": 1, "unknown": "\xff"}',
         b'{"number": 1, "text": "\xff"}',
         b'{"number": 1, "text": "\\ud800"}',
-        b'{"number": 1, "unknown": ' + b"[" * 50_000 + b"]" * 50_000 + b"}",
-        b'{"number": 1, "anything": ' + b"[" * 50_000 + b"]" * 50_000 + b"}",
+        b'{"number": 1, "unknown": ' + b"[" * 100_000 + b"]" * 100_000 + b"}",
+        b'{"number": 1, "anything": ' + b"[" * 100_000 + b"]" * 100_000 + b"}",
         b'{"number": "x"',
         # This is too deep for our own validation, too.
-        b'{"number": "x", "leaf": ' + b"[" * 50_000 + b"]" * 50_000 + b"}",
+        b'{"number": "x", "leaf": ' + b"[" * 100_000 + b"]" * 100_000 + b"}",
     ],
 )
 def test_invalid_json_has_its_own_error(raw: bytes) -> None:
