@@ -144,6 +144,15 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> ByFile:
     return ByFile(config, log)
 
 
+def pytest_configure(config: pytest.Config) -> None:
+    """Give each test process its own session, because Linux shares the CPU between sessions.
+
+    Backups and imports run at a low priority. The tests of other processes would starve them.
+    """
+    if hasattr(config, "workerinput"):
+        os.setsid()
+
+
 def pytest_collection_finish() -> None:
     """Let the garbage collector skip modules and collected tests. Each pass would take 0.3 s."""
     gc.collect()

@@ -138,6 +138,7 @@ async def test_new_certificate_files_are_loaded(
 
 def test_an_invalid_certificate_stops_the_start(tmp_path: Path) -> None:
     made = cert(tmp_path / "data")
+    Path(made["ca"]).chmod(0o600)  # A readable key would add a warning.
     for key, word in ((tmp_path / "none.pem", "cannot be read"), (made["ca"], "cannot be used")):
         done = hearth(
             "serve", "--data", tmp_path / "data", "--listen", "127.0.0.1:0",
