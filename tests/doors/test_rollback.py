@@ -324,12 +324,12 @@ def test_kills_at_some_steps_lose_nothing(data: Path) -> None:
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-def test_kills_at_every_step_lose_nothing(data: Path) -> None:
+def test_kills_from_start_to_end_lose_nothing(data: Path) -> None:
     trip = Trip(data)
     for kill in (trip.kill_upgrade, trip.kill_rollback):
-        steps = next(step for step in count(1) if not kill(step))
+        steps = next(step for step in count(1, size(5, 1)) if not kill(step))
         assert steps > 50
-    assert trip.interrupted > 10
+    assert trip.interrupted > size(1, 10)
 
 
 @pytest.mark.soak
