@@ -135,7 +135,7 @@ def test_a_wrong_field_is_named_by_its_path(components: list[Any], path: str, co
 
 
 def test_all_wrong_fields_are_named_at_once() -> None:
-    found = wrong(stored, row(button(style=9), link(label=3)), container(text("")))
+    found = wrong(stored, row(button(style=9), link(label=[])), container(text("")))
     assert list(found) == [
         "components.0.components.0.style",
         "components.0.components.1.label",
