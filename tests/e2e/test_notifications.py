@@ -41,7 +41,6 @@ async def _shows(page: Page, expected: list[list[str]]) -> None:
 async def _becomes(page: Page, script: str, expected: object) -> None:
     """Poll an async script. `wait_for_function` would take its promise for a true result."""
     for _ in range(60):
-        # Chromium forgets a notification if it is asked for the list while it still displays it.
         await asyncio.sleep(0.5)
         if await page.evaluate(script) == expected:
             return
@@ -195,6 +194,7 @@ async def test_messages_read_elsewhere_do_not_count(
     assert ann.faults == []
 
 
+@pytest.mark.slow
 async def test_a_person_chooses_what_notifies(server: Server, browser: Browser) -> None:
     allowed: Any = {"permissions": ["notifications"], "service_workers": "allow"}
     ann = await Reader.open(browser, server, "ann", WITHOUT_PUSH, **allowed)
@@ -204,6 +204,7 @@ async def test_a_person_chooses_what_notifies(server: Server, browser: Browser) 
     await expect(switch).not_to_be_checked()
     await switch.click()
     await expect(page.get_by_text("They arrive only while Hearth is open")).to_be_visible()
+    await page.evaluate("navigator.serviceWorker.ready.then(() => true)")
     await page.get_by_role("button", name="Send a test").click()
     test = ["Notifications", "You get them here, even while Hearth is closed.", "test"]
     await _shows(page, [[*test, "/settings/notifications"]])
