@@ -98,7 +98,7 @@ SAID = (
 
 JOINED = """async () => {
   const { held, pending } = await navigator.locks.query();
-  return held.length === 1 && pending.length === 1;
+  return [...held, ...pending].filter((lock) => lock.name === "hearth.alerts").length === 2;
 }"""
 
 
