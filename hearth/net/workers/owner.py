@@ -142,6 +142,8 @@ class OwnerBus(MemoryBus):
 
     def end_batch(self) -> None:
         """Send the collected commits in one frame, so a worker has all of a row or nothing."""
+        if self._logged is None:  # The hooks also run to wake the journal's consumers.
+            return
         data, self._logged = _encode((self.row, self._logged)), None
         for wire in self.wires:
             if wire in self.knows_rows:
