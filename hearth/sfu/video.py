@@ -36,8 +36,8 @@ RING_S = 1.0
 KEYFRAME_S = 0.5
 """Minimum time between two requests for a keyframe."""
 
-RESENDS = 3
-"""How often one packet is sent again to one viewer."""
+RESENDS = 6
+"""Maximum retransmissions of a packet to one viewer. With three, 5% loss causes freezes."""
 
 _FRAME = VIDEO_HZ // 30
 _MAX_PADDING_PACKETS = 200

@@ -153,7 +153,7 @@ async def test_without_simulcast_there_is_one_layer(rig: Rig):
     check_numbers(shown(of_two))
 
 
-async def test_a_lost_packet_is_sent_again_up_to_three_times(rig: Rig):
+async def test_a_lost_packet_is_sent_again_up_to_six_times(rig: Rig):
     one, camera, two, of_two = await pair(rig)
     await camera.until(lambda: last_layer(of_two) == b"f")
     # A change of layer shifts the sequence numbers. Older packets can still be requested.
@@ -166,13 +166,13 @@ async def test_a_lost_packet_is_sent_again_up_to_three_times(rig: Rig):
     before = [sequence for sequence, payload in numbered if mark(payload)[:1] == b"f"][-1]
     wanted = [before, *[each for each in seen.sequences[-3:] if each != before][-2:]]
     lost = {sequence: payload for sequence, payload in numbered if sequence in wanted}
-    for _ in range(5):
+    for _ in range(8):
         of_two.send_rtcp(rtcp.nack(1, media, wanted))
     of_two.send_rtcp(rtcp.nack(1, media, [(seen.sequences[0] - 5) & 0xFFFF]))
-    await until(lambda: repair in of_two.received and of_two.received[repair].packets >= 9)
+    await until(lambda: repair in of_two.received and of_two.received[repair].packets >= 18)
     await camera.until(lambda: len(shown(of_two).payloads) > len(seen.sequences) - 1)
     again = of_two.received[repair]
-    assert again.packets == 9
+    assert again.packets == 18
     assert again.payload_types == {RTX}
     assert again.mids == set(of_two.mids["video"])
     for payload in again.payloads:
