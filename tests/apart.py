@@ -42,10 +42,17 @@ while asked := line.recv(8):
 """Runs in the namespace: gives its sockets to the test, and turns the interface on and off."""
 
 _LISTEN = """
-import os, socket, sys
+import os, socket, sys, time
 
 host, port, *command = sys.argv[1:]
-listener = socket.create_server((host, int(port)), backlog=4096)
+for tries_left in reversed(range(200)):
+    try:
+        listener = socket.create_server((host, int(port)), backlog=4096)
+        break
+    except OSError:  # The workers of a killed node hold the port until they have ended.
+        if not tries_left:
+            raise
+        time.sleep(0.05)
 os.dup2(listener.fileno(), 3)
 os.set_inheritable(3, True)
 os.environ |= {"LISTEN_PID": str(os.getpid()), "LISTEN_FDS": "1"}
