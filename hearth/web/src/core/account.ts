@@ -1,5 +1,6 @@
 // Rules for a new username and password, checked here so that a form marks all invalid fields at once.
 // The server has the last word: it also knows reserved and taken names.
+import { refusals } from "../i18n/refusals.ts";
 import { fieldWords } from "./refusals.ts";
 
 const USERNAME = { least: 2, most: 32 };
@@ -12,7 +13,7 @@ export function normalUsername(text: string): string {
 
 function length(text: string, { least, most }: { least: number; most: number }): string {
   const count = [...text].length;
-  return count < least || count > most ? fieldWords("BASE_TYPE_BAD_LENGTH", `Must be between ${least} and ${most} in length.`) : "";
+  return count < least || count > most ? refusals.length({ least, most }) : "";
 }
 
 /** Return what is wrong with a new account, by field. An empty object means that both fields are valid. */
