@@ -103,7 +103,9 @@ JOINED = """async () => {
 
 
 @pytest.mark.slow
-async def test_one_of_two_windows_notifies(server: Server, browser: Browser) -> None:
+async def test_one_of_two_windows_notifies(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
     """Check that messages of a channel share one notification, which reading closes."""
     ann = await _open(server, browser)
     asked: list[None] = []
@@ -115,15 +117,16 @@ async def test_one_of_two_windows_notifies(server: Server, browser: Browser) -> 
     bob = await Reader.open(browser, server, "bob")
     await bob.go("Den")
     path = bob.page.url.removeprefix(server.url)
+    api = clients("bob")
     said: list[str] = []
     for text, body in SAID:
         await bob.say(text)
         said.append(text.strip("*"))
         await bob.reads(said)
-        key = await bob.page.locator("article").last.get_attribute("data-key")
-        tag = f"c{path.rsplit('/', 1)[1]}"
-        await _shows(ann.page, [["#general · Den", body, tag, f"{path}/{key}"]])
         await until(lambda: len(asked) >= len(said))
+        channel = path.rsplit("/", 1)[1]
+        newest = (await api.get(f"/channels/{channel}/messages")).body[0]["id"]
+        await _shows(ann.page, [["#general · Den", body, f"c{channel}", f"{path}/{newest}"]])
         # When a window closes, the other one notifies.
         if said == ["hello", "again"]:
             await second.close()
