@@ -66,6 +66,7 @@ async def _open(server: Server, browser: Browser) -> Reader:
     return ann
 
 
+@pytest.mark.slow
 async def test_the_worker_shows_pushes(server: Server, browser: Browser) -> None:
     """Check that the worker replaces notifications by tag, and closes those that were read."""
     ann = await _open(server, browser)
