@@ -87,6 +87,7 @@ check: $(DEV) $(WEB)
 	@$(BIN)/pytest -q --tier=style tests/style
 	@$(BIN)/pyright $(ARGS)
 	@$(BIN)/python packaging/build_web.py check
+	@$(BIN)/python packaging/build_web.py lint
 
 bench: $(DEV)
 	@$(BIN)/python perf/run.py $(ARGS)
