@@ -1,6 +1,6 @@
 # All tools live in .venv. The stamp files in it record what is installed.
 .DEFAULT_GOAL := help
-.PHONY: help setup setup-dev serve quick test test-slow format check bench tables docs dist wheel soak lock lock-debian
+.PHONY: help setup setup-dev serve demo quick test test-slow format check bench tables docs dist wheel soak lock lock-debian
 
 PYTHON ?=
 ARGS ?=
@@ -21,6 +21,7 @@ WEB_SOURCES := $(shell find hearth/web/src hearth/web/public -type f) \
 
 help:
 	@echo "make serve   install what is missing and start Hearth; options: ARGS='--listen 0.0.0.0:8080'"
+	@echo "make demo    start a temporary server with a demo community; options: ARGS='--port 9000'"
 	@echo "make test    run the fast tests; a selection: ARGS='tests/unit -k config'"
 	@echo ""
 	@echo "make test-slow  run the slow tests; a selection: SUBJECT='voice cluster'"
@@ -60,6 +61,9 @@ $(DOCS): $(RUN) packaging/requirements-docs.lock
 
 serve: $(RUN) $(WEB)
 	@exec $(BIN)/hearth serve $(ARGS)
+
+demo: $(RUN) $(WEB)
+	@exec $(BIN)/python -m tests.demo $(ARGS)
 
 # Three workers pay off for the whole run only: each of them takes four seconds to start.
 test: $(DEV) $(WEB)

@@ -1,0 +1,50 @@
+"""Runs `make demo`: a temporary server with the demo community, for this machine only."""
+
+import asyncio
+import signal
+import socket
+import tempfile
+from pathlib import Path
+
+import click
+
+from tests.demo.community import create_demo
+from tests.demo.content import MEMBER, OWNER
+from tests.harness import PASSWORD, Server
+
+
+async def serve(server: Server) -> None:
+    """Fill the server, and keep some members online until the program is interrupted."""
+    demo = await create_demo(server)
+    async with demo.online():
+        click.echo(f"\nOpen {server.url} and log in with the password '{PASSWORD}':")
+        click.echo(f"  {OWNER} owns the community and operates the server")
+        click.echo(f"  {MEMBER} is an ordinary member")
+        click.echo("Ctrl+C stops the demo and deletes its data.")
+        await asyncio.Event().wait()
+
+
+@click.command()
+@click.option("--port", type=click.IntRange(1, 65535), default=8080, show_default=True)
+def main(port: int) -> None:
+    """Start a temporary server with a demo community."""
+    try:
+        socket.create_server(("127.0.0.1", port)).close()
+    except OSError as error:
+        raise click.ClickException(
+            f"Port {port} is not available. Choose another one: make demo ARGS='--port 9000'"
+        ) from error
+    signal.signal(signal.SIGTERM, lambda *_: signal.raise_signal(signal.SIGINT))
+    click.echo("Creating the demo community...")
+    with tempfile.TemporaryDirectory(prefix="hearth-demo-") as folder:
+        server = Server(Path(folder, "data"), port=port).start()
+        try:
+            asyncio.run(serve(server))
+        except KeyboardInterrupt:
+            pass
+        finally:
+            server.stop()
+
+
+if __name__ == "__main__":
+    main()
