@@ -12,7 +12,7 @@ import { me, myId } from "../store/session.ts";
 import { waysIn } from "../store/waysIn.ts";
 import { Button } from "../ui/Button.tsx";
 import { TextArea, TextField } from "../ui/Field.tsx";
-import { Picture } from "../ui/Picture.tsx";
+import { ImagePicker } from "../parts/media/ImagePicker.tsx";
 import { attempt, say } from "../ui/toast.tsx";
 import { DataExport, Deletion } from "./OwnData.tsx";
 import styles from "./Settings.module.css";
@@ -65,13 +65,13 @@ export function Account(): JSX.Element {
         }}
       >
         <h1>{settings.tabs.account}</h1>
-        <Picture
+        <ImagePicker
           label={text.picture}
           present={me().avatar !== null}
           onChoose={(avatar) => void attempt(() => changeAccount({ avatar })).then((done) => done && say(settings.saved))}
         >
           <Face id={myId()} size={80} />
-        </Picture>
+        </ImagePicker>
         <TextField label={text.name} hint={text.nameHint} maxlength="32" error={errors().global_name} value={name()} onInput={(event) => name.set(event.currentTarget.value)} />
         <TextField label={text.username} hint={text.usernameHint} autocapitalize="none" spellcheck={false} maxlength="32" error={errors().username} value={username()} onInput={(event) => username.set(event.currentTarget.value)} />
         <Show when={username.changed()}>

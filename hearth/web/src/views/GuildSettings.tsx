@@ -15,7 +15,7 @@ import { userName } from "../store/users.ts";
 import { Avatar } from "../ui/Avatar.tsx";
 import { Button } from "../ui/Button.tsx";
 import { TextArea, TextField } from "../ui/Field.tsx";
-import { Picture } from "../ui/Picture.tsx";
+import { ImagePicker } from "../parts/media/ImagePicker.tsx";
 import { Rows } from "../ui/Rows.tsx";
 import { attempt, say } from "../ui/toast.tsx";
 import { draftOf } from "../parts/drafts.ts";
@@ -149,14 +149,15 @@ function Overview(props: { guildId: Id }): JSX.Element {
       <h1>{text.overview.title}</h1>
       <Show when={guild()}>
         {(one) => (
-          <Picture
+          <ImagePicker
+            square
             label={text.overview.picture}
             present={one().icon !== null}
             disabled={!can()}
             onChoose={(icon) => void attempt(() => changeGuild(props.guildId, { icon })).then((done) => done && say(text.saved))}
           >
             <Avatar id={one().id} name={one().name} src={iconUrl(one())} size={80} square />
-          </Picture>
+          </ImagePicker>
         )}
       </Show>
       <TextField label={text.overview.name} minlength="2" maxlength="100" disabled={!can()} value={name()} onInput={(event) => name.set(event.currentTarget.value)} />

@@ -10,7 +10,7 @@ import { myId } from "../../store/session.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { TextField } from "../../ui/Field.tsx";
-import { Picture } from "../../ui/Picture.tsx";
+import { ImagePicker } from "../media/ImagePicker.tsx";
 import { attempt } from "../../ui/toast.tsx";
 import { openDialog } from "../dialogs.ts";
 import { Face, PrivateFace } from "../Face.tsx";
@@ -43,9 +43,9 @@ export default function EditGroup(props: { channelId: Id; onClose: () => void })
             </>
           }
         >
-          <Picture label={text.picture} present={Boolean(one().icon)} onChoose={(icon) => void change({ icon })}>
+          <ImagePicker label={text.picture} present={Boolean(one().icon)} onChoose={(icon) => void change({ icon })}>
             <PrivateFace channel={one()} size={72} />
-          </Picture>
+          </ImagePicker>
           <TextField label={dialogs.name} hint={text.nameHint} placeholder={channelName({ ...one(), name: null })} maxlength="100" value={name()} onInput={(event) => setName(event.currentTarget.value)} />
           <section>
             <h3 class={styles.title}>{people.group.members}</h3>

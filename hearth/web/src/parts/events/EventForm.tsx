@@ -13,7 +13,7 @@ import { channelTree } from "../../store/channels.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { Choice, SelectField, TextArea, TextField } from "../../ui/Field.tsx";
-import { Picture } from "../../ui/Picture.tsx";
+import { ImagePicker } from "../media/ImagePicker.tsx";
 import pair from "../dialogs/Pair.module.css";
 import styles from "./Events.module.css";
 import { mayHost } from "./words.ts";
@@ -133,9 +133,9 @@ export function EventForm(props: { guildId: Id; event?: Planned; onSaved: () => 
       </Show>
       <TextArea label={text.description} maxlength="1000" value={form.description} onInput={(input) => set("description", input.currentTarget.value)} />
       <Show when={shownCover()}>{(url) => <img class={styles.thumb} src={url()} alt="" />}</Show>
-      <Picture label={text.cover} longestPx={COVER_PX} present={!!shownCover()} onChoose={setCover}>
+      <ImagePicker aspect={3} label={text.cover} longestPx={COVER_PX} present={!!shownCover()} onChoose={setCover}>
         {null}
-      </Picture>
+      </ImagePicker>
       <Show when={failure() && !faults().some(([path]) => FIELDS.test(path))}>
         <p class="bad" role="alert">
           {reasonOf(failure())}

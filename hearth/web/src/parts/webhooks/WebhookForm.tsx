@@ -11,7 +11,7 @@ import { Avatar } from "../../ui/Avatar.tsx";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { SelectField, TextField } from "../../ui/Field.tsx";
-import { Picture } from "../../ui/Picture.tsx";
+import { ImagePicker } from "../media/ImagePicker.tsx";
 import { sending } from "../../ui/sending.ts";
 import { confirm } from "../dialogs.ts";
 import { Address, placeOf } from "./pieces.tsx";
@@ -70,9 +70,9 @@ export function WebhookForm(props: { guildId: Id; channelId?: Id; webhook?: Webh
         </>
       }
     >
-      <Picture label={words.picture} present={picture() !== undefined} onChoose={setAvatar}>
+      <ImagePicker label={words.picture} present={picture() !== undefined} onChoose={setAvatar}>
         <Avatar id={webhook?.id ?? guildId} name={name()} src={picture()} size={64} />
-      </Picture>
+      </ImagePicker>
       <TextField label={words.name} hint={words.nameHint} maxlength="80" autocomplete="off" value={name()} onInput={(event) => setName(event.currentTarget.value)} />
       <SelectField
         label={words.channel}

@@ -12,7 +12,7 @@ import { userName } from "../../store/users.ts";
 import { Avatar } from "../../ui/Avatar.tsx";
 import { Button } from "../../ui/Button.tsx";
 import { Switch, TextArea, TextField } from "../../ui/Field.tsx";
-import { Picture } from "../../ui/Picture.tsx";
+import { ImagePicker } from "../../parts/media/ImagePicker.tsx";
 import { navigate } from "../../ui/router.ts";
 import { say } from "../../ui/toast.tsx";
 import styles from "../Settings.module.css";
@@ -26,9 +26,9 @@ export function General({ application }: Page): JSX.Element {
   return (
     <>
       <h1>{settings.applicationTabs.general}</h1>
-      <Picture label={settings.account.picture} present={application.icon !== null} onChoose={(icon) => saveNow(() => changeIcon(application, icon))}>
+      <ImagePicker label={settings.account.picture} present={application.icon !== null} onChoose={(icon) => saveNow(() => changeIcon(application, icon))}>
         <Avatar id={id} name={application.name} src={applicationIconUrl(application)} size={80} square />
-      </Picture>
+      </ImagePicker>
       <SavedForm drafts={[name, description]} save={() => changeApplication(id, { name: name(), description: description() })}>
         {(errors) => (
           <>
@@ -83,9 +83,9 @@ export function Bot({ application }: Page): JSX.Element {
   return (
     <>
       <h1>{settings.applicationTabs.bot}</h1>
-      <Picture label={settings.account.picture} present={application.bot.avatar !== null} onChoose={(avatar) => saveNow(() => changeBot(id, { avatar }))}>
+      <ImagePicker label={settings.account.picture} present={application.bot.avatar !== null} onChoose={(avatar) => saveNow(() => changeBot(id, { avatar }))}>
         <Avatar id={id} name={userName(application.bot)} src={avatarUrl(application.bot)} size={80} />
-      </Picture>
+      </ImagePicker>
       <SavedForm drafts={[username]} save={() => changeBot(id, { username: username().trim() })}>
         {(errors) => <TextField label={settings.account.username} hint={text.usernameHint} required maxlength="32" autocapitalize="none" autocomplete="off" error={errors().username} value={username()} onInput={(event) => username.set(event.currentTarget.value)} />}
       </SavedForm>

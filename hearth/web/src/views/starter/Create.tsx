@@ -12,7 +12,7 @@ import { Avatar } from "../../ui/Avatar.tsx";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { SelectField, TextField } from "../../ui/Field.tsx";
 import { Icon } from "../../ui/Icon.tsx";
-import { Picture } from "../../ui/Picture.tsx";
+import { ImagePicker } from "../../parts/media/ImagePicker.tsx";
 import { follow, navigate } from "../../ui/router.ts";
 import { sending } from "../../ui/sending.ts";
 import setup from "../Setup.module.css";
@@ -49,9 +49,9 @@ export function Create(props: { settingUp: boolean; onCreated: (guildId: Id) => 
             value={name()}
             onInput={(event) => setName(event.currentTarget.value)}
           />
-          <Picture label={text.icon} present={icon() !== null} onChoose={setIcon}>
+          <ImagePicker square label={text.icon} present={icon() !== null} onChoose={setIcon}>
             <Avatar id="1" name={name() || text.unnamed} src={icon() ?? undefined} size={48} square />
-          </Picture>
+          </ImagePicker>
           <Cards label={text.start} value={set()} options={SET_NAMES.map((value) => ({ value, ...text.sets[value] }))} onChange={setSet} />
           <details class={styles.edit}>
             <summary>

@@ -10,7 +10,7 @@ import { GuideDialog, headerUrl } from "../../parts/welcome/GuideDialog.tsx";
 import { channels } from "../../store/channels.ts";
 import { guilds } from "../../store/guilds.ts";
 import { SelectField, Switch, TextArea, TextField } from "../../ui/Field.tsx";
-import { Picture } from "../../ui/Picture.tsx";
+import { ImagePicker } from "../../parts/media/ImagePicker.tsx";
 import { attempt } from "../../ui/toast.tsx";
 import settings from "../Settings.module.css";
 import { Add, channelChoices, Editor, EmojiButton, nameOfChannel, Tools } from "./Editor.tsx";
@@ -41,9 +41,9 @@ export default function Greeting(props: { guildId: Id }): JSX.Element {
           </div>
           <div class={settings.part}>
             <Switch label={text.guide} hint={text.guideHint} checked={draft.guideOn} onChange={(on) => (draft.guideOn = on)} />
-            <Picture label={text.picture} longestPx={1600} present={header() !== undefined} onChoose={(home_header) => void attempt(() => changeGuild(props.guildId, { home_header }))}>
+            <ImagePicker aspect={4} label={text.picture} longestPx={1600} present={header() !== undefined} onChoose={(home_header) => void attempt(() => changeGuild(props.guildId, { home_header }))}>
               <Show when={header()}>{(url) => <img class={styles.header} src={url()} alt="" />}</Show>
-            </Picture>
+            </ImagePicker>
             <TextArea label={text.greeting} maxlength="300" value={draft.greeting} onInput={(event) => (draft.greeting = event.currentTarget.value)} />
             <Signs guildId={props.guildId} title={text.steps} list={draft.steps} most={5} />
             <Signs guildId={props.guildId} title={text.resources} list={draft.resources} most={7} />

@@ -1,22 +1,24 @@
 // Shows a picture with buttons to change and remove it.
 import { createSignal, type JSX, Show } from "solid-js";
-import { reasonOf } from "../core/refusal.ts";
-import { pictures } from "../i18n/pictures.ts";
-import { Button } from "./Button.tsx";
-import { readPicture } from "./picture.ts";
-import styles from "./Picture.module.css";
+import { reasonOf } from "../../core/refusal.ts";
+import { pictures } from "../../i18n/pictures.ts";
+import { Button } from "../../ui/Button.tsx";
+import { readPicture } from "../../ui/picture.ts";
+import styles from "./ImagePicker.module.css";
 
 const LONGEST_PX = 512;
 const MOST_BYTES = 700 * 1024;
 
 /** `children` is the present picture. `onChoose` gets the new one as a data URI, or null to remove it. */
-export function Picture(props: {
+export function ImagePicker(props: {
   label: string;
   children: JSX.Element;
   present: boolean;
   disabled?: boolean;
   /** The longest side in pixels, for pictures that are shown larger than an avatar. */
   longestPx?: number;
+  aspect?: number;
+  square?: boolean;
   onChoose: (data: string | null) => void;
 }): JSX.Element {
   const [error, setError] = createSignal("");
