@@ -49,6 +49,8 @@ from hearth.core.models.accounts import (
 from hearth.core.models.entering import Entering
 from hearth.core.models.guilds import MyGuildObject, MyGuildsQuery, my_guild_object
 from hearth.core.models.mail import MailAddress
+from hearth.core.models.members import member_object
+from hearth.core.models.social import RelationshipType
 from hearth.core.models.users import (
     PrivateUserObject,
     User,
@@ -299,7 +301,10 @@ def _metadata(account: Account) -> ProfileMetadata:
 
 @operation("GET", "/users/{user_id}/profile")
 async def get_user_profile(here: AsPerson, user_id: int, query: ProfileQuery) -> ProfileObject:
-    """Return the profile of a user with whom the caller shares a guild or a DM."""
+    """Return the profile of a friend, or of a user who shares a guild or a DM with the caller.
+
+    Sending a friend request shows the sender's profile to the recipient.
+    """
     world, me = here.world, here.who.user_id
     await world.load_users([user_id])
     user = world.known_account(user_id)
@@ -307,7 +312,9 @@ async def get_user_profile(here: AsPerson, user_id: int, query: ProfileQuery) ->
         raise Refused(UNKNOWN_USER)
     mine = set(await world.directory.guilds_of(me))
     both = [each for each in await world.directory.guilds_of(user_id) if each in mine]
-    if not both and user_id != me and not await _share_a_channel(world, me, user_id):
+    relation = await world.ties.of(user_id, me)
+    acquainted = bool(both) or relation in (RelationshipType.FRIEND, RelationshipType.OUTGOING)
+    if not acquainted and user_id != me and not await _share_a_channel(world, me, user_id):
         raise Refused(MISSING_ACCESS)
     account = await world.directory.account(user_id) or Account(user_id=user_id)
     said = user_object(user)
@@ -329,12 +336,32 @@ async def get_user_profile(here: AsPerson, user_id: int, query: ProfileQuery) ->
             continue
         mutual.append(MutualGuild(id=str(guild_id), nick=member.nick))
         if guild_id == query.guild_id:
+            shown.guild_member = member_object(member, user)
             shown.guild_member_profile = ProfileMetadata(
                 bio=member.bio or "", banner=member.banner, guild_id=str(guild_id)
             )
     if query.with_mutual_guilds:
         shown.mutual_guilds = mutual
+    if query.with_mutual_friends or query.with_mutual_friends_count:
+        # Anybody can open a DM, so a DM alone must not reveal a user's friends.
+        visible = acquainted and user_id != me and relation != RelationshipType.BLOCKED
+        friend_ids = await _mutual_friend_ids(world, me, user_id) if visible else []
+        if query.with_mutual_friends_count:
+            shown.mutual_friends_count = len(friend_ids)
+        if query.with_mutual_friends:
+            await world.load_users(friend_ids)
+            shown.mutual_friends = [user_object(world.user(id)) for id in friend_ids]
     return shown
+
+
+async def _mutual_friend_ids(world: World, user_id: int, other_id: int) -> list[int]:
+    """Return the friends that two users have in common, sorted by ID."""
+
+    async def friend_ids(owner_id: int) -> set[int]:
+        rows = await world.directory.relationships(owner_id)
+        return {row.other_id for row in rows if row.type == RelationshipType.FRIEND}
+
+    return sorted(await friend_ids(user_id) & await friend_ids(other_id))
 
 
 async def _share_a_channel(world: World, one: int, other: int) -> bool:

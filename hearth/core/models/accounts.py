@@ -8,6 +8,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.display_names import limits
 from hearth.core.models.mail import Email
+from hearth.core.models.members import MemberObject
 from hearth.core.models.users import LoginSettings, Token, UserObject
 from hearth.core.wire import Form, Problem, Snowflake, timestamp
 
@@ -429,7 +430,7 @@ class MutualGuild(Struct, gc=False, kw_only=True):
 
 
 class ProfileObject(Struct, gc=False, kw_only=True):
-    """A user's profile, for people who share a guild or a DM."""
+    """A user's profile, for friends and for people who share a guild or a DM."""
 
     user: ProfileUserObject
     user_profile: ProfileMetadata
@@ -441,4 +442,7 @@ class ProfileObject(Struct, gc=False, kw_only=True):
     premium_guild_since: None = None
     legacy_username: None = None
     mutual_guilds: list[MutualGuild] | UnsetType = UNSET
+    mutual_friends: list[UserObject] | UnsetType = UNSET
+    mutual_friends_count: int | UnsetType = UNSET
+    guild_member: MemberObject | UnsetType = UNSET
     guild_member_profile: ProfileMetadata | UnsetType = UNSET
