@@ -22,7 +22,7 @@ MAX_LABEL = 500
 """Maximum characters in the label of a link."""
 
 _SPECIAL = re.compile(
-    r"[\\*`~]|(?<![A-Za-z0-9])_|_(?![A-Za-z0-9])|\|(?=\|)|(?<=\|)\||<(?=[#:]|[at]:|mailto:|/[^<>]*:|$)"
+    r"[\\*`~]|(?<![A-Za-z0-9])_|_(?![A-Za-z0-9])|\|(?=\|)|(?<=\|)\||<(?=[#:]|[at]:|id:|mailto:|/[^<>]*:|$)"
 )
 _BLOCK_START = re.compile(r"^( *(?:[0-9]{1,9}(?=\. )|(?=(?:#{1,3}|-#?|>|>>>) )))")
 _UNSAFE_IN_URL = re.compile(r"[\s<>`\\]")

@@ -28,6 +28,7 @@ PIECES = [
     "a", "b", "я", "猫", " ", " ", "\n", "\n", "*", "**", "_", "__", "~~", "||", "|", "`",
     "\\", "> ", ">>> ", "# ", "-# ", "- ", "  - ", "[", "](https://a.test/x)", "https://a.test/",
     "<", ">", "<@1>", "<:e:1>", "<t:1:R>", "</c d:1>", ")", ".", "http://%/", "``", "```",
+    "]", '](https://a.test "t")', "<id:guide>", "<t:1:S>", r"¯\_(ツ)_/¯",
 ]  # fmt: skip
 
 
@@ -44,9 +45,7 @@ def test_the_parser_agrees_with_the_client() -> None:
     signs = {"spoiler": Token("text", "▒▒▒"), "bullet": Token("text", "• ")}
     for text, expected in zip(texts, shown, strict=True):
         seen = visible_text(signs.get(each.kind, each) for each in outside_spoilers(parse(text)))
-        # The client's plain text has no line breaks inside a list item.
-        gap = "" if "\n " in text else " "
-        assert gap.join(seen.split()) == gap.join(expected.split()), repr(text)
+        assert seen.split() == expected.split(), repr(text)
 
 
 @pytest.mark.parametrize(
@@ -103,6 +102,7 @@ def test_every_reader_sees_every_place(said: Message) -> None:
         (message("<t:1800000000:t> <t:9999999999999>"), f"17:00 KST {ENGLISH.notices.unknown}"),
         (message("# Plan\n> *one*\n- two\n-# \\*three"), "Plan one • two *three"),
         (message("```py\na**b || c || __d__\n```"), "a**b || c || __d__"),
+        (message("||a\n- b\n```c```||"), "(spoiler)"),
         (message("`||` ||secret||"), "|| (spoiler)"),
         (message("отчёт_за_май https://a.test/__x__"), "отчёт_за_май https://a.test/__x__"),
         (message(":x: `:x:` \\:x: 1:100:2"), "❌ :x: :x: 1:100:2"),

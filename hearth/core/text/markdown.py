@@ -13,7 +13,7 @@ from unicodedata import category
 
 Kind = Literal[
     "text", "code", "url", "target", "language", "bullet", "break", "spoiler", "spoiler_end",
-    "user", "role", "channel", "time", "emoji", "command",
+    "user", "role", "channel", "time", "emoji", "command", "page",
 ]  # fmt: skip
 
 
@@ -43,24 +43,30 @@ _BREAK = Token("break")
 _PAIRS = {"|": ("||",), "*": ("**", "*"), "_": ("__", "_"), "~": ("~~",)}
 
 _SPECIAL = re.compile(r"[\\`<\[|*_~/\n]")
-_BLOCK_STOP = re.compile(r"\\.|`|\n", re.DOTALL)
-_LINE = re.compile(r"(?:#{1,3}|-#|(?P<bullet>[-*]|[0-9]{1,9}\.)) ++(?P<text>\S.*)\n?")
+_LINE = re.compile(
+    r"(?:#{1,3}|-#|(?P<indent> *+)(?P<bullet>[-*]|[0-9]{1,9}\.)) ++(?P<text>\S.*)\n?"
+)
 _INDENT = re.compile(r" ++(?=(?:[-*]|[0-9]{1,9}\.) ++\S)")
-_LANGUAGE = re.compile(r"([\w+#.-]{0,24})\n", re.ASCII)
-_INLINE_STOP = re.compile(r"\\[!-/:-@\[-`{-~]|[`<\[*_]|\|\||~~|https?://")
+_QUOTE = re.compile(r" *+>>> (?P<rest>(?s:.*))|(?: *+> .*\n?)++")
+_QUOTE_PREFIX = re.compile(r"^ *+> ", re.MULTILINE)
+_LANGUAGE = re.compile(r"([\w+#.-]{0,24})\n++(?=.)", re.ASCII)
+_SHRUG = r"¯\_(ツ)_/¯"
+_STOP = re.compile(r"\\[!-/:-@\[-`{-~]|[`<\[*_¯]|\|\||~~|https?://|^[-#> 0-9]", re.MULTILINE)
 _MARK_STOPS = {each: re.compile(rf"[\\`{each}]") for each in _PAIRS}
 _RUN = re.compile(r"\*+|_+|~+")
 _TAG = re.compile(
     r"""<(?: @!?(?P<user>[0-9]{1,20}) | @&(?P<role>[0-9]{1,20}) | \#(?P<channel>[0-9]{1,20})
-    | a?(?P<emoji>:[A-Za-z0-9_]{1,32}:)[0-9]{1,20} | t:(?P<time>-?[0-9]{1,13}(?::[tTdDfFR])?)
+    | a?(?P<emoji>:[A-Za-z0-9_]{1,32}:)[0-9]{1,20} | t:(?P<time>-?[0-9]{1,13}(?::[tTdDfFsSR])?)
+    | id:(?P<page>customize|browse|guide|linked-roles)(?::[0-9]{1,20})?
     | (?P<command>/[^\s<>:]{1,64}(?:\ [^\s<>:]{1,64}){0,2}):[0-9]{1,20} )>""",
     re.VERBOSE,
 )
 _ANGLED = re.compile(r"<((?:https?://|mailto:)[^\s<>]{1,2000}+)>")
 _BARE = re.compile(rf"(?<![A-Za-z0-9_])https?://[^{URL_ENDS}]{{1,2000}}")
 _MASKED = re.compile(
-    r"\[((?:\\.|[^\[\]\\\n]){1,500}+)\]"
-    r"\(<?((?:https?://|mailto:)[^\s()<>]*+(?:\([^\s()<>]*+\)[^\s()<>]*+)*+)>?\)"
+    r"\[((?:\\.|[^\[\]\\\n]|\[[^\[\]\\\n]{0,100}+\]){1,500}+)\]"
+    r"\(<?((?:https?://|mailto:)[^\s()<>]*+(?:\([^\s()<>]*+\)[^\s()<>]*+)*+)>?"
+    r"""(?: "[^"\n]{0,500}+"| '[^'\n]{0,500}+')?\)"""
 )
 _VALID_URL = re.compile(
     r"mailto:|https?://[/\\]*+(?:[^/\\?#@]*+@)*+"
@@ -71,7 +77,7 @@ _VALID_URL = re.compile(
 
 def parse(source: str) -> tuple[Token, ...]:
     """Return the tokens of a text."""
-    if source[:1] not in "#->0123456789" and not _SPECIAL.search(source):
+    if source[:1] not in " #->0123456789" and not _SPECIAL.search(source):
         return (Token("text", source),)
     return _parse(source)
 
@@ -79,12 +85,12 @@ def parse(source: str) -> tuple[Token, ...]:
 @lru_cache(4)  # A notification reads the same message once for each recipient.
 def _parse(source: str) -> tuple[Token, ...]:
     tokens: list[Token] = []
-    _Parser(source, tokens, 0).blocks(quoted=False)
+    _Parser(source, tokens, 0, quoted=False).read(starts_line=True)
     return tuple(tokens)
 
 
 _PLACEHOLDERS = {
-    **dict.fromkeys(("user", "role", "channel", "time"), "<>"),
+    **dict.fromkeys(("user", "role", "channel", "time", "page"), "<>"),
     "target": "",
     "language": "",
 }
@@ -116,34 +122,35 @@ def outside_spoilers(tokens: Iterable[Token]) -> Iterator[Token]:
 class _Parser:
     """Appends the tokens of one nesting level to `out`."""
 
-    def __init__(self, source: str, out: list[Token], depth: int) -> None:
-        self._source, self._out, self._depth = source, out, depth
+    def __init__(self, source: str, out: list[Token], depth: int, *, quoted: bool) -> None:
+        self._source, self._out, self._depth, self._quoted = source, out, depth, quoted
         self._dead_ends: dict[str, set[int]] = {}
         """For each mark, the positions from which it never closes. They keep parsing linear."""
 
-    def _nested(self, source: str, deeper: int = 1) -> "_Parser":
-        return _Parser(source, self._out, self._depth + deeper)
+    def _nested(self, source: str, *, quoted: bool = False) -> "_Parser":
+        return _Parser(source, self._out, self._depth + 1, quoted=quoted or self._quoted)
 
-    def blocks(self, *, quoted: bool) -> None:
-        source, start, at = self._source, 0, 0
-        while at < len(source):
-            block: list[Token] = []
-            if end := self._fence(at, block) or self._block(at, block, quoted=quoted):
-                self._nested(source[start:at], 0).inline()
-                self._out += [_BREAK, *block, _BREAK]
-                start = at = end
-            elif source[at] == "`":
-                code = None if source.startswith("```", at) else self._code(at)
-                at = code[1] if code else at + 1
-            elif stop := _BLOCK_STOP.search(source, at):
-                at = stop.start() if stop[0] == "`" else stop.end()
-            else:
-                break
-        self._nested(source[start:], 0).inline()
+    def read(self, *, starts_line: bool = False, linked: bool = False) -> None:
+        """Read blocks and inline markup in one pass, so that a spoiler can contain a block."""
+        source, out, start, at = self._source, self._out, 0, 0
+        while stop := _STOP.search(source, at):
+            at, index = stop.start(), len(out)
+            at_line_start = source[at - 1] == "\n" if at else starts_line
+            end = 0 if linked else self._fence(at) or (self._block(at) if at_line_start else 0)
+            if end:
+                out.insert(index, _BREAK)
+                out.append(_BREAK)
+            if end := end or self._element(at, linked=linked):
+                if start < at:
+                    out.insert(index, Token("text", source[start:at]))
+                start = end
+            at = end or at + 1
+        if start < len(source):
+            out.append(Token("text", source[start:]))
 
-    def _fence(self, at: int, out: list[Token]) -> int:
+    def _fence(self, at: int) -> int:
         """Read a code block; return its end, or 0 if none starts here."""
-        source = self._source
+        source, out = self._source, self._out
         close = source.find("```", at + 3) if source.startswith("```", at) else -1
         if close < 0 or not (code := source[at + 3 : close]).strip():
             return 0
@@ -153,26 +160,28 @@ class _Parser:
         out.append(Token("code", code))
         return close + 3 + source.startswith("\n", close + 3)
 
-    def _block(self, at: int, out: list[Token], *, quoted: bool) -> int:
+    def _block(self, at: int) -> int:
         """Read a quote, heading or list item; return its end, or 0 if none starts here."""
-        source, depth = self._source, self._depth + 1
-        if depth > MAX_DEPTH or (at and source[at - 1] != "\n"):
+        source = self._source
+        if self._depth >= MAX_DEPTH:
             return 0
-        if not quoted and source.startswith((">>> ", "> "), at):
-            inner, end = self._prefixed_lines(at, "> ")
-            if end == at:
-                inner, end = source[at + 4 :], len(source)
-            _Parser(inner, out, depth).blocks(quoted=True)
-            return end
+        if not self._quoted and (quote := _QUOTE.match(source, at)):
+            inner = quote["rest"]
+            if inner is None:
+                inner = _QUOTE_PREFIX.sub("", quote[0].removesuffix("\n"))
+            self._nested(inner, quoted=True).read(starts_line=True)
+            return quote.end()
         if (line := _LINE.match(source, at)) is None:
             return 0
         if line["bullet"]:
-            out.append(Token("bullet", f"{line['bullet']} "))
-        _Parser(line["text"], out, depth).inline()
+            self._out.append(Token("bullet", f"{line['bullet']} "))
+        self._nested(line["text"]).read()
         end = line.end()
         while line["bullet"] and (indent := _INDENT.match(source, end)):
+            if len(indent[0]) <= len(line["indent"]):
+                break
             inner, end = self._prefixed_lines(end, indent[0])
-            _Parser(inner, out, depth).blocks(quoted=quoted)
+            self._nested(inner).read(starts_line=True)
         return end
 
     def _prefixed_lines(self, at: int, prefix: str) -> tuple[str, int]:
@@ -184,18 +193,6 @@ class _Parser:
             at = end
         return "\n".join(lines), at
 
-    def inline(self, *, linked: bool = False) -> None:
-        source, out, start, at = self._source, self._out, 0, 0
-        while stop := _INLINE_STOP.search(source, at):
-            at, index = stop.start(), len(out)
-            if end := self._element(at, linked=linked):
-                if start < at:
-                    out.insert(index, Token("text", source[start:at]))
-                start = end
-            at = end or at + 1
-        if start < len(source):
-            out.append(Token("text", source[start:]))
-
     def _element(self, at: int, *, linked: bool) -> int:
         """Read an inline element; return its end, or 0 if none starts here."""
         source, out = self._source, self._out
@@ -205,6 +202,9 @@ class _Parser:
         if first == "\\":
             out.append(Token("text", source[at + 1]))
             return at + 2
+        if source.startswith(_SHRUG, at):
+            out.append(Token("text", _SHRUG))
+            return at + len(_SHRUG)
         if first == "`" and (code := self._code(at)):
             out.append(Token("code", re.sub(r"^ (?=`)|(?<=`) \Z", "", source[code[0]])))
             return code[1]
@@ -217,7 +217,7 @@ class _Parser:
     def _link(self, at: int) -> int:
         source, out = self._source, self._out
         if (masked := _MASKED.match(source, at)) and _VALID_URL.match(masked[2]):
-            self._nested(masked[1]).inline(linked=True)
+            self._nested(masked[1]).read(linked=True)
             out.append(Token("target", masked[2]))
             return masked.end()
         if (angled := _ANGLED.match(source, at)) and _VALID_URL.match(angled[1]):
@@ -240,11 +240,11 @@ class _Parser:
             inner = source[start:close]
             if close and mark == "||":
                 self._out.append(Token("spoiler"))
-                self._nested(inner).inline(linked=linked)
+                self._nested(inner).read(linked=linked)
                 self._out.append(Token("spoiler_end"))
                 return close + 2
             if inner.strip():
-                self._nested(inner).inline(linked=linked)
+                self._nested(inner).read(linked=linked)
                 return close + len(mark)
         return 0
 
@@ -266,8 +266,9 @@ class _Parser:
                 at += 1  # Two belong to another mark, and three close both.
             else:
                 at += 2 * source.startswith(mark * 3, at)
-                in_word = mark == "_" and _in_word(source[at + 1 : at + 2])
-                if not in_word and not source[at - 1].isspace():
+                if source[at - 1].isspace():
+                    break  # This mark opens the next pair.
+                if mark != "_" or not _in_word(source[at + 1 : at + 2]):
                     return at
             at += 1
         dead_ends.update(passed)

@@ -5,12 +5,13 @@ export type Node =
   | { type: "text"; text: string }
   | { type: "bold" | "italic" | "underline" | "strike" | "spoiler" | "quote" | "subtext"; children: Node[] }
   | { type: "heading"; level: 1 | 2 | 3; children: Node[] }
-  | { type: "list"; ordered: boolean; start: number; items: Node[][] }
+  | { type: "list"; ordered: boolean; start: number; items: Node[][]; /** The written numbers, if they skip or go back. */ numbers?: number[] }
   | { type: "code"; text: string }
   | { type: "codeblock"; language: string; text: string }
   | { type: "link"; url: string; children: Node[] }
   | { type: "user" | "role" | "channel"; id: string }
   | { type: "command"; name: string; commandId: string }
+  | { type: "page"; page: "customize" | "browse" | "guide" | "linked-roles" }
   | { type: "everyone"; text: "@everyone" | "@here" }
   | { type: "emoji"; id: string; name: string; animated: boolean }
   | { type: "time"; seconds: number; style: string };
@@ -40,11 +41,23 @@ interface Place {
   depth: number;
   quoted: boolean;
   linked: boolean;
+  /** Whether headings, lists, quotes and code blocks count. */
+  blocks: boolean;
 }
 
 /** Return the tree of a message's text. */
 export function parse(source: string): Node[] {
-  return blocks(source, { depth: 0, quoted: false, linked: false });
+  return read(source, { depth: 0, quoted: false, linked: false, blocks: true }, true);
+}
+
+/** Return the tree of a title, in which "1. " or "# " is ordinary text. */
+export function parseInline(source: string): Node[] {
+  return read(source, { depth: 0, quoted: false, linked: false, blocks: false });
+}
+
+/** Return what stands before an item of a list in plain text. */
+export function bullet(list: Extract<Node, { type: "list" }>, index: number): string {
+  return list.ordered ? `${list.numbers?.[index] ?? list.start + index}. ` : "• ";
 }
 
 /** Return an address as a browser follows it, or null if it must not become a link. */
@@ -56,181 +69,124 @@ export function safeUrl(text: string): string | null {
 
 /** Return the text of a tree without its marks; `name` gives the names of mentions, and times. */
 export function plain(nodes: Node[], name: (node: Node) => string): string {
-  const one = (node: Node): string => {
-    switch (node.type) {
-      case "text":
-      case "code":
-      case "codeblock":
-      case "everyone":
-        return node.text;
-      case "spoiler":
-        return "▒▒▒";
-      case "list":
-        return node.items.map((item) => `• ${item.map((part) => (part.type === "list" ? "\n" : "") + one(part)).join("")}`).join("\n");
-      case "user":
-      case "role":
-      case "channel":
-      case "time":
-        return name(node);
-      case "command":
-        return `/${node.name}`;
-      case "emoji":
-        return `:${node.name}:`;
-      default:
-        return plain(node.children, name);
-    }
-  };
   let text = "";
-  for (const [at, node] of nodes.entries()) {
-    const apart = BLOCKS.has(node.type) || BLOCKS.has(nodes[at - 1]?.type ?? "text");
-    if (apart && text && !text.endsWith("\n")) text += "\n";
-    text += one(node);
-  }
+  let lineEnded = false;
+  const write = (piece: string) => {
+    text += lineEnded && text && !text.endsWith("\n") ? `\n${piece}` : piece;
+    lineEnded = false;
+  };
+  const visit = (node: Node) => {
+    lineEnded ||= isBlock(node);
+    if (node.type === "spoiler") write("▒▒▒");
+    else if (node.type === "command") write(`/${node.name}`);
+    else if (node.type === "emoji") write(`:${node.name}:`);
+    else if (node.type === "list") {
+      for (const [index, item] of node.items.entries()) {
+        write(bullet(node, index));
+        item.forEach(visit);
+        lineEnded = true;
+      }
+    } else if ("children" in node) node.children.forEach(visit);
+    else write("text" in node ? node.text : name(node));
+    lineEnded ||= isBlock(node);
+  };
+  nodes.forEach(visit);
   return text;
-}
-
-function blocks(source: string, place: Place): Node[] {
-  const out: Node[] = [];
-  const marks = new Marks(source);
-  let at = 0;
-  let text = "";
-  const flush = () => {
-    if (text) out.push(...inline(text, place));
-    text = "";
-  };
-  const add = (node: Node) => {
-    flush();
-    out.push(node);
-  };
-  while (at < source.length) {
-    const fence = fenced(source, at);
-    if (fence) {
-      add(fence.node);
-      at = fence.end;
-      if (source[at] === "\n") at += 1;
-      continue;
-    }
-    const lineStart = at === 0 || source[at - 1] === "\n";
-    const found = lineStart && place.depth < DEEPEST ? block(source, at, place) : null;
-    if (found) {
-      if (text.endsWith("\n")) text = text.slice(0, -1);
-      add(found.node);
-      at = found.end;
-      continue;
-    }
-    const skip = atom(source, at, marks);
-    text += source.slice(at, at + skip);
-    at += skip;
-  }
-  flush();
-  return out;
-}
-
-/** Characters that mean nothing in any line. The parser takes them in one step. */
-const PLAIN_BLOCK = /[^\\`\n]+/y;
-
-/** Return how many characters belong together: an escape, a whole code span, or plain text within a line. */
-function atom(source: string, at: number, marks: Marks): number {
-  if (source[at] === "\\" && at + 1 < source.length) return 2;
-  if (source[at] === "`" && !source.startsWith("```", at)) {
-    const end = marks.code(at);
-    if (end) return end.end - at;
-  }
-  return matchAt(PLAIN_BLOCK, source, at)?.[0].length ?? 1;
 }
 
 function fenced(source: string, at: number): { node: Node; end: number } | null {
   if (!source.startsWith("```", at)) return null;
   const close = source.indexOf("```", at + 3);
   if (close < 0) return null;
-  let inner = source.slice(at + 3, close);
+  const inner = source.slice(at + 3, close);
   if (!inner.trim()) return null;
-  let language = "";
-  const head = /^([\w+#.-]{1,24})\n/.exec(inner);
-  if (head) {
-    language = head[1] as string;
-    inner = inner.slice(head[0].length);
-  } else inner = inner.replace(/^\n/, "");
-  return { node: { type: "codeblock", language, text: inner.replace(/\n$/, "") }, end: close + 3 };
+  // A single word is the code, not its language.
+  const language = /^[\w+#.-]{1,24}(?=\n+[^\n])/.exec(inner)?.[0] ?? "";
+  const lines = inner.slice(language.length).split("\n");
+  const text = lines.slice(lines.findIndex(Boolean), lines.findLastIndex(Boolean) + 1).join("\n");
+  return { node: { type: "codeblock", language, text }, end: close + (source[close + 3] === "\n" ? 4 : 3) };
 }
+
+const QUOTE_REST = / *>>> /y;
+const QUOTE_LINE = / *> ([^\n]*)\n?/y;
+const HEADING = /(#{1,3}|-#) +(\S[^\n]*)\n?/y;
+const ITEM = /( *)(?:[-*]|(\d{1,9})\.) +(\S[^\n]*)\n?/y;
 
 function block(source: string, at: number, place: Place): { node: Node; end: number } | null {
   const next = { ...place, depth: place.depth + 1 };
-  const lineEnd = (from: number) => {
-    const end = source.indexOf("\n", from);
-    return end < 0 ? source.length : end;
-  };
-  if (!place.quoted && source.startsWith(">>> ", at)) {
-    const children = blocks(source.slice(at + 4), { ...next, quoted: true });
-    return { node: { type: "quote", children }, end: source.length };
-  }
-  if (!place.quoted && source.startsWith("> ", at)) {
-    const lines: string[] = [];
-    let end = at;
-    while (source.startsWith("> ", end)) {
-      const stop = lineEnd(end);
-      lines.push(source.slice(end + 2, stop));
-      end = Math.min(stop + 1, source.length);
-    }
-    const children = blocks(lines.join("\n"), { ...next, quoted: true });
-    return { node: { type: "quote", children }, end };
-  }
-  const stop = lineEnd(at);
-  const line = source.slice(at, stop);
-  const end = Math.min(stop + 1, source.length);
-  const heading = /^(#{1,3}) +(\S.*)$/.exec(line);
-  if (heading) {
-    const level = (heading[1] as string).length as 1 | 2 | 3;
-    return { node: { type: "heading", level, children: inline(heading[2] as string, next) }, end };
-  }
-  const small = /^-# +(\S.*)$/.exec(line);
-  if (small) return { node: { type: "subtext", children: inline(small[1] as string, next) }, end };
-  const item = /^(?:[-*]|(\d{1,9})\.) +(\S.*)$/;
-  const first = item.exec(line);
-  if (!first) return null;
-  const ordered = first[1] !== undefined;
-  const items: Node[][] = [];
-  let from = at;
-  while (from < source.length) {
-    const close = lineEnd(from);
-    const found = item.exec(source.slice(from, close));
-    const deeper = found || !items.length ? null : /^ +(?=(?:[-*]|\d{1,9}\.) +\S)/.exec(source.slice(from, close));
-    if (deeper) {
-      // Indented lines belong to the item before.
-      const inner: string[] = [];
-      while (from < source.length && source.startsWith(deeper[0], from)) {
-        const stop = lineEnd(from);
-        inner.push(source.slice(from + deeper[0].length, stop));
-        from = Math.min(stop + 1, source.length);
-      }
-      items.at(-1)?.push(...blocks(inner.join("\n"), next));
-      continue;
-    }
-    if (!found || (found[1] !== undefined) !== ordered) break;
-    items.push(inline(found[2] as string, next));
-    from = Math.min(close + 1, source.length);
-  }
-  return { node: { type: "list", ordered, start: Number(first[1] ?? 1), items }, end: from };
+  const heading = matchAt(HEADING, source, at);
+  if (!heading) return (place.quoted ? null : quote(source, at, next)) ?? list(source, at, next);
+  const [line, mark = "", text = ""] = heading;
+  const children = read(text, next);
+  const level = mark.length as 1 | 2 | 3;
+  const node: Node = mark === "-#" ? { type: "subtext", children } : { type: "heading", level, children };
+  return { node, end: at + line.length };
 }
 
-/** One character, and all after it that begin nothing. */
-const PLAIN = /[^][^\\`<@[h|*_~]*/y;
+function quote(source: string, at: number, place: Place): { node: Node; end: number } | null {
+  const rest = matchAt(QUOTE_REST, source, at);
+  const lines = rest ? [source.slice(at + rest[0].length)] : [];
+  let end = rest ? source.length : at;
+  for (let line; (line = matchAt(QUOTE_LINE, source, end)); end += line[0].length) lines.push(line[1] as string);
+  if (!lines.length) return null;
+  return { node: { type: "quote", children: read(lines.join("\n"), { ...place, quoted: true }, true) }, end };
+}
+
+function list(source: string, at: number, place: Place): { node: Node; end: number } | null {
+  const first = matchAt(ITEM, source, at);
+  if (!first) return null;
+  const ordered = first[2] !== undefined;
+  const items: Node[][] = [];
+  const numbers: number[] = [];
+  let end = at;
+  let itemIndent = Infinity;
+  for (let found; (found = matchAt(ITEM, source, end)); ) {
+    const [line, indent = "", number, text = ""] = found;
+    if (indent.length > itemIndent) {
+      // Indented lines belong to the item before.
+      let nested = "";
+      while (source.startsWith(indent, end)) {
+        const lineEnd = source.indexOf("\n", end) + 1 || source.length;
+        nested += source.slice(end + indent.length, lineEnd);
+        end = lineEnd;
+      }
+      items.at(-1)?.push(...read(nested.replace(/\n$/, ""), place, true));
+      continue;
+    }
+    if ((number !== undefined) !== ordered) break;
+    items.push(read(text, place));
+    numbers.push(Number(number ?? 1));
+    itemIndent = indent.length;
+    end += line.length;
+  }
+  const start = numbers[0] as number;
+  // "1." before every item asks for automatic numbers.
+  const counts = numbers.every((number) => number === 1) || numbers.every((number, index) => number === start + index);
+  return { node: { type: "list", ordered, start, items, ...(!counts && { numbers }) }, end };
+}
+
+/** A line break, or one character and all after it that begin nothing. */
+const PLAIN = /\n|[^][^\\`<@[h|*_~¯\n]*/y;
+/** The shrug keeps its arm, although the backslash looks like an escape. */
+const SHRUG = "¯\\_(ツ)_/¯";
 
 // All patterns below are sticky: `matchAt` tries them at one place, without copying the rest of the text.
 const TAG =
-  /<(?:@!?(\d{1,20})|@&(\d{1,20})|#(\d{1,20})|(a?):(\w{1,32}):(\d{1,20})|t:(-?\d{1,13})(?::([tTdDfFR]))?|\/([^\s<>:]{1,64}(?: [^\s<>:]{1,64}){0,2}):(\d{1,20}))>/y;
+  /<(?:@!?(\d{1,20})|@&(\d{1,20})|#(\d{1,20})|(a?):(\w{1,32}):(\d{1,20})|t:(-?\d{1,13})(?::([tTdDfFsSR]))?|\/([^\s<>:]{1,64}(?: [^\s<>:]{1,64}){0,2}):(\d{1,20})|id:(customize|browse|guide|linked-roles)(?::\d{1,20})?)>/y;
 const ANGLED = /<((?:https?:\/\/|mailto:)[^\s<>]{1,2000})>/y;
 /** Full-width punctuation and double quotes end an address: they belong to the sentence around it. */
 const BARE = /https?:\/\/[^\s<“”«»、。〈〉《》「」『』【】〔〕〖〗！（），．：；？［］｛｝｡｢｣､]{1,2000}/y;
 const EVERYONE = /@(?:everyone|here)/y;
-const MASKED = /\[((?:\\.|[^[\]\\\n]){1,500})\]\(<?((?:https?:\/\/|mailto:)[^\s()<>]*(?:\([^\s()<>]*\)[^\s()<>]*)*)>?\)/y;
+const MASKED =
+  /\[((?:\\.|[^[\]\\\n]|\[[^[\]\\\n]{0,100}\]){1,500})\]\(<?((?:https?:\/\/|mailto:)[^\s()<>]*(?:\([^\s()<>]*\)[^\s()<>]*)*)>?(?: "[^"\n]{0,500}"| '[^'\n]{0,500}')?\)/y;
 
 function matchAt(pattern: RegExp, source: string, at: number): RegExpExecArray | null {
   pattern.lastIndex = at;
   return pattern.exec(source);
 }
 
-function inline(source: string, place: Place): Node[] {
+/** Read blocks and inline markup in one pass, so that a spoiler can contain a list or a code block. */
+function read(source: string, place: Place, startsLine = false): Node[] {
   const out: Node[] = [];
   const marks = new Marks(source);
   let text = "";
@@ -243,6 +199,18 @@ function inline(source: string, place: Place): Node[] {
   };
   while (at < source.length) {
     const char = source[at] as string;
+    const mayStartBlock = place.blocks && place.depth < DEEPEST && (at ? source[at - 1] === "\n" : startsLine);
+    const found = (place.blocks && fenced(source, at)) || (mayStartBlock && block(source, at, place));
+    if (found) {
+      if (found.node.type !== "codeblock" && text.endsWith("\n")) text = text.slice(0, -1);
+      add(found.node, found.end);
+      continue;
+    }
+    if (source.startsWith(SHRUG, at)) {
+      text += SHRUG;
+      at += SHRUG.length;
+      continue;
+    }
     if (char === "\\" && /[!-/:-@[-`{-~]/.test(source[at + 1] ?? "")) {
       text += source[at + 1];
       at += 2;
@@ -279,7 +247,7 @@ function inline(source: string, place: Place): Node[] {
       const masked = matchAt(MASKED, source, at);
       const safe = masked && safeUrl(masked[2] as string);
       if (masked && safe) {
-        const children = inline(masked[1] as string, { ...place, depth: place.depth + 1, linked: true });
+        const children = read(masked[1] as string, { ...place, depth: place.depth + 1, linked: true, blocks: false });
         add({ type: "link", url: safe, children }, at + masked[0].length);
         continue;
       }
@@ -295,7 +263,7 @@ function inline(source: string, place: Place): Node[] {
     }
     const pair = "|*_~".includes(char) && place.depth < DEEPEST ? paired(source, at, marks) : null;
     if (pair) {
-      const children = inline(pair.inner, { ...place, depth: place.depth + 1 });
+      const children = read(pair.inner, { ...place, depth: place.depth + 1 });
       add({ type: pair.type, children }, pair.end);
       continue;
     }
@@ -312,6 +280,7 @@ function tagged(tag: RegExpExecArray): Node {
   if (tag[2]) return { type: "role", id: tag[2] };
   if (tag[3]) return { type: "channel", id: tag[3] };
   if (tag[6]) return { type: "emoji", id: tag[6], name: tag[5] as string, animated: tag[4] === "a" };
+  if (tag[11]) return { type: "page", page: tag[11] as "guide" };
   if (tag[10]) return { type: "command", name: tag[9] as string, commandId: tag[10] };
   return { type: "time", seconds: Number(tag[7]), style: tag[8] ?? "f" };
 }

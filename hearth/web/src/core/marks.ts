@@ -78,7 +78,9 @@ export class Marks {
         at += 2;
       }
       const inWord = mark === "_" && IN_WORD.test(source[at + 1] ?? "");
-      if (inWord || /\s/.test(source[at - 1] as string)) return { at, closes: false };
+      // A mark after a space opens the next pair, as in "5*3 is *fifteen*".
+      if (/\s/.test(source[at - 1] as string)) return { at: source.length, closes: false };
+      if (inWord) return { at, closes: false };
     } else if (mark !== "||") {
       // Of "***" the last two close.
       while (source[at + mark.length] === mark[0]) at += 1;

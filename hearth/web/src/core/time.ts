@@ -1,5 +1,6 @@
 // Times in the reader's language and time zone.
 import { locale } from "../i18n/index.ts";
+import { markup } from "../i18n/markup.ts";
 import { time as text } from "../i18n/time.ts";
 
 const clock = new Intl.DateTimeFormat(locale, { timeStyle: "short" });
@@ -70,6 +71,7 @@ export function ago(ms: number, nowMs: number): string {
 /** A `<t:seconds:style>` of a message. */
 export function styled(seconds: number, style: string, nowMs: number): string {
   const ms = seconds * 1000;
+  if (Number.isNaN(new Date(ms).getTime())) return markup.invalidDate;
   if (style === "R") return ago(ms, nowMs);
   const styles: Record<string, Intl.DateTimeFormatOptions> = {
     t: { timeStyle: "short" },
@@ -77,6 +79,8 @@ export function styled(seconds: number, style: string, nowMs: number): string {
     d: { dateStyle: "short" },
     D: { dateStyle: "long" },
     f: { dateStyle: "long", timeStyle: "short" },
+    s: { dateStyle: "short", timeStyle: "short" },
+    S: { dateStyle: "short", timeStyle: "medium" },
     F: { dateStyle: "full", timeStyle: "short" },
   };
   return new Intl.DateTimeFormat(locale, styles[style] ?? styles.f).format(ms);

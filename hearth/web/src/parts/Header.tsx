@@ -23,6 +23,7 @@ import styles from "./Header.module.css";
 import { HeaderMenu } from "./HeaderMenu.tsx";
 import { narrow, tight, touch } from "../ui/media.ts";
 import { follow } from "../ui/router.ts";
+import { TitleWithTopic } from "./markup/Topic.tsx";
 import { openSwitcher } from "./switcher.ts";
 import { attempt } from "../ui/toast.tsx";
 
@@ -55,13 +56,8 @@ export function Header(props: { title: string; channel?: Channel; icon?: IconNam
       <Show when={personal()} fallback={<Icon name={props.icon ?? (props.channel ? channelIcon(props.channel) : "people")} class={styles.icon} />}>
         {(channel) => <PrivateFace channel={channel()} size={24} />}
       </Show>
-      <h1 class={`cut ${styles.title}`}>{props.title}</h1>
-      <Show when={!isForum(props.channel) && props.channel?.topic}>
-        {(topic) => (
-          <p class={`cut ${styles.topic}`} title={topic()}>
-            {topic()}
-          </p>
-        )}
+      <Show when={!isForum(props.channel) && props.channel?.topic} fallback={<h1 class={`cut ${styles.title}`}>{props.title}</h1>}>
+        {(topic) => <TitleWithTopic title={props.title} topic={topic()} guildId={props.channel?.guild_id} />}
       </Show>
       <span class="grow" />
       <Show when={props.channel}>

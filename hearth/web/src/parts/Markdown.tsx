@@ -1,21 +1,26 @@
 // Markdown as elements. Text that people write becomes elements only here, and never HTML.
-import { createMemo, createSignal, For, type JSX, Match, Show, Switch, untrack } from "solid-js";
+import { createMemo, createSignal, For, type JSX, Show, untrack } from "solid-js";
 import { withEmoji } from "../actions/emojiNames.ts";
-import { meetThread } from "../actions/meeting.ts";
+import { brief } from "../core/brief.ts";
 import { emojiUrl } from "../core/cdn.ts";
 import { linkedApplication, linkedPlace, shorten } from "../core/links.ts";
-import { isBlock, type Node, onlyEmoji, parse, safeUrl } from "../core/markdown.ts";
-import { full } from "../core/time.ts";
+import { isBlock, type Node, onlyEmoji, parse, parseInline, safeUrl } from "../core/markdown.ts";
+import { flatten, parseEmoji } from "../core/markup/inline.ts";
+import { classifyLink, type LinkNode, needsConfirmation } from "../core/markup/linkSafety.ts";
+import { styled } from "../core/time.ts";
+import type { Message } from "../core/types.ts";
+import { markup } from "../i18n/markup.ts";
 import { messages as words } from "../i18n/messages.ts";
 import { channels } from "../store/channels.ts";
 import { guilds } from "../store/guilds.ts";
-import { myId } from "../store/session.ts";
+import { trustedHosts } from "../store/markup/trustedHosts.ts";
+import { isBlocked } from "../store/relationships.ts";
+import { now } from "../store/time/clock.ts";
 import { follow } from "../ui/router.ts";
+import { attempt } from "../ui/toast.tsx";
 import { CodeBlock } from "./CodeBlock.tsx";
-import { commandHooks } from "./commands/hooks.ts";
 import styles from "./Markdown.module.css";
-import { nameOf } from "./plainText.ts";
-import { showProfile } from "./profile.ts";
+import { Mention } from "./markup/Mention.tsx";
 
 /** Cuts a text into pieces, each with whether it is a search result. */
 export type Marker = (text: string) => [piece: string, hit: boolean][];
@@ -24,16 +29,43 @@ interface How {
   guildId?: string;
   /** Finds search results, which are highlighted. */
   marker?: Marker;
+  /**
+   * Without a form, the text is a block, as in a message.
+   * - inline: a title, in which block syntax is ordinary text
+   * - line: blocks are flattened into one line
+   * - preview: a line in which nothing is clickable and spoilers stay hidden
+   */
+  form?: "inline" | "line" | "preview";
+  /** Whether the text stands inside a link or button, so that its own links and mentions are not clickable. */
+  linked?: boolean;
 }
 
 export function Markdown(props: How & { text: string; class?: string }): JSX.Element {
   const source = createMemo(() => withEmoji(props.text));
+  if (props.form) {
+    return (
+      <span dir="auto" class={`${styles.inline} ${props.class ?? ""}`}>
+        {each(props.form === "inline" ? parseInline(source()) : flatten(parse(source())), props)}
+      </span>
+    );
+  }
   const tree = createMemo(() => parse(source()));
   return (
     <div data-text data-blocks={tree().some(isBlock) ? "" : undefined} dir="auto" class={`${styles.text} ${props.class ?? ""} ${onlyEmoji(tree()) ? styles.big : ""}`}>
       {each(tree(), props)}
     </div>
   );
+}
+
+/** A text in which only emoji are markup, such as a status or a poll's answer. */
+export function EmojiText(props: { text: string | null | undefined }): JSX.Element {
+  return <bdi class={styles.inline}>{each(parseEmoji(withEmoji(props.text ?? "")), {})}</bdi>;
+}
+
+/** A message in one line, as above a reply. */
+export function MessagePreview(props: { message: Message; guildId?: string }): JSX.Element {
+  const text = () => (isBlocked(props.message.author.id) ? words.blocked : brief(props.message));
+  return <Markdown form="preview" text={text()} guildId={props.guildId} />;
 }
 
 /** Return the elements of some nodes. Nodes never change: another text has other nodes. */
@@ -60,6 +92,7 @@ function one(node: Node, how: How): JSX.Element {
     case "strike":
       return <s>{inner(node.children)}</s>;
     case "spoiler":
+      if (how.form === "preview") return <span class={styles.censored} role="img" aria-label={markup.spoiler} />;
       return <Spoiler>{inner(node.children)}</Spoiler>;
     case "quote":
       return (
@@ -81,9 +114,9 @@ function one(node: Node, how: How): JSX.Element {
       );
     case "list":
       return (
-        <Show when={node.ordered} fallback={<ul class={styles.list} dir="auto">{items(node.items, how)}</ul>}>
-          <ol class={styles.list} dir="auto" start={node.start}>
-            {items(node.items, how)}
+        <Show when={node.ordered} fallback={<ul class={styles.list} dir="auto">{items(node, how)}</ul>}>
+          <ol class={styles.list} dir="auto" start={node.start} style={{ "--digits": String(Math.max(node.start + node.items.length - 1, ...(node.numbers ?? []))).length }}>
+            {items(node, how)}
           </ol>
         </Show>
       );
@@ -100,7 +133,7 @@ function one(node: Node, how: How): JSX.Element {
         </CodeBlock>
       );
     case "link":
-      return <Link url={node.url}>{(!how.marker && address(node)) || inner(node.children)}</Link>;
+      return link(node, how);
     case "emoji": {
       // An emoji without a picture, as after an import, shows its name.
       const [lost, setLost] = createSignal(false);
@@ -109,21 +142,30 @@ function one(node: Node, how: How): JSX.Element {
     }
     case "time":
       return (
-        <time class={styles.time} title={full(node.seconds * 1000)}>
-          {nameOf(node, how.guildId)}
+        <time class={styles.time} dir="auto" title={styled(node.seconds, "F", 0)}>
+          {styled(node.seconds, node.style, node.style === "R" ? now(node.seconds * 1000) : 0)}
         </time>
       );
-    case "command":
-      return (
-        <button type="button" class={styles.mention} onClick={() => commandHooks()?.open(node.commandId, node.name)}>
-          <bdi>/{node.name}</bdi>
-        </button>
-      );
-    case "everyone":
-      return <span class={styles.mention}>{node.text}</span>;
     default:
-      return <Mention node={node} guildId={how.guildId} />;
+      return <Mention node={node} guildId={how.guildId} passive={isPassive(how)} />;
   }
+}
+
+const isPassive = (how: How) => how.linked || how.form === "preview";
+
+function link(node: LinkNode, how: How): JSX.Element {
+  const kind = classifyLink(node);
+  const label = (kind === "bare" && !how.marker && address(node)) || each(node.children, { ...how, linked: true });
+  const anchor = (content: JSX.Element) =>
+    isPassive(how) ? (
+      <bdi class={styles.link}>{content}</bdi>
+    ) : (
+      <Link url={node.url} bare={kind === "bare"}>
+        {content}
+      </Link>
+    );
+  // A label that poses as another URL stays text, and the real target follows it.
+  return kind === "misleading" ? [<bdi>{label}</bdi>, " (", anchor(node.url), ")"] : anchor(label);
 }
 
 /** Return the elements of a long address, cut for the eye. A copy of the text has it whole. */
@@ -140,45 +182,11 @@ function address({ children: [text], url }: Extract<Node, { type: "link" }>): JS
   );
 }
 
-function items(list: Node[][], how: How): JSX.Element {
-  return (
-    <For each={list}>
-      {(nodes) => (
-        <li>
-          {each(nodes, how)}
-        </li>
-      )}
-    </For>
-  );
-}
-
-/** A mention of a person, role or channel. A name in another direction keeps the order of the text around it. */
-function Mention(props: { node: Extract<Node, { id: string }>; guildId?: string }): JSX.Element {
-  const id = () => props.node.id;
-  const channel = () => (props.node.type === "channel" ? channels[id()] : undefined);
-  if (props.node.type === "channel") meetThread(id);
-  const name = () => <bdi>{nameOf(props.node, props.guildId)}</bdi>;
-  return (
-    <Switch fallback={<span class={styles.mention}>{name()}</span>}>
-      <Match when={props.node.type === "user"}>
-        <button
-          type="button"
-          class={styles.mention}
-          data-me={id() === myId() || undefined}
-          onClick={(event) => showProfile(id(), props.guildId, event.currentTarget)}
-        >
-          {name()}
-        </button>
-      </Match>
-      <Match when={channel()}>
-        {(found) => (
-          <a class={styles.mention} href={`/channels/${found().guild_id ?? "@me"}/${found().id}`} onClick={follow}>
-            {name()}
-          </a>
-        )}
-      </Match>
-    </Switch>
-  );
+function items(list: Extract<Node, { type: "list" }>, how: How): JSX.Element {
+  return list.items.map((nodes, index) => {
+    const number = list.numbers?.[index];
+    return number === undefined ? <li>{each(nodes, how)}</li> : <li value={number}>{each(nodes, how)}</li>;
+  });
 }
 
 /** Return the path of a link to a place that this account knows here; undefined for all other links. */
@@ -191,23 +199,34 @@ function pathHere(url: string): string | undefined {
   return own || known ? `/${["channels", to.guild, to.channel, to.message].filter(Boolean).join("/")}` : undefined;
 }
 
-/** A link. Places in Hearth open in this window; other pages open beside it and learn nothing about this page. */
-export function Link(props: { url: string; class?: string; children: JSX.Element }): JSX.Element {
+/**
+ * A link. Places in Hearth open in this window; other pages open beside it and learn nothing about this page.
+ * Other sites need a confirmation, unless the link is `bare`: its text is its URL.
+ */
+export function Link(props: { url: string; bare?: boolean; class?: string; children: JSX.Element }): JSX.Element {
   const [known, setKnown] = createSignal("");
   const wanted = linkedApplication(props.url);
   if (wanted) void import("../actions/oauth.ts").then(async ({ isApplication }) => (await isApplication(wanted.id)) && setKnown(wanted.path));
   const href = () => (linkedApplication(props.url)?.path === known() ? known() : props.url);
+  const confirm = (event: MouseEvent) => {
+    const url = new URL(href(), location.origin);
+    const opens = event.button === 0 || event.button === 1;
+    if (!opens || event.defaultPrevented || url.origin === location.origin) return;
+    if (!needsConfirmation(url, props.bare ?? false, trustedHosts())) return;
+    event.preventDefault();
+    void attempt(async () => (await import("./markup/LinkDialog.tsx")).confirmLink(url));
+  };
   return (
     <Show
       when={pathHere(props.url)}
       fallback={
-        <a class={props.class} href={href()} target="_blank" rel="noreferrer noopener" title={href()}>
+        <a class={props.class ?? styles.link} href={href()} target="_blank" rel="noreferrer noopener" title={href()} dir={props.bare ? "ltr" : undefined} onClick={confirm} onAuxClick={confirm}>
           {props.children}
         </a>
       }
     >
       {(path) => (
-        <a class={props.class} href={path()} title={props.url} onClick={follow}>
+        <a class={props.class ?? styles.link} href={path()} title={props.url} onClick={follow}>
           {props.children}
         </a>
       )}
@@ -217,11 +236,16 @@ export function Link(props: { url: string; class?: string; children: JSX.Element
 
 function Spoiler(props: { children: JSX.Element }): JSX.Element {
   const [open, setOpen] = createSignal(false);
+  const reveal = (event: MouseEvent) => {
+    // The spoiler may be the label of a link.
+    event.preventDefault();
+    setOpen(true);
+  };
   return (
     <Show
       when={open()}
       fallback={
-        <button type="button" class={styles.spoiler} aria-label={words.markdown.spoiler} onClick={() => setOpen(true)}>
+        <button type="button" class={styles.spoiler} aria-label={words.markdown.spoiler} onClick={reveal}>
           <span aria-hidden="true" inert>
             {props.children}
           </span>

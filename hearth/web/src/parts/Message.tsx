@@ -3,10 +3,12 @@ import { type Accessor, createMemo, createSignal, type JSX, untrack } from "soli
 import { createdMs } from "../core/snowflake.ts";
 import { clockTime, full, stamp } from "../core/time.ts";
 import { type Channel, isWebhook, type Message as MessageObject, MessageFlag } from "../core/types.ts";
+import { markup } from "../i18n/markup.ts";
 import { messages as words } from "../i18n/messages.ts";
 import { authorName, colourIn } from "../store/guilds.ts";
 import { messages } from "../store/messages.ts";
 import { editing } from "../store/place.ts";
+import { density } from "../store/prefs.ts";
 import { standsOut } from "../store/reads.ts";
 import { Icon } from "../ui/Icon.tsx";
 import { moveInside } from "../ui/inside.ts";
@@ -39,6 +41,7 @@ interface Place {
 
 /** Whether the browser's own menu fits better. */
 const browsersOwn = (event: Event) => (event.target as Element).closest("a, textarea, video, audio") !== null;
+const isCompact = () => density() === "compact";
 const touched = (event: MouseEvent) => (event as Partial<PointerEvent>).pointerType === "touch";
 
 export function Message(props: Place & { id: string }): JSX.Element {
@@ -57,12 +60,13 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
   const author = () => message().author;
   // Webhooks and people who left are not known by their ID.
   const name = () => authorName(guildId, author());
-  const { written, isReply, isAnswer, ephemeral, bot } = untrack(() => ({
+  const { written, isReply, isAnswer, ephemeral, bot, userId } = untrack(() => ({
     written: isWrittenByPerson(message()),
     isReply: message().type === 19 && message().message_reference,
     isAnswer: message().type === 20 || message().type === 23,
     ephemeral: Boolean(message().flags & MessageFlag.EPHEMERAL),
     bot: author().bot,
+    userId: isWebhook(author()) ? undefined : author().id,
   }));
   const [over, setOver] = createSignal(false);
   const [menu, setMenu] = createSignal<Spot | null>(null);
@@ -96,16 +100,21 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
   );
   const sign = !written && <Icon class={styles.sign} name={systemSign(untrack(message))} size={18} />;
   const botMark = bot && <span class={styles.bot}>{untrack(message).flags & MessageFlag.FOLLOWED ? words.followed : isWebhook(untrack(author)) ? words.app : words.bot}</span>;
-  const named = () => props.head && written;
-  const beside = createMemo(() => (!written ? "" : props.head ? "face" : over() ? "time" : ""));
+  const silentMark = Boolean(untrack(message).flags & MessageFlag.SILENT) && (
+    <span class={styles.silent} role="img" aria-label={markup.silent} title={markup.silent}>
+      <Icon name="bellOff" size={14} />
+    </span>
+  );
+  const named = () => (props.head || isCompact()) && written;
+  const beside = createMemo(() => (!written ? "" : isCompact() ? "time" : props.head ? "face" : over() ? "time" : ""));
   const besideShown = (what: string) =>
     what === "face" ? (
-      <button type="button" class={styles.face} tabindex="-1" aria-hidden="true" onClick={profile}>
+      <button type="button" class={styles.face} tabindex="-1" aria-hidden="true" data-user={userId} onClick={profile}>
         <AuthorFace author={author()} guildId={guildId} />
       </button>
     ) : (
       what && (
-        <time class={styles.side} aria-hidden="true">
+        <time class={styles.side} aria-hidden="true" title={over() ? full(at) : undefined}>
           {clockTime(at)}
         </time>
       )
@@ -151,6 +160,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
           type="button"
           class={styles.name}
           tabindex="-1"
+          data-user={userId}
           data-colour={colourIn(guildId, author().id) ? "" : undefined}
           style={{ "--role": colourIn(guildId, author().id) }}
           onClick={profile}
@@ -162,6 +172,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
         <time class={styles.time} datetime={message().timestamp} title={over() ? full(at) : undefined}>
           {stamp(at, Date.now())}
         </time>
+        {silentMark}
       </div>
       <MessageBody id={id} message={message()} channel={props.channel} name={name()} />
       {(over() || menu()) && editing() !== id ? (

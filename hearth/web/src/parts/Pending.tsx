@@ -2,12 +2,13 @@
 import { type JSX, Show } from "solid-js";
 import { discard, retry, takeBack } from "../actions/send.ts";
 import { countdown } from "../core/duration.ts";
-import { stamp } from "../core/time.ts";
+import { clockTime, stamp } from "../core/time.ts";
 import { common } from "../i18n/common.ts";
 import { messages as words } from "../i18n/messages.ts";
 import { channels } from "../store/channels.ts";
 import { colourIn, nameIn } from "../store/guilds.ts";
 import { draft, draftOf, outgoingIn, waiting } from "../store/outbox.ts";
+import { density } from "../store/prefs.ts";
 import { myId } from "../store/session.ts";
 import { uploadsOf } from "../store/uploads.ts";
 import { secondsLeft } from "../ui/countdown.ts";
@@ -27,6 +28,7 @@ export function Pending(props: {
   const found = outgoingIn(props.channelId).find((one) => one.nonce === props.nonce);
   const guildId = () => channels[props.channelId]?.guild_id;
   const now = () => outgoingIn(props.channelId).find((one) => one.nonce === props.nonce);
+  const compact = () => density() === "compact";
   const label = () => {
     const text = plainText(found?.content ?? "", guildId()) || found?.stickers?.[0]?.name || words.brief.files;
     return now()?.failed ? words.pending.failed({ text }) : words.pending.sending({ text });
@@ -48,12 +50,12 @@ export function Pending(props: {
           onFocus={() => props.onFocus()}
           data-pending={now()?.failed ? "failed" : "sending"}
         >
-          <Show when={props.head} fallback={<span />}>
+          <Show when={props.head && !compact()} fallback={compact() && <time class={styles.side}>{clockTime(one().at)}</time>}>
             <span class={styles.face}>
               <Face id={myId()} guildId={guildId()} />
             </span>
           </Show>
-          <div class={styles.who} classList={{ unseen: !props.head }}>
+          <div class={styles.who} classList={{ unseen: !props.head && !compact() }}>
             <span class={styles.name} data-colour={colourIn(guildId(), myId()) ? "" : undefined} style={{ "--role": colourIn(guildId(), myId()) }}>
               <bdi>{nameIn(guildId(), myId())}</bdi>
             </span>

@@ -4,6 +4,7 @@ import { brief } from "../core/brief.ts";
 import { type Node, parse, plain } from "../core/markdown.ts";
 import { styled } from "../core/time.ts";
 import type { Id, Message } from "../core/types.ts";
+import { markup } from "../i18n/markup.ts";
 import { messages as words } from "../i18n/messages.ts";
 import { channelName, channels, mayIn } from "../store/channels.ts";
 import { nameIn, roles } from "../store/guilds.ts";
@@ -24,6 +25,9 @@ export function nameOf(node: Node, guildId: Id | undefined): string {
   if (node.type === "user") return `@${nameIn(guildId, node.id)}`;
   if (node.type === "role") return `@${roleName(node.id, guildId)}`;
   if (node.type === "channel") return `#${channels[node.id] ? channelName(channels[node.id]!) : words.markdown[mayIn(guildId, "ADMINISTRATOR") ? "channel" : "noAccess"]}`;
+  if (node.type === "command") return `/${node.name}`;
+  if (node.type === "everyone") return node.text;
+  if (node.type === "page") return markup.pages[node.page];
   return node.type === "time" ? styled(node.seconds, node.style, Date.now()) : "";
 }
 

@@ -2,14 +2,17 @@
 import { type JSX, Match, Show, Switch } from "solid-js";
 import { isThread } from "../../core/threads.ts";
 import { type Channel, ChannelType } from "../../core/types.ts";
+import { markup } from "../../i18n/markup.ts";
 import { messages } from "../../i18n/messages.ts";
-import { may } from "../../store/channels.ts";
+import { isVoice, may } from "../../store/channels.ts";
 import { guilds } from "../../store/guilds.ts";
 import { isDeleted, users } from "../../store/users.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Icon } from "../../ui/Icon.tsx";
+import { channelIcon } from "../ChannelTree.tsx";
 import { openDialog } from "../dialogs.ts";
 import { Face, PrivateFace } from "../Face.tsx";
+import { Markdown } from "../Markdown.tsx";
 import styles from "./Timeline.module.css";
 
 export function Beginning(props: { channel: Channel; name: string }): JSX.Element {
@@ -20,11 +23,13 @@ export function Beginning(props: { channel: Channel; name: string }): JSX.Elemen
         fallback={
           <>
             <span class={styles.sign}>
-              <Icon name="hash" size={32} />
+              <Icon name={channelIcon(props.channel)} size={32} />
             </span>
-            <h2 dir="auto">{words.begins({ name: `#${props.name}` })}</h2>
+            <h2 dir="auto">{words.begins({ name: <bdi>{isVoice(props.channel) ? props.name : `#${props.name}`}</bdi> })}</h2>
             <p class="soft" dir="auto">
-              {props.channel.topic || words.beginning}
+              <Show when={props.channel.topic} fallback={isVoice(props.channel) ? markup.voiceChat : words.beginning}>
+                {(topic) => <Markdown form="line" text={topic()} guildId={props.channel.guild_id} />}
+              </Show>
             </p>
             <Show when={guilds[props.channel.guild_id ?? ""]?.member_count === 1 && may(props.channel, "CREATE_INSTANT_INVITE")}>
               <div class={styles.alone}>

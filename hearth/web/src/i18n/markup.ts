@@ -1,0 +1,25 @@
+// Texts around rendered Markdown: mentions of pages, links, and the chat of voice channels.
+import { texts } from "./index.ts";
+
+export const markup = texts("markup", {
+  invalidDate: "Invalid date",
+  spoiler: "Spoiler",
+  silent: "This is a @silent message.",
+  voiceChat: "This is the start of this voice channel's chat.",
+  pages: {
+    customize: "Channels & roles",
+    browse: "Browse channels",
+    guide: "Community guide",
+    "linked-roles": "Linked roles",
+  },
+  link: {
+    title: "Leaving Hearth",
+    intro: "This link takes you to the following address.",
+    lookalike: "This domain contains international characters, which can imitate another website.",
+    trust: "Trust {domain} links from now on",
+    back: "Go back",
+    visit: "Visit site",
+    email: "Write email",
+    forget: "Clear trusted domains",
+  },
+});
