@@ -1,10 +1,12 @@
-// A menu at a button or at the pointer. Arrow keys move in it; Escape and a click elsewhere close it.
-import { createSignal, createUniqueId, Index, type JSX, onCleanup, onMount, Show } from "solid-js";
-import { backCloses } from "./back.ts";
-import { type Box, boxOf, pointBox, putBeside } from "./beside.ts";
-import { Icon, type IconName } from "./Icon.tsx";
+// A menu: a pop-up at a button or at the pointer, and a bottom sheet on touch screens.
+import { createMemo, type JSX, onCleanup, Show } from "solid-js";
+import { type Box, boxOf, pointBox } from "./beside.ts";
+import type { IconName } from "./Icon.tsx";
 import { touch } from "./media.ts";
 import styles from "./Menu.module.css";
+import { focusFirstRow, type MenuProps } from "./menus/MenuList.tsx";
+import { PopupMenu } from "./menus/PopupMenu.tsx";
+import { SheetMenu } from "./menus/SheetMenu.tsx";
 
 export interface MenuItem {
   text: string;
@@ -17,7 +19,13 @@ export interface MenuItem {
   checked?: boolean;
   /** Draw a line above this item. */
   apart?: boolean;
-  /** A submenu, which takes the place of the menu. */
+  /** Show a checkbox, and keep the menu open after a click. */
+  toggle?: boolean;
+  /** Show a slider from 0 to `max` below the text. */
+  slider?: { value: number; max: number; step: number; onInput: (value: number) => void };
+  /** Show only the sign, as a round checkbox. A menu can start with a row of six tiles. */
+  tile?: boolean;
+  /** A submenu. */
   items?: MenuItem[];
   run?: (event: MouseEvent) => void;
 }
@@ -36,84 +44,42 @@ export function below(element: Element, end = false): Spot {
 /** Return the place of a menu at the pointer. */
 export const atPointer = (x: number, y: number): Spot => pointBox(x, y);
 
-export function Menu(props: { label: string; at: Spot; items: MenuItem[]; onClose: () => void }): JSX.Element {
-  const id = createUniqueId();
-  let list!: HTMLDivElement;
+export function Menu(props: MenuProps & { at: Spot }): JSX.Element {
+  let menu!: HTMLDivElement;
   const before = document.activeElement as HTMLElement | null;
-  const buttons = () => [...list.querySelectorAll<HTMLButtonElement>("button")];
-  /** The item whose submenu is shown. */
-  const [inner, setInner] = createSignal<MenuItem>();
-  const items = () => inner()?.items ?? props.items;
-  const show = (next: MenuItem | undefined) => {
-    const left = inner();
-    setInner(next);
-    putBeside(list, props.at, "below", props.at.end);
-    buttons()[Math.max(0, items().findIndex((one) => one.text === left?.text))]?.focus();
-  };
-  onMount(() => {
-    list.showPopover();
-    show(undefined);
-  });
-  backCloses(touch, () => props.onClose());
+  const items = createMemo(() => props.items);
   const outside = (event: PointerEvent) => {
-    if (!list.contains(event.target as Node)) props.onClose();
+    if (!menu.contains(event.target as Node)) props.onClose();
   };
-  addEventListener("pointerdown", outside, true);
-  // A finger that is lifted after a long press takes the focus to the element below it.
-  const keysOutside = (event: KeyboardEvent) => {
-    if (!list.contains(event.target as Node)) move(event);
-  };
-  addEventListener("keydown", keysOutside, true);
-  onCleanup(() => {
-    removeEventListener("keydown", keysOutside, true);
-    removeEventListener("pointerdown", outside, true);
-    if (list.contains(document.activeElement) || document.activeElement === document.body) before?.focus();
-  });
-  const move = (event: KeyboardEvent) => {
-    const all = buttons();
-    const at = all.indexOf(document.activeElement as HTMLButtonElement);
-    const to: Record<string, number> = {
-      ArrowDown: (at + 1) % all.length,
-      ArrowUp: (Math.max(at, 0) - 1 + all.length) % all.length,
-      Home: 0,
-      End: all.length - 1,
-    };
+  const keys = (event: KeyboardEvent) => {
     if (event.key === "Escape" || event.key === "Tab") props.onClose();
-    else if (event.key === "ArrowRight") items()[at]?.items && show(items()[at]);
-    else if (event.key === "ArrowLeft") inner() && show(undefined);
-    else if (to[event.key] === undefined) return;
-    else all[to[event.key] as number]?.focus();
+    // A finger that is lifted after a long press takes the focus to the element below it.
+    else if (/^Arrow/.test(event.key) && !(event.target as Element).closest("[role=menu]")) focusFirstRow(menu);
+    else return;
     event.preventDefault();
     event.stopPropagation();
   };
+  addEventListener("pointerdown", outside, true);
+  addEventListener("keydown", keys, true);
+  onCleanup(() => {
+    removeEventListener("keydown", keys, true);
+    removeEventListener("pointerdown", outside, true);
+    if (menu.contains(document.activeElement) || document.activeElement === document.body) before?.focus({ preventScroll: true });
+  });
+  // A press in the menu is not a press on the message or channel that contains it.
   return (
-    <div ref={list} id={id} popover="manual" role="menu" aria-label={inner()?.text ?? props.label} class={styles.menu} onKeyDown={move}>
-      {/* The items change with their subject. The buttons stay, with the focus and a click that has begun. */}
-      <Index each={items()}>
-        {(item) => (
-          <button
-            type="button"
-            role={item().checked === undefined ? "menuitem" : "menuitemradio"}
-            aria-checked={item().checked}
-            aria-haspopup={item().items && "menu"}
-            tabindex="-1"
-            class={styles.item}
-            classList={{ [styles.bad as string]: item().bad ?? false, [styles.apart as string]: item().apart ?? false }}
-            onClick={(event) => {
-              if (item().items) return show(item());
-              const { run } = item();
-              props.onClose();
-              run?.(event);
-            }}
-          >
-            {item().sign}
-            <span class="grow">{item().text}</span>
-            {item().note && <bdi class="soft small cut">{item().note}</bdi>}
-            <Show when={item().checked ? "check" : item().icon}>{(name) => <Icon name={name()} size={18} />}</Show>
-            {item().items && <Icon name="chevron" size={18} class={styles.onward} />}
-          </button>
-        )}
-      </Index>
+    <div
+      ref={menu}
+      class={styles.menu}
+      onPointerDown={(event) => event.stopPropagation()}
+      onContextMenu={(event) => {
+        event.preventDefault();
+        event.stopPropagation();
+      }}
+    >
+      <Show when={touch()} fallback={<PopupMenu {...props} items={items()} />}>
+        <SheetMenu {...props} items={items()} />
+      </Show>
     </div>
   );
 }
