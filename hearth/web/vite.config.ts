@@ -6,6 +6,7 @@ import { brotliCompressSync, constants, gzipSync } from "node:zlib";
 import { build, type Plugin } from "vite";
 import solid from "vite-plugin-solid";
 import { defineConfig } from "vitest/config";
+import { PHONE_QUERY } from "./src/ui/layout/breakpoints.ts";
 
 /** What the browser gets is compressed once, here. */
 function precompressed(): Plugin {
@@ -187,7 +188,18 @@ function classNames(): Plugin {
   return { name: "class-names", apply: "build", config: () => ({ css: { modules: { generateScopedName } } }) };
 }
 
+/** Expands `@media (--phone)`, which browsers do not support yet. */
+const phoneMedia = {
+  postcssPlugin: "phone-media",
+  AtRule: {
+    media(rule: { params: string }) {
+      rule.params = rule.params.replace("(--phone)", PHONE_QUERY);
+    },
+  },
+};
+
 export default defineConfig({
+  css: { postcss: { plugins: [phoneMedia] } },
   plugins: [solid(), classNames(), preloaded(), early(), precompressed(), rnnoise(), worker()],
   build: {
     target: "es2024",

@@ -1,5 +1,6 @@
 // The size of the window as signals.
 import { type Accessor, createSignal } from "solid-js";
+import { PHONE_QUERY } from "./layout/breakpoints.ts";
 
 /** Return a signal that says whether a media query matches. */
 export function media(query: string): Accessor<boolean> {
@@ -15,5 +16,5 @@ export const tight = media("(max-width: 1100px)");
 /** True if a finger is the main pointer. */
 export const touch = media("(pointer: coarse)");
 
-/** True on phones: panes cover the messages. */
-export const narrow = media("(max-width: 768px)");
+/** True on phones, also in landscape: panes cover the messages. */
+export const narrow = media(PHONE_QUERY);
