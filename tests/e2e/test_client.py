@@ -259,7 +259,7 @@ async def test_friends_and_direct_messages(server: Server, browser: Browser) -> 
     await ann.page.get_by_role("button", name="Message bob").click()
     await expect(ann.page.get_by_role("heading", name="bob", exact=True).first).to_be_visible()
     await ann.say("just us two")
-    await bob.page.get_by_role("link", name="ann").click()
+    await bob.page.get_by_role("link", name="ann").first.click()
     await bob.reads(["just us two"])
     await bob.say("indeed")
     await ann.reads(["just us two", "indeed"])

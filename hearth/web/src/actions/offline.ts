@@ -22,6 +22,7 @@ import { userName, users } from "../store/users.ts";
 import { open } from "./messages.ts";
 import { keepPictures } from "./pictures.ts";
 import { startWorker } from "./worker.ts";
+import { avatarIn } from "../store/people/avatars.ts";
 
 /** Maximum channels whose messages are kept: those visited last. */
 const MOST_CHANNELS = 10;
@@ -83,7 +84,7 @@ function pictures(kept: Known["channels"]): string[] {
     avatarUrl(me()),
     ...Object.values(guilds).map(iconUrl),
     ...near.flatMap((one) => [groupIconUrl(one), ...(one.recipient_ids ?? []).map((id) => avatarUrl(users[id]))]),
-    ...said.flatMap((one) => [avatarUrl(users[one.author.id]), ...picturesOf(one)]),
+    ...said.flatMap((one) => [avatarIn(channels[one.channel_id]?.guild_id, users[one.author.id]), ...picturesOf(one)]),
   ].filter((url) => url !== undefined);
 }
 

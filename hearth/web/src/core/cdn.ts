@@ -24,6 +24,10 @@ export function avatarUrl(user: Pick<User, "id" | "avatar"> | undefined): string
   return user?.avatar ? `/cdn/avatars/${user.id}/${user.avatar}.${format(user.avatar)}?size=${SIZE}` : undefined;
 }
 
+export function memberAvatarUrl(guildId: string, userId: string, hash: string | null | undefined): string | undefined {
+  return hash ? `/cdn/guilds/${guildId}/users/${userId}/avatars/${hash}.${format(hash)}?size=${SIZE}` : undefined;
+}
+
 export function iconUrl(guild: Pick<Guild, "id" | "icon">): string | undefined {
   return guild.icon ? `/cdn/icons/${guild.id}/${guild.icon}.${format(guild.icon)}?size=${SIZE}` : undefined;
 }

@@ -1,10 +1,11 @@
 // The picture of a user, and of a DM or group.
 import { type JSX, Show } from "solid-js";
-import { avatarUrl, groupIconUrl } from "../core/cdn.ts";
+import { groupIconUrl } from "../core/cdn.ts";
 import { type Channel, ChannelType, isWebhook, type User } from "../core/types.ts";
 import { messages as words } from "../i18n/messages.ts";
 import { channelName } from "../store/channels.ts";
 import { authorName, nameIn } from "../store/guilds.ts";
+import { avatarIn } from "../store/people/avatars.ts";
 import { statusOf, users } from "../store/users.ts";
 import { Avatar } from "../ui/Avatar.tsx";
 import styles from "./Message.module.css";
@@ -14,7 +15,7 @@ export function Face(props: { id: string; guildId?: string; size?: number; statu
     <Avatar
       id={props.id}
       name={nameIn(props.guildId, props.id)}
-      src={avatarUrl(users[props.id])}
+      src={avatarIn(props.guildId, users[props.id])}
       size={props.size}
       status={props.status ? statusOf(props.id) : undefined}
     />
@@ -27,7 +28,7 @@ export function AuthorFace(props: { author: User; guildId?: string; size?: numbe
     <Avatar
       id={props.author.id}
       name={authorName(props.guildId, props.author)}
-      src={avatarUrl((!isWebhook(props.author) && users[props.author.id]) || props.author)}
+      src={avatarIn(props.guildId, (!isWebhook(props.author) && users[props.author.id]) || props.author)}
       size={props.size}
     />
   );
@@ -38,11 +39,11 @@ export function AppMark(props: { author: User }): JSX.Element {
   return <>{(isWebhook(props.author) || props.author.imported) && <span class={styles.bot}>{props.author.imported ? words.imported : words.app}</span>}</>;
 }
 
-export function PrivateFace(props: { channel: Channel; size: number }): JSX.Element {
+export function PrivateFace(props: { channel: Channel; size: number; status?: boolean }): JSX.Element {
   return (
     <Show
       when={props.channel.type === ChannelType.GROUP_DM}
-      fallback={<Face id={props.channel.recipient_ids?.[0] ?? props.channel.id} size={props.size} status />}
+      fallback={<Face id={props.channel.recipient_ids?.[0] ?? props.channel.id} size={props.size} status={props.status ?? true} />}
     >
       <Avatar id={props.channel.id} name={channelName(props.channel)} src={groupIconUrl(props.channel)} size={props.size} />
     </Show>

@@ -3,16 +3,16 @@ import { createEffect, createMemo, createSignal, For, type JSX, on, onCleanup, o
 import { subscribe } from "../actions/members.ts";
 import { P, resolve } from "../core/permissions.ts";
 import type { Channel, Id } from "../core/types.ts";
-import { profile } from "../i18n/profile.ts";
 import { shell } from "../i18n/shell.ts";
 import { worldOf } from "../store/channels.ts";
 import { colourIn, guilds, members, nameIn, rolesOf } from "../store/guilds.ts";
 import { type Item, listKey, lists } from "../store/lists.ts";
 import { session } from "../store/session.ts";
-import { statusOf, users } from "../store/users.ts";
+import { statusOf } from "../store/users.ts";
 import { CustomStatus } from "./CustomStatus.tsx";
 import { Face } from "./Face.tsx";
 import styles from "./MemberList.module.css";
+import { UserBadges } from "./people/UserBadges.tsx";
 import { showProfile } from "./profile.ts";
 
 const text = shell.members;
@@ -126,19 +126,20 @@ export function MemberRow(props: { item: Item | undefined; guildId: Id }): JSX.E
           <button
             type="button"
             class={styles.member}
+            data-user={id()}
             data-away={statusOf(id()) === "offline" || undefined}
             onClick={(event) => showProfile(id(), props.guildId, event.currentTarget)}
           >
             <Face id={id()} guildId={props.guildId} size={32} status />
             <span class={styles.names}>
-              <span class="cut" data-colour={colourIn(props.guildId, id()) ? "" : undefined} style={{ "--role": colourIn(props.guildId, id()) }}>
-                {nameIn(props.guildId, id())}
+              <span class={styles.name}>
+                <span class="cut" data-colour={colourIn(props.guildId, id()) ? "" : undefined} style={{ "--role": colourIn(props.guildId, id()) }}>
+                  {nameIn(props.guildId, id())}
+                </span>
+                <UserBadges id={id()} guildId={props.guildId} />
               </span>
               <CustomStatus id={id()} />
             </span>
-            <Show when={users[id()]?.bot}>
-              <span class={styles.bot}>{profile.bot}</span>
-            </Show>
           </button>
         )}
       </Show>

@@ -50,16 +50,19 @@ export function PrivateList(): JSX.Element {
   );
 }
 
+/** Take a direct message out of the list. */
+export function closeConversation(channelId: string): void {
+  if (place().channel === channelId) navigate("/channels/@me");
+  void attempt(() => closeDm(channelId));
+}
+
 function Entry(props: { channel: Channel }): JSX.Element {
   const group = () => props.channel.type === ChannelType.GROUP_DM;
   const count = () => mentionsIn(props.channel);
   const [menu, setMenu] = createSignal<Spot | null>(null);
   const open = (x: number, y: number) => setMenu(atPointer(x, y));
   const name = () => channelName(props.channel);
-  const close = () => {
-    if (place().channel === props.channel.id) navigate("/channels/@me");
-    void attempt(() => closeDm(props.channel.id));
-  };
+  const close = () => closeConversation(props.channel.id);
   return (
     <li class={styles.line}>
       <a

@@ -4,8 +4,9 @@ import { iconUrl } from "../core/cdn.ts";
 import { type Folder, keyOf } from "../core/folders.ts";
 import type { Guild } from "../core/types.ts";
 import { shell } from "../i18n/shell.ts";
-import { channels, channelTree, isPrivate, isVoice, isWritten } from "../store/channels.ts";
+import { channels, channelTree, isVoice, isWritten, privateList } from "../store/channels.ts";
 import { guilds } from "../store/guilds.ts";
+import { mutedChannel } from "../store/notify.ts";
 import { place, setPane } from "../store/place.ts";
 import { openFolders, places, setOpenFolders } from "../store/prefs.ts";
 import { guildBadge, mentionsIn } from "../store/reads.ts";
@@ -17,6 +18,7 @@ import { Flame, Icon } from "../ui/Icon.tsx";
 import { atPointer, type Spot } from "../ui/Menu.tsx";
 import { longPress } from "../ui/press.ts";
 import { follow, path } from "../ui/router.ts";
+import { RailDm } from "./people/RailDm.tsx";
 import styles from "./Rail.module.css";
 import { dragged, dragging, folderName, moveKeys, over, told } from "./railMoves.ts";
 
@@ -36,9 +38,14 @@ const text = shell.rail;
 /** A finger scrolls and opens the menu instead of dragging. */
 const DRAGS = matchMedia("(hover: hover)").matches;
 
+/** Further unread conversations count on the home button, so that the communities stay in view. */
+const MAX_UNREAD_DMS = 5;
+
 export function Rail(props: { onAdd: () => void }): JSX.Element {
+  const unreadDms = createMemo(() => privateList().filter((channel) => mentionsIn(channel) > 0));
+  const shownDms = createMemo(() => unreadDms().filter((channel) => !mutedChannel(channel)).slice(0, MAX_UNREAD_DMS));
   const waiting = () => {
-    const direct = Object.values(channels).filter(isPrivate).reduce((sum, one) => sum + mentionsIn(one), 0);
+    const direct = unreadDms().filter((channel) => !shownDms().includes(channel)).reduce((sum, one) => sum + mentionsIn(one), 0);
     return direct + Object.values(relationships).filter((one) => one.type === 3).length;
   };
   const order = createMemo(railOrder);
@@ -65,6 +72,7 @@ export function Rail(props: { onAdd: () => void }): JSX.Element {
             <Badge count={waiting()} class={styles.badge} />
           </a>
         </li>
+        <For each={shownDms()}>{(channel) => <RailDm channel={channel} />}</For>
         <li class={styles.line} aria-hidden="true" />
         <For each={keys()}>
           {(key) => (
@@ -104,7 +112,7 @@ export function Rail(props: { onAdd: () => void }): JSX.Element {
             }}
           >
             <span class={styles.home}>
-              <Icon name="globe" size={24} />
+              <Icon name="compass" size={24} />
             </span>
           </a>
         </li>

@@ -9,6 +9,8 @@ import { myId } from "../store/session.ts";
 import { railOrder } from "../store/settings.ts";
 import { Menu, type MenuItem, type Spot } from "../ui/Menu.tsx";
 import { openDialog } from "./dialogs.ts";
+import { copyIdItem } from "./menus/copyId.ts";
+import { inviteItems, settingsItems } from "./menus/guildItems.ts";
 import { muteItem } from "./muting.ts";
 import { askToLeaveGuild } from "./questions.ts";
 import { readGuilds } from "./reading.ts";
@@ -46,16 +48,20 @@ export default function RailMenu(props: { entry: string; at: Spot; onClose: () =
     // Somebody removed the person while the menu was open.
     if (!guild) return [];
     const own = guild.owner_id === myId();
+    const leave: MenuItem = { text: guildMenu.leave, icon: "logout", bad: true, apart: true, run: () => askToLeaveGuild(guild) };
     const others = list.filter((one) => one.id !== null && one !== within);
     return [
       ...readGuilds([key]),
+      ...inviteItems(key),
       muteItem(props.at, key),
       { text: shell.notifications, icon: "bell", run: () => openDialog({ kind: "notify", guildId: key }) },
+      ...settingsItems(key),
       ...steps(),
       { text: text.group, icon: "folder", apart: true, run: group },
       ...others.map((one): MenuItem => ({ text: text.into({ folder: folderName(one) }), icon: "folder", run: () => void arrange(put(list, key, keyOf(one), "into", 0), key) })),
       ...(within ? [{ text: text.out, icon: "close" as const, run: () => void arrange(put(list, key, keyOf(within), "below", 0), key) }] : []),
-      { text: own ? guildMenu.delete : guildMenu.leave, icon: own ? "trash" : "logout", bad: true, apart: true, run: () => askToLeaveGuild(guild) },
+      ...(own ? [] : [leave]),
+      copyIdItem("guild", key),
     ];
   };
   const name = folder ? text.folder({ name: folderName(folder) }) : (guilds[key]?.name ?? "");

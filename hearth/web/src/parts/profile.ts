@@ -8,14 +8,15 @@ export interface Shown {
   guildId?: Id;
   /** The clicked element, measured at the click. */
   beside: Box;
+  focusNote?: boolean;
 }
 
 const [shown, setShown] = createSignal<Shown | null>(null);
 export { shown as shownProfile };
 
 /** Open a person's profile beside the clicked element. */
-export function showProfile(id: Id, guildId: Id | undefined, beside: Element): void {
-  setShown({ id, guildId, beside: boxOf(beside) });
+export function showProfile(id: Id, guildId: Id | undefined, anchor: Element | Box, options?: { focusNote: boolean }): void {
+  setShown({ id, guildId, beside: anchor instanceof Element ? boxOf(anchor) : anchor, ...options });
 }
 
 export function hideProfile(): void {

@@ -1,5 +1,6 @@
 // Users by ID as the newest event or reply showed them, and their online status.
 import { createStore, produce, reconcile } from "solid-js/store";
+import { readActivities, readCustomStatus, type RichActivity } from "../core/people/activities.ts";
 import type { Activity, Id, Presence, Status, User } from "../core/types.ts";
 import { shell } from "../i18n/shell.ts";
 import type { Reducers } from "./events.ts";
@@ -7,6 +8,7 @@ import type { Reducers } from "./events.ts";
 const [users, setUsers] = createStore<Record<Id, User>>({});
 const [statuses, setStatuses] = createStore<Record<Id, Status>>({});
 const [customs, setCustoms] = createStore<Record<Id, Activity>>({});
+const [richActivities, setRichActivities] = createStore<Record<Id, RichActivity[]>>({});
 export { users };
 
 /** Store the newest name and picture of a user. */
@@ -36,11 +38,16 @@ export function customStatusOf(id: Id): Activity | undefined {
   return customs[id];
 }
 
-const custom = (activities: Activity[] | undefined) => activities?.find((one) => one.type === 4 && (one.state || one.emoji));
+/** Return what a user is playing, watching or listening to. */
+export function activitiesOf(id: Id): RichActivity[] {
+  return richActivities[id] ?? [];
+}
 
 export function setStatus(id: Id, status: Status, activities?: Activity[]): void {
   if (statuses[id] !== status) setStatuses(id, status);
-  const says = custom(activities);
+  const rich = readActivities(activities);
+  if (rich.length || richActivities[id]?.length) setRichActivities(id, rich);
+  const says = readCustomStatus(activities);
   // The store would merge the new status with the old one.
   if (says || customs[id]) setCustoms(produce((all) => void (says ? (all[id] = says) : delete all[id])));
 }
@@ -62,9 +69,11 @@ export const reducers: Reducers = {
     for (const relationship of d.relationships ?? []) learn(relationship.user);
     const found: Record<Id, Status> = { [d.user.id]: d.sessions?.at(-1)?.status ?? "online" };
     const says: Record<Id, Activity> = {};
+    const activities: Record<Id, RichActivity[]> = {};
     const note = (presence: Presence) => {
       found[presence.user.id] = presence.status;
-      const one = custom(presence.activities);
+      if (presence.activities?.length) activities[presence.user.id] = readActivities(presence.activities);
+      const one = readCustomStatus(presence.activities);
       if (one) says[presence.user.id] = one;
     };
     d.presences?.forEach(note);
@@ -74,6 +83,7 @@ export const reducers: Reducers = {
     }
     setStatuses(reconcile(found));
     setCustoms(reconcile(says));
+    setRichActivities(reconcile(activities));
   },
   GUILD_CREATE(d: { members?: { user: User }[]; presences?: Presence[] }) {
     for (const member of d.members ?? []) learn(member.user);

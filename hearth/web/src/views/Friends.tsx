@@ -115,7 +115,7 @@ function Entry(props: { one: Relationship }): JSX.Element {
   };
   const open = () => attempt(async () => navigate(`/channels/@me/${await openDm([id()])}`));
   return (
-    <li class={styles.entry}>
+    <li class={styles.entry} data-user={id()}>
       <button type="button" class={styles.who} onClick={(event) => showProfile(id(), undefined, event.currentTarget)}>
         <Face id={id()} size={40} status={type() === RelationshipType.FRIEND} />
         <span class={styles.names}>

@@ -14,7 +14,7 @@ export function PersonName(props: { guildId: Id; id: Id }): JSX.Element {
   };
   return (
     <Show when={isModerator(props.guildId)} fallback={<b>{name()}</b>}>
-      <button type="button" class={styles.name} aria-haspopup="dialog" onClick={open}>
+      <button type="button" class={styles.name} data-user={props.id} data-guild={props.guildId} aria-haspopup="dialog" onClick={open}>
         {name()}
       </button>
     </Show>

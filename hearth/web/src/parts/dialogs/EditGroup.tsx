@@ -14,6 +14,7 @@ import { ImagePicker } from "../media/ImagePicker.tsx";
 import { attempt } from "../../ui/toast.tsx";
 import { openDialog } from "../dialogs.ts";
 import { Face, PrivateFace } from "../Face.tsx";
+import { UserButton } from "../people/UserButton.tsx";
 import { askToLeaveGroup, askToRemoveFromGroup } from "../questions.ts";
 import styles from "./EditGroup.module.css";
 
@@ -53,8 +54,10 @@ export default function EditGroup(props: { channelId: Id; onClose: () => void })
               <For each={[myId(), ...(one().recipient_ids ?? [])]}>
                 {(id) => (
                   <li class={styles.member}>
-                    <Face id={id} size={32} status />
-                    <span class="cut grow">{nameIn(undefined, id)}</span>
+                    <UserButton id={id}>
+                      <Face id={id} size={32} status />
+                      <span class="cut grow">{nameIn(undefined, id)}</span>
+                    </UserButton>
                     <Show when={one().owner_id === id}>
                       <span class="soft small">{people.group.owner}</span>
                     </Show>

@@ -11,6 +11,7 @@ import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { attempt } from "../../ui/toast.tsx";
 import { Face } from "../Face.tsx";
+import { UserButton } from "../people/UserButton.tsx";
 import message from "../Message.module.css";
 import { EmojiImage } from "../Reactions.tsx";
 import styles from "../Reactors.module.css";
@@ -58,11 +59,13 @@ export default function Reactors(props: { message: Message; emoji?: Emoji; onClo
         <For each={people()} fallback={<li class="soft">{loaded() ? words.none : words.loading}</li>}>
           {(user) => (
             <li>
-              <Face id={user.id} guildId={guildId()} size={32} />
-              <bdi class="cut">{nameOf(user)}</bdi>
-              <Show when={nameOf(user) !== user.username}>
-                <span class="soft small cut">{user.username}</span>
-              </Show>
+              <UserButton id={user.id} guildId={guildId()}>
+                <Face id={user.id} guildId={guildId()} size={32} />
+                <bdi class="cut">{nameOf(user)}</bdi>
+                <Show when={nameOf(user) !== user.username}>
+                  <span class="soft small cut">{user.username}</span>
+                </Show>
+              </UserButton>
             </li>
           )}
         </For>

@@ -14,6 +14,7 @@ import { below, Menu, type MenuItem, type Spot } from "../../ui/Menu.tsx";
 import { sending } from "../../ui/sending.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { Face } from "../Face.tsx";
+import { UserButton } from "../people/UserButton.tsx";
 import styles from "./Events.module.css";
 import { answer, mayChange, whenOf } from "./words.ts";
 
@@ -47,7 +48,9 @@ export function Details(props: { event: Planned; loads: number; reload: () => Pr
           <For each={loaded(people)} fallback={<li class="soft">{people.loading ? "…" : events.nobody}</li>}>
             {(id) => (
               <li>
-                <Face id={id} guildId={event.guild_id} size={24} /> <span class="cut">{nameIn(event.guild_id, id)}</span>
+                <UserButton id={id} guildId={event.guild_id}>
+                  <Face id={id} guildId={event.guild_id} size={24} /> <span class="cut">{nameIn(event.guild_id, id)}</span>
+                </UserButton>
               </li>
             )}
           </For>

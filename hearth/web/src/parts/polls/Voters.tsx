@@ -11,6 +11,7 @@ import { SelectField } from "../../ui/Field.tsx";
 import { calm } from "../../ui/loaded.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { Face } from "../Face.tsx";
+import { UserButton } from "../people/UserButton.tsx";
 import styles from "../Reactors.module.css";
 
 /** Minimum time between two requests while votes arrive. */
@@ -39,8 +40,10 @@ export default function Voters(props: { message: Message; onClose: () => void })
         <For each={people()} fallback={<li class="soft">{people() ? text.voters.none : "…"}</li>}>
           {(user) => (
             <li>
-              <Face id={user.id} guildId={guildId()} size={32} />
-              <bdi class="cut">{nameIn(guildId(), user.id)}</bdi>
+              <UserButton id={user.id} guildId={guildId()}>
+                <Face id={user.id} guildId={guildId()} size={32} />
+                <bdi class="cut">{nameIn(guildId(), user.id)}</bdi>
+              </UserButton>
             </li>
           )}
         </For>

@@ -13,6 +13,7 @@ import type { MenuItem, Spot } from "../../ui/Menu.tsx";
 import { navigate } from "../../ui/router.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { confirm, openDialog } from "../dialogs.ts";
+import { copyIdItem } from "../menus/copyId.ts";
 import { muteItem } from "../muting.ts";
 import { readChannels } from "../reading.ts";
 import { isLocked, isPinned, isPost, isSecret, mayAddPeople, mayEdit, mayReopen, moderates, pathOf, wordsFor } from "./rights.ts";
@@ -64,5 +65,5 @@ export function threadMenu(thread: Channel, at: Spot): MenuItem[] {
   if (moderates(thread) || (isPost(thread) && thread.owner_id === myId() && !locked && !thread.message_count)) {
     managing.push({ text: words.delete, icon: "trash", bad: true, run: () => askToDelete(thread) });
   }
-  return [...own, ...managing.map((item, at) => ({ ...item, apart: at === 0 || item.bad }))];
+  return [...own, ...managing.map((item, at) => ({ ...item, apart: at === 0 || item.bad })), copyIdItem("thread", channelId)];
 }

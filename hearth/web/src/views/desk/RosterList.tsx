@@ -28,7 +28,7 @@ export function RosterList(props: { guildId: Id; roster: Roster; before?: (id: I
           {(entry) => {
             const { user, joined_at } = entry.member;
             return (
-              <li>
+              <li data-user={user.id} data-guild={props.guildId}>
                 {props.before?.(user.id)}
                 <Face id={user.id} guildId={props.guildId} size={32} />
                 <div class={styles.person}>
