@@ -859,6 +859,7 @@ REST: dict[str, Row] = {
     "delete_saved_message": Row(people(10008), prepare=a_message),
     "ack_message": Row(in_channel(200, 200) | {"bot": 20001}, prepare=a_message),
     "delete_ack": Row(in_channel(204, 204) | {"bot": 20001}, prepare=a_channel),
+    "get_mention_count": Row(in_channel(200, 200) | {"bot": 20001}, prepare=a_channel),
     "ack_pins": Row(in_channel(204, 204) | {"bot": 20001}, prepare=a_channel),
     "ack_guild": Row(in_guild(204, 204) | {"bot": 20001}),
     "list_guild_roles": Row(in_guild(200, 200)),

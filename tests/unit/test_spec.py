@@ -182,6 +182,7 @@ BEYOND = {
     "delete_ack": "and forget it",
     "ack_bulk": "of many channels at once",
     "ack_guild": "of a whole guild",
+    "get_mention_count": "clients correct a badge after a mention was deleted",
     "ack_pins": "and of pins",
     "list_recent_mentions": "people see who named them",
     "delete_recent_mention": "and forget it",

@@ -13,6 +13,7 @@ from hearth.core.models.settings import (
     AckObject,
     AckPut,
     BulkAckPut,
+    MentionCountObject,
     NotificationSettings,
     Personal,
     PinAck,
@@ -46,8 +47,19 @@ async def ack_message(here: InMessages, message_id: int, body: AckPut) -> AckObj
 
 async def _mentions_after(here: InMessages, message_id: int) -> int:
     """Mark a channel as read up to a message; return the mentions of the caller after it."""
+    here.world.read_marks.set(here.who.user_id, here.channel.id, message_id, back=True)
+    return await _unread_mentions(here)
+
+
+@operation("GET", "/channels/{channel_id}/messages/mention-count", rate=Rate(20, per=10))
+async def get_mention_count(here: InMessages) -> MentionCountObject:
+    """Return the number of unread messages in a channel that mention the caller."""
+    _people_only(here.who)
+    return MentionCountObject(mention_count=await _unread_mentions(here))
+
+
+async def _unread_mentions(here: InMessages) -> int:
     world, me, channel_id = here.world, here.who.user_id, here.channel.id
-    world.read_marks.set(me, channel_id, message_id, back=True)
     own = await personal_of(world, me)
     private = () if here.snapshot.guild else (channel_id,)
     counts = await unread(world, me, own, (here.home,), private)

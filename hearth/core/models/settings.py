@@ -190,6 +190,12 @@ class AckObject(Struct):
     token: None = None
 
 
+class MentionCountObject(Struct, gc=False, kw_only=True):
+    """The number of unread mentions in a channel."""
+
+    mention_count: int
+
+
 class ReadStateObject(Struct, gc=False, kw_only=True):
     """The last message that a person has read in a channel, and the mentions after it."""
 

@@ -1,10 +1,11 @@
 // The person's own status, on this device and all others.
-import { createEffect, createRoot, on, onCleanup } from "solid-js";
+import { createEffect, createMemo, createRoot, on } from "solid-js";
 import type { Activity, CustomStatus } from "../core/types.ts";
 import { apply } from "../store/index.ts";
 import { isIdle, watchInput } from "../store/idle.ts";
 import { myId, session } from "../store/session.ts";
 import { settings } from "../store/settings.ts";
+import { isFuture } from "../store/time/clock.ts";
 import { command } from "./session.ts";
 import { changeSettings } from "./settings.ts";
 
@@ -14,9 +15,6 @@ export const setStatus = (status: OwnStatus): Promise<void> => changeSettings({ 
 
 /** Show a text or an emoji with the person's name. Null removes it. */
 export const setCustomStatus = (status: CustomStatus | null): Promise<void> => changeSettings({ custom_status: status });
-
-/** Timers of browsers count to this number of milliseconds. */
-const MOST_MS = 2 ** 31 - 1;
 
 function activityOf(status: CustomStatus): Activity {
   const emoji = status.emoji_name ? { id: status.emoji_id, name: status.emoji_name } : null;
@@ -34,17 +32,13 @@ export function keepStatus(): void {
   };
   watchInput();
   createRoot(() => {
+    const unexpired = createMemo(() => isFuture(settings.custom_status?.expires_at));
     createEffect(
-      on([() => session.connection === "ready" && session.phase === "in", () => settings.status, () => settings.custom_status, isIdle], ([ready, status, kept, afk]) => {
+      on([() => session.connection === "ready" && session.phase === "in", () => settings.status, () => settings.custom_status, isIdle, unexpired], ([ready, status, kept, afk]) => {
         if (!ready) return;
         const end = kept?.expires_at;
-        const left = end ? Date.parse(end) - Date.now() : MOST_MS;
-        const custom = left > 0 ? kept : null;
-        if (end && left <= 0) expire(end);
-        else if (end && left < MOST_MS) {
-          const timer = setTimeout(() => expire(end), left);
-          onCleanup(() => clearTimeout(timer));
-        }
+        const custom = !end || isFuture(end) ? kept : null;
+        if (end && !custom) expire(end);
         // A new session is online without a custom status.
         if (!told && status === "online" && !custom && !afk) return;
         told = true;

@@ -10,8 +10,10 @@ import { apply } from "../store/index.ts";
 import { forget, keep, read } from "../store/kept.ts";
 import * as outbox from "../store/outbox.ts";
 import { DEVICE } from "../store/prefs.ts";
+import { onStaleMentions } from "../store/reads.ts";
 import * as store from "../store/session.ts";
 import { VOICE_DEVICE } from "../store/voiceDevice.ts";
+import { scheduleRecount } from "./badges/recount.ts";
 import { flush } from "./send.ts";
 
 export let connection: Connection | null = null;
@@ -44,6 +46,7 @@ function start(token: string): void {
   useToken(token, lost);
   store.began(token);
   setTimeout(recall, SILENT_MS);
+  onStaleMentions(scheduleRecount);
   connection = new Connection(token, {
     dispatch(name, d) {
       // In one step: files that come back must find the message that waits for them.

@@ -15,5 +15,5 @@ export function brief(message: Message): string {
   if (message.flags & MessageFlag.LOADING) return messages.brief.thinking;
   if (message.flags & MessageFlag.VOICE) return messages.brief.voice;
   if (message.attachments.length) return messages.brief.files;
-  return message.embeds.length ? message.embeds[0]?.title || messages.brief.embed : messages.brief.none;
+  return message.embeds.length ? message.embeds[0]?.title || message.embeds[0]?.description || messages.brief.embed : messages.brief.none;
 }

@@ -20,6 +20,7 @@ export const markup = texts("markup", {
     back: "Go back",
     visit: "Visit site",
     email: "Write email",
+    trusted: "Links to these domains open without confirmation: {domains}",
     forget: "Clear trusted domains",
   },
 });

@@ -19,7 +19,8 @@ import { attempt } from "../ui/toast.tsx";
 import { enter } from "./joined.ts";
 import styles from "./Cards.module.css";
 import { AppMark, AuthorFace, PrivateFace } from "./Face.tsx";
-import { firstLine, plainText } from "./plainText.ts";
+import { MessagePreview } from "./Markdown.tsx";
+import { plainText } from "./plainText.ts";
 
 export default function Cards(props: { links: (LinkedInvite | LinkedPlace)[] }): JSX.Element {
   return (
@@ -186,7 +187,7 @@ function MessageCard(props: { channel: Channel; id: Id }): JSX.Element {
                   <bdi>{name()}</bdi> <AppMark author={found().author} /> <span class={styles.where}>{nameOf(props.channel)}</span>
                 </>
               }
-              text={firstLine(found(), props.channel.guild_id)}
+              text={<MessagePreview message={found()} guildId={props.channel.guild_id} />}
               action={
                 <Jump to={[...placeOf(props.channel), props.id]} label={words.jumpTo({ name: name() })}>
                   {words.jump}

@@ -4,6 +4,7 @@ import { sinceWhen } from "../core/time.ts";
 import { shell } from "../i18n/shell.ts";
 import { outbox } from "../store/outbox.ts";
 import { session } from "../store/session.ts";
+import { today } from "../store/time/clock.ts";
 import styles from "./Connection.module.css";
 
 /** Shorter interruptions are not shown. */
@@ -24,7 +25,7 @@ const late = createRoot(() => {
 });
 
 export function Connection(): JSX.Element {
-  const since = () => sinceWhen(session.lostAt ?? Date.now(), Date.now());
+  const since = () => sinceWhen(session.lostAt ?? Date.now(), today());
   const waiting = () => outbox.filter((one) => !one.failed).length;
   return (
     <div class={styles.line} role="status" data-connection={session.connection}>

@@ -16,10 +16,10 @@ import { guilds } from "../store/guilds.ts";
 import { trustedHosts } from "../store/markup/trustedHosts.ts";
 import { isBlocked } from "../store/relationships.ts";
 import { now } from "../store/time/clock.ts";
-import { follow } from "../ui/router.ts";
 import { attempt } from "../ui/toast.tsx";
 import { CodeBlock } from "./CodeBlock.tsx";
 import styles from "./Markdown.module.css";
+import { followInternalLink } from "./markup/leaveDialog.ts";
 import { Mention } from "./markup/Mention.tsx";
 
 /** Cuts a text into pieces, each with whether it is a search result. */
@@ -59,7 +59,7 @@ export function Markdown(props: How & { text: string; class?: string }): JSX.Ele
 
 /** A text in which only emoji are markup, such as a status or a poll's answer. */
 export function EmojiText(props: { text: string | null | undefined }): JSX.Element {
-  return <bdi class={styles.inline}>{each(parseEmoji(withEmoji(props.text ?? "")), {})}</bdi>;
+  return <span class={`${styles.inline} ${styles.isolated}`}>{each(parseEmoji(withEmoji(props.text ?? "")), {})}</span>;
 }
 
 /** A message in one line, as above a reply. */
@@ -226,7 +226,7 @@ export function Link(props: { url: string; bare?: boolean; class?: string; child
       }
     >
       {(path) => (
-        <a class={props.class ?? styles.link} href={path()} title={props.url} onClick={follow}>
+        <a class={props.class ?? styles.link} href={path()} title={props.url} onClick={followInternalLink}>
           {props.children}
         </a>
       )}

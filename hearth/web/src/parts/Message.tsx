@@ -10,6 +10,7 @@ import { messages } from "../store/messages.ts";
 import { editing } from "../store/place.ts";
 import { density } from "../store/prefs.ts";
 import { standsOut } from "../store/reads.ts";
+import { today } from "../store/time/clock.ts";
 import { Icon } from "../ui/Icon.tsx";
 import { moveInside } from "../ui/inside.ts";
 import { touch } from "../ui/media.ts";
@@ -170,7 +171,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
         {botMark}
         {author().imported && <span class={styles.bot}>{words.imported}</span>}
         <time class={styles.time} datetime={message().timestamp} title={over() ? full(at) : undefined}>
-          {stamp(at, Date.now())}
+          {stamp(at, today())}
         </time>
         {silentMark}
       </div>

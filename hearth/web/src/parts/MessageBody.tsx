@@ -6,13 +6,14 @@ import { type Channel, type Message, MessageFlag, MessageType } from "../core/ty
 import { messages as words } from "../i18n/messages.ts";
 import { editing, setEditing } from "../store/place.ts";
 import { isBlocked } from "../store/relationships.ts";
+import { today } from "../store/time/clock.ts";
 import { Button } from "../ui/Button.tsx";
 import { AutomodAlert, later, OnlyYou, Thinking } from "./AnswerHosts.tsx";
 import { Attachments } from "./Attachments.tsx";
 import { ComponentsHost } from "./ComponentsHost.tsx";
 import { Editor } from "./Editor.tsx";
 import { Linked } from "./Linked.tsx";
-import { Markdown } from "./Markdown.tsx";
+import { EmojiText, Markdown } from "./Markdown.tsx";
 import styles from "./Message.module.css";
 import { actionsOf, isWrittenByPerson } from "./messageMenu.ts";
 import { Reactions } from "./Reactions.tsx";
@@ -78,10 +79,10 @@ export function MessageBody(props: Place): JSX.Element {
       case "system":
         if (untrack(() => props.message.type) === MessageType.THREAD_STARTER) return <Threaded {...props} />;
         return (
-          <p class={styles.system} dir="auto">
-            {systemText(props.message, props.name, props.channel)}{" "}
+          <p class={styles.system}>
+            <EmojiText text={systemText(props.message, props.name, props.channel)} />{" "}
             <time class={styles.time} title={full(createdMs(id))}>
-              {stamp(createdMs(id), Date.now())}
+              {stamp(createdMs(id), today())}
             </time>
           </p>
         );

@@ -9,6 +9,7 @@ import { common } from "../i18n/common.ts";
 import { channels } from "../store/channels.ts";
 import { authorName } from "../store/guilds.ts";
 import { setPanel } from "../store/place.ts";
+import { today } from "../store/time/clock.ts";
 import { IconButton } from "../ui/Button.tsx";
 import { Icon, type IconName } from "../ui/Icon.tsx";
 import { AppMark, AuthorFace } from "./Face.tsx";
@@ -91,7 +92,7 @@ export function MessageCard(
         <AuthorFace author={author()} guildId={guildId()} size={24} />
         <b class="cut">{name()}</b>
         <AppMark author={author()} />
-        <time class="soft small">{stamp(createdMs(own.message.id), Date.now())}</time>
+        <time class="soft small">{stamp(createdMs(own.message.id), today())}</time>
       </p>
       <Show when={own.message.content || own.message.components?.length || !(own.message.attachments.length || own.message.sticker_items?.length)}>
         <Markdown text={brief(own.message)} guildId={guildId()} marker={own.marker} />

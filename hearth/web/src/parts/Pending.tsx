@@ -10,6 +10,7 @@ import { colourIn, nameIn } from "../store/guilds.ts";
 import { draft, draftOf, outgoingIn, waiting } from "../store/outbox.ts";
 import { density } from "../store/prefs.ts";
 import { myId } from "../store/session.ts";
+import { today } from "../store/time/clock.ts";
 import { uploadsOf } from "../store/uploads.ts";
 import { secondsLeft } from "../ui/countdown.ts";
 import { Face } from "./Face.tsx";
@@ -59,7 +60,7 @@ export function Pending(props: {
             <span class={styles.name} data-colour={colourIn(guildId(), myId()) ? "" : undefined} style={{ "--role": colourIn(guildId(), myId()) }}>
               <bdi>{nameIn(guildId(), myId())}</bdi>
             </span>
-            <time class={styles.time}>{stamp(one().at, Date.now())}</time>
+            <time class={styles.time}>{stamp(one().at, today())}</time>
           </div>
           <div class={styles.body}>
             <Show when={one().content}>

@@ -5,8 +5,8 @@ import { messages as words } from "../i18n/messages.ts";
 import { authorName } from "../store/guilds.ts";
 import { messages } from "../store/messages.ts";
 import { AppMark, AuthorFace } from "./Face.tsx";
+import { MessagePreview } from "./Markdown.tsx";
 import styles from "./Message.module.css";
-import { firstLine } from "./plainText.ts";
 
 export function ReplyBar(props: { message: Message; guildId?: string; onJump: (id: string) => void }): JSX.Element {
   const id = () => props.message.message_reference?.message_id ?? "";
@@ -16,7 +16,6 @@ export function ReplyBar(props: { message: Message; guildId?: string; onJump: (i
       <Show when={original()} fallback={<span class={styles.gone}>{original() === null ? words.replyGone : words.replyHidden}</span>}>
         {(found) => {
           const name = () => authorName(props.guildId, found().author);
-          const text = () => firstLine(found(), props.guildId);
           return (
             <button type="button" onClick={() => props.onJump(id())}>
               <span class="unseen">{words.replyTo}</span>
@@ -24,7 +23,7 @@ export function ReplyBar(props: { message: Message; guildId?: string; onJump: (i
               <bdi class={styles.by}>{name()}</bdi>
               <AppMark author={found().author} />
               <span class="cut" dir="auto">
-                {text()}
+                <MessagePreview message={found()} guildId={props.guildId} />
               </span>
             </button>
           );

@@ -4,6 +4,7 @@ import { stampWithin } from "../core/time.ts";
 import type { Id } from "../core/types.ts";
 import { shell } from "../i18n/shell.ts";
 import { isMuted, keyOf, notifications } from "../store/notify.ts";
+import { today } from "../store/time/clock.ts";
 import type { MenuItem, Spot } from "../ui/Menu.tsx";
 import { attempt } from "../ui/toast.tsx";
 import { openDialog } from "./dialogs.ts";
@@ -19,7 +20,7 @@ export function mutedOne(guildId: Id | undefined, channelId: Id | undefined) {
 /** Return the end of a mute in words, or an empty string if it has none. */
 export function mutedUntil(guildId: Id | undefined, channelId: Id | undefined): string {
   const end = mutedOne(guildId, channelId)?.mute_config?.end_time;
-  return end ? stampWithin(Date.parse(end), Date.now()) : "";
+  return end ? stampWithin(Date.parse(end), today()) : "";
 }
 
 /** Return the menu item. The times to choose from open at the place of the menu. */

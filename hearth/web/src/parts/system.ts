@@ -1,4 +1,5 @@
 // Texts and icons of system messages.
+import { isolate } from "../core/markup/bidi.ts";
 import { isThread } from "../core/threads.ts";
 import type { Channel, Message } from "../core/types.ts";
 import { messages } from "../i18n/messages.ts";
@@ -6,6 +7,7 @@ import { threadLinks } from "../i18n/threadLinks.ts";
 import { nameIn } from "../store/guilds.ts";
 import { myId } from "../store/session.ts";
 import type { IconName } from "../ui/Icon.tsx";
+import { plainText } from "./plainText.ts";
 
 const SIGNS: Record<number, IconName> = {
   1: "plus",
@@ -33,12 +35,13 @@ const SIGNS: Record<number, IconName> = {
 /** Return the icon of a system message. */
 export const systemSign = (message: Message): IconName => SIGNS[message.type] ?? "dots";
 
-/** Return the text of a system message; `name` is its author's. */
-export function systemText(message: Message, name: string, channel: Channel | undefined): string {
+/** Return the text of a system message. */
+export function systemText(message: Message, authorName: string, channel: Channel | undefined): string {
   const guildId = channel?.guild_id;
   const words = isThread(channel) ? { ...messages.system, ...threadLinks.system } : messages.system;
-  const text = message.content;
-  const other = message.mentions[0] ? nameIn(guildId, message.mentions[0].id) : words.someone;
+  const name = isolate(authorName);
+  const text = isolate(message.content);
+  const other = message.mentions[0] ? isolate(nameIn(guildId, message.mentions[0].id)) : words.someone;
   switch (message.type) {
     case 1:
       return words.added({ name, other });
@@ -80,7 +83,7 @@ export function systemText(message: Message, name: string, channel: Channel | un
     case 39:
       return words.falseAlarm({ name });
     default:
-      return text ? `${name}: ${text}` : words.unknown({ name });
+      return text ? `${name}: ${plainText(text, guildId)}` : words.unknown({ name });
   }
 }
 

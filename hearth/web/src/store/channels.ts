@@ -11,6 +11,7 @@ import type { Reducers } from "./events.ts";
 import { guildList, guilds, memberOf, nameIn, roles } from "./guilds.ts";
 import { place } from "./place.ts";
 import { myId } from "./session.ts";
+import { isFuture } from "./time/clock.ts";
 import { isDeleted, users } from "./users.ts";
 import { unmet } from "./verification.ts";
 import { keptWhileViewing } from "./viewAs.ts";
@@ -105,6 +106,8 @@ export function permissionsIn(guildId: Id | undefined, channel: Channel | undefi
   if (world.owner_id === userId) return resolve(world, { user: { id: userId }, roles: [], communication_disabled_until: null }, null, 0);
   const member = memberOf(guildId, userId);
   if (!member) return 0n;
+  // Subscribes the caller to the end of a timeout.
+  isFuture(member.communication_disabled_until);
   const bits = resolve(world, member, channel ?? null, wallMs);
   // Like a timeout, the verification level leaves the access to messages. A hold has rules of its own.
   const unverified = userId === myId() && unmet[world.id] && !member.holds && wallMs !== Infinity;
@@ -114,7 +117,7 @@ export function permissionsIn(guildId: Id | undefined, channel: Channel | undefi
 /** Return whether a timeout, a hold or the verification level lets the person only read in a guild. */
 export function isReadOnly(guildId: Id | undefined): boolean {
   const me = memberOf(guildId, myId());
-  const sanctioned = me?.holds || unmet[guildId ?? ""] || Date.parse(me?.communication_disabled_until ?? "") > Date.now();
+  const sanctioned = me?.holds || unmet[guildId ?? ""] || isFuture(me?.communication_disabled_until);
   return Boolean(sanctioned) && !mayIn(guildId, "ADMINISTRATOR");
 }
 

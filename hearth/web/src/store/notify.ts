@@ -1,35 +1,15 @@
 // The person's notification settings for guilds and channels.
-import { createSignal } from "solid-js";
 import { createStore, reconcile } from "solid-js/store";
 import type { Channel, Id, MuteConfig, NotificationSettings } from "../core/types.ts";
 import { channels } from "./channels.ts";
 import type { Reducers } from "./events.ts";
+import { isFuture } from "./time/clock.ts";
 
 /** Settings by guild ID. DMs and groups have "@me". */
 const [settings, setSettings] = createStore<Record<string, NotificationSettings>>({});
 export { settings as notifications };
 
 export const keyOf = (guildId: Id | null | undefined): string => guildId ?? "@me";
-
-/** Changes when a mute ends, because the server sends no event then. */
-const [ended, setEnded] = createSignal(0);
-let timer: ReturnType<typeof setTimeout> | undefined;
-/** Browsers run timers with a longer delay at once. */
-const LONGEST_MS = 2 ** 31 - 1;
-
-/** Wait for the next end of a mute. */
-function watchEnds(): void {
-  clearTimeout(timer);
-  const ends = Object.values(settings)
-    .flatMap((of) => [of, ...of.channel_overrides])
-    .map((one) => Date.parse(one.mute_config?.end_time ?? ""))
-    .filter((at) => at > Date.now());
-  if (!ends.length) return;
-  timer = setTimeout(() => {
-    setEnded((count) => count + 1);
-    watchEnds();
-  }, Math.min(Math.min(...ends) - Date.now() + 50, LONGEST_MS));
-}
 
 /** Something that can be muted: a guild, or a channel. */
 interface Mutable {
@@ -40,8 +20,7 @@ interface Mutable {
 export function isMuted(one: Mutable | undefined): boolean {
   if (!one?.muted) return false;
   const end = one.mute_config?.end_time;
-  ended();
-  return !end || Date.parse(end) > Date.now();
+  return !end || isFuture(end);
 }
 
 export function mutedGuild(guildId: Id | undefined): boolean {
@@ -88,10 +67,8 @@ export const reducers: Reducers = {
     const told = d.user_guild_settings;
     const entries = Array.isArray(told) ? told : (told?.entries ?? []);
     setSettings(reconcile(Object.fromEntries(entries.map((one) => [keyOf(one.guild_id), one]))));
-    watchEnds();
   },
   USER_GUILD_SETTINGS_UPDATE(d: NotificationSettings) {
     setSettings(keyOf(d.guild_id), reconcile(d));
-    watchEnds();
   },
 };

@@ -17,7 +17,12 @@ interface Read {
   manual?: boolean;
   /** The newest mention that came since the client connected. */
   named?: Id;
+  /** The newest of the counted mentions. The server sends only a number for those from before the connection. */
+  mentionIds?: Id[];
 }
+
+/** Maximum mentions per channel whose IDs are remembered. */
+const MAX_MENTION_IDS = 100;
 
 const [reads, setReads] = createStore<Record<Id, Read>>({});
 export { reads };
@@ -74,7 +79,7 @@ export function totalMentions(): number {
 
 /** Note that a channel is read up to a message. */
 export function noteRead(channelId: Id, messageId: Id, mentions = 0): void {
-  setReads(channelId, { last: messageId, mentions, manual: false });
+  setReads(channelId, { last: messageId, mentions, manual: false, mentionIds: [] });
 }
 
 /** Return whether the person marked messages of a channel as unread, and has not left it since. */
@@ -121,6 +126,28 @@ export function names(message: Message): boolean {
   return message.mention_roles.some((id) => held.includes(id));
 }
 
+let recount: (channelId: Id) => void = () => {};
+
+/** Set the function that asks the server for a channel's mention count when events cannot tell. */
+export function onStaleMentions(handler: typeof recount): void {
+  recount = handler;
+}
+
+export function setMentionCount(channelId: Id, mentions: number): void {
+  setReads(channelId, { last: reads[channelId]?.last ?? "0", mentions, mentionIds: [] });
+}
+
+/** Take deleted messages out of a channel's badge. */
+function dropMentions(channelId: Id, deletedIds: Id[]): void {
+  const read = reads[channelId];
+  if (!read?.mentions) return;
+  const known = read.mentionIds ?? [];
+  const unidentified = read.mentions - known.length;
+  if (unidentified && deletedIds.some((id) => compare(id, read.last) > 0 && !known.includes(id))) recount(channelId);
+  const mentionIds = known.filter((id) => !deletedIds.includes(id));
+  setReads(channelId, { mentions: unidentified + mentionIds.length, mentionIds });
+}
+
 type Told = ReadState[] | { entries: ReadState[] };
 
 export const reducers: Reducers = {
@@ -140,7 +167,7 @@ export const reducers: Reducers = {
     // An acknowledgement from before the newest mention keeps it: only the server can count mentions in between.
     const keeps = compare(d.message_id, was?.named ?? "0") < 0;
     const mentions = d.manual ? (d.mention_count ?? 0) : keeps ? (was?.mentions ?? 0) : 0;
-    setReads(d.channel_id, { last, mentions, manual: d.manual ?? false });
+    setReads(d.channel_id, { last, mentions, manual: d.manual ?? false, mentionIds: keeps && !d.manual ? was?.mentionIds : [] });
   },
   MESSAGE_CREATE(d: Message) {
     const was = reads[d.channel_id];
@@ -149,8 +176,14 @@ export const reducers: Reducers = {
     else if (names(d) && !isBeingRead(d.channel_id)) {
       const channel = channels[d.channel_id];
       const last = was?.last ?? (channel ? lastRead(channel) : "0");
-      setReads(d.channel_id, { last, mentions: (was?.mentions ?? 0) + 1, named: d.id });
+      const mentionIds = [...(was?.mentionIds ?? []), d.id].slice(-MAX_MENTION_IDS);
+      setReads(d.channel_id, { last, mentions: (was?.mentions ?? 0) + 1, named: d.id, mentionIds });
     }
+  },
+  MESSAGE_DELETE: (d: { id: Id; channel_id: Id }) => dropMentions(d.channel_id, [d.id]),
+  MESSAGE_DELETE_BULK: (d: { ids: Id[]; channel_id: Id }) => dropMentions(d.channel_id, d.ids),
+  MESSAGES_RESTORE(d: { ids: Id[]; channel_id: Id }) {
+    if (d.ids.some((id) => compare(id, reads[d.channel_id]?.last ?? "0") > 0)) recount(d.channel_id);
   },
   THREAD_UPDATE(d: Channel) {
     // READY has no read state of archived threads. When one comes back, its earlier messages count as read.

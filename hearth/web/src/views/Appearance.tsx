@@ -4,6 +4,7 @@ import { changeSettings } from "../actions/settings.ts";
 import { choose, chooseLanguage, chosenLanguage, languages } from "../i18n/index.ts";
 import { settings as text } from "../i18n/settings.ts";
 import { InstallApp } from "../parts/hints/InstallApp.tsx";
+import { TrustedDomains } from "../parts/markup/TrustedDomains.tsx";
 import { density, scale, setDensity, setScale, setTheme, theme } from "../store/prefs.ts";
 import { own } from "../store/voice.ts";
 import { Choice, SelectField } from "../ui/Field.tsx";
@@ -54,6 +55,7 @@ export function Appearance(): JSX.Element {
         options={[["90", words.small], ["100", words.normal], ["115", words.large], ["130", words.larger]]}
         onChange={(value) => setScale(Number(value))}
       />
+      <TrustedDomains />
       <InstallApp />
     </div>
   );

@@ -7,8 +7,10 @@ import { compare, createdMs } from "../core/snowflake.ts";
 import { stamp } from "../core/time.ts";
 import type { AuditEntry, Id } from "../core/types.ts";
 import { audit as text } from "../i18n/audit.ts";
+import { withNames } from "../parts/cases/quoted.ts";
 import { lastAudit } from "../store/audit.ts";
 import { guilds, members, nameIn } from "../store/guilds.ts";
+import { today } from "../store/time/clock.ts";
 import { users } from "../store/users.ts";
 import { ACTIONS, deedOf, linesOf, threadIn } from "../parts/auditWords.ts";
 import { PersonName } from "../parts/desk/PersonName.tsx";
@@ -122,9 +124,9 @@ function Entry(props: { entry: AuditEntry; guildId: Id }): JSX.Element {
         </Show>
         <span class="grow">
           <span>{deedOf(props.entry, props.guildId, props.entry.user_id ? person(props.entry.user_id) : <b>{text.operator}</b>, person)}</span>
-          <Show when={props.entry.reason}>{(reason) => <q class={own.reason}>{reason()}</q>}</Show>
+          <Show when={props.entry.reason}>{(reason) => <q class={own.reason}>{withNames(reason(), props.guildId)}</q>}</Show>
           <time class="soft small" datetime={new Date(createdMs(props.entry.id)).toISOString()}>
-            {stamp(createdMs(props.entry.id), Date.now())}
+            {stamp(createdMs(props.entry.id), today())}
           </time>
         </span>
         <Show when={lines().length}>
@@ -138,11 +140,11 @@ function Entry(props: { entry: AuditEntry; guildId: Id }): JSX.Element {
               <div>
                 <dt>{line.what}</dt>
                 <dd>
-                  <Show when={line.was}>{(was) => <del>{was()}</del>}</Show>
+                  <Show when={line.was}>{(was) => <del>{withNames(was(), props.guildId)}</del>}</Show>
                   <Show when={line.was && line.is}>
                     <span class="unseen"> {text.became} </span>
                   </Show>
-                  <Show when={line.is}>{(is) => <ins>{is()}</ins>}</Show>
+                  <Show when={line.is}>{(is) => <ins>{withNames(is(), props.guildId)}</ins>}</Show>
                 </dd>
               </div>
             )}

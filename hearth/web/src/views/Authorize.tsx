@@ -10,6 +10,7 @@ import { common } from "../i18n/common.ts";
 import { oauth } from "../i18n/oauth.ts";
 import { ApplicationIcon, Scopes } from "../parts/bots/Application.tsx";
 import own from "../parts/bots/Bots.module.css";
+import { Markdown } from "../parts/Markdown.tsx";
 import { GROUPS, hintOf, wordsOf } from "../parts/permissionWords.ts";
 import { Button } from "../ui/Button.tsx";
 import { SelectField, Switch } from "../ui/Field.tsx";
@@ -131,7 +132,7 @@ function Request(props: { asked: Asked; link: URLSearchParams; answer: (body: An
         </div>
       </div>
       <Show when={application.description}>
-        <p class={own.notes}>{application.description}</p>
+        <Markdown class={own.notes} text={application.description} />
       </Show>
       <div class={own.group}>
         <h2>{text.wants}</h2>

@@ -6,6 +6,7 @@ import type { AuthSession } from "../core/types.ts";
 import { settings } from "../i18n/settings.ts";
 import { createProof, ProofField } from "../parts/Proof.tsx";
 import { session } from "../store/session.ts";
+import { now } from "../store/time/clock.ts";
 import { Button } from "../ui/Button.tsx";
 import { deviceIcon, Icon } from "../ui/Icon.tsx";
 import { Rows } from "../ui/Rows.tsx";
@@ -41,7 +42,7 @@ export function Devices(): JSX.Element {
             <span class="grow">
               <b>{nameOf(one)}</b>
               <span class="soft small">
-                {one.id_hash === session.authSessionHash ? text.current : text.used({ when: ago(Date.parse(one.approx_last_used_time), Date.now()) })}
+                {one.id_hash === session.authSessionHash ? text.current : text.used({ when: ago(Date.parse(one.approx_last_used_time), now()) })}
               </span>
             </span>
             <Show when={one.id_hash !== session.authSessionHash}>

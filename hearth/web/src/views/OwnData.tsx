@@ -9,6 +9,7 @@ import { draftOf } from "../parts/drafts.ts";
 import { ProofDialog } from "../parts/Proof.tsx";
 import { guilds } from "../store/guilds.ts";
 import { me, myId } from "../store/session.ts";
+import { isFuture } from "../store/time/clock.ts";
 import { Button } from "../ui/Button.tsx";
 import { TextField } from "../ui/Field.tsx";
 import { sending } from "../ui/sending.ts";
@@ -30,7 +31,7 @@ export function DataExport(): JSX.Element {
   lastExport().then((found) => setLast((now) => now ?? found), () => {});
   const failed = () => last()?.status === FAILED;
   const waiting = () => !!last() && !last()?.download_url && !failed();
-  const mayAsk = () => !waiting() && (!last() || failed() || Date.parse(last()?.created_at ?? "") + DAY_MS < Date.now());
+  const mayAsk = () => !waiting() && (!last() || failed() || !isFuture(Date.parse(last()?.created_at ?? "") + DAY_MS));
   createEffect(() => {
     if (!waiting()) return;
     const timer = setInterval(() => lastExport().then(setLast, () => {}), LOOK_MS);

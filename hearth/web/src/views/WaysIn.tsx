@@ -7,6 +7,7 @@ import { settings } from "../i18n/settings.ts";
 import { signIn } from "../i18n/signIn.ts";
 import { draftOf } from "../parts/drafts.ts";
 import { ProofDialog } from "../parts/Proof.tsx";
+import { now } from "../store/time/clock.ts";
 import type { Identity, Passkey, WaysIn } from "../store/waysIn.ts";
 import { Button, IconButton } from "../ui/Button.tsx";
 import { Dialog } from "../ui/Dialog.tsx";
@@ -23,7 +24,7 @@ const open = draftOf("security.dialog", () => "");
 function factsOf(passkey: Passkey): string {
   const text = signIn.passkeys;
   if (!passkey.usable) return text.otherDomain({ domain: passkey.domain });
-  if (passkey.last_used) return settings.devices.used({ when: ago(Date.parse(passkey.last_used), Date.now()) });
+  if (passkey.last_used) return settings.devices.used({ when: ago(Date.parse(passkey.last_used), now()) });
   return text.added({ date: longDate(Date.parse(passkey.created_at)) });
 }
 

@@ -4,6 +4,7 @@ import { createdMs } from "../../core/snowflake.ts";
 import { sinceWhen } from "../../core/time.ts";
 import type { Id } from "../../core/types.ts";
 import { messages } from "../../i18n/messages.ts";
+import { today } from "../../store/time/clock.ts";
 import { IconButton } from "../../ui/Button.tsx";
 import { narrow } from "../../ui/media.ts";
 import styles from "./Timeline.module.css";
@@ -28,7 +29,7 @@ export function News(props: {
     const { count } = props;
     // Somebody who has never read the channel has no time to count from. Small screens have no room for it beside the button.
     if (after === "0" || (narrow() && !props.atFirst)) return (props.counted ? words.newsEver : words.atLeastEver)({ count });
-    return (props.counted ? words.news : words.atLeast)({ count, time: sinceWhen(createdMs(after), Date.now()) });
+    return (props.counted ? words.news : words.atLeast)({ count, time: sinceWhen(createdMs(after), today()) });
   };
   return (
     <Show when={props.count > FEW ? props.after : null}>

@@ -1,11 +1,12 @@
 // The marks on a bot's answer: the command above it, "thinking", and the note below an ephemeral message.
-import { createSignal, type JSX, onCleanup, Show } from "solid-js";
+import { type JSX, Show } from "solid-js";
 import { shownName } from "../../core/interactions.ts";
 import { createdMs } from "../../core/snowflake.ts";
 import type { Id, Message } from "../../core/types.ts";
 import { interactions as words } from "../../i18n/interactions.ts";
 import { dismissMessage } from "../../store/ephemeral.ts";
 import { authorName } from "../../store/guilds.ts";
+import { isFuture } from "../../store/time/clock.ts";
 import { learn } from "../../store/users.ts";
 import { Icon } from "../../ui/Icon.tsx";
 import { touch } from "../../ui/media.ts";
@@ -38,13 +39,9 @@ export function Command(props: { name: string; type: number }): JSX.Element {
 
 /** The content of a deferred answer. `name` is the bot's. */
 export function Thinking(props: { id: Id; name: string }): JSX.Element {
-  const leftMs = createdMs(props.id) + TOKEN_MS - Date.now();
-  const [over, setOver] = createSignal(leftMs <= 0);
-  const timer = setTimeout(() => setOver(true), Math.min(leftMs, TOKEN_MS));
-  onCleanup(() => clearTimeout(timer));
   return (
     <p class={styles.thinking}>
-      <Show when={!over()} fallback={words.gaveUp}>
+      <Show when={isFuture(createdMs(props.id) + TOKEN_MS)} fallback={words.gaveUp}>
         <Dots />
         {words.thinking({ name: props.name })}
       </Show>

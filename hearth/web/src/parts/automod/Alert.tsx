@@ -5,6 +5,7 @@ import { stamp } from "../../core/time.ts";
 import type { Id, Message } from "../../core/types.ts";
 import { automodAlerts as text } from "../../i18n/automodAlerts.ts";
 import { channelName, channels } from "../../store/channels.ts";
+import { today } from "../../store/time/clock.ts";
 import styles from "../cases/cases.module.css";
 import { Measures } from "../cases/Measures.tsx";
 import { PersonName } from "../desk/PersonName.tsx";
@@ -22,7 +23,7 @@ export default function Alert(props: { message: Message; guildId: Id }): JSX.Ele
       channel && `#${channelName(channel)}`,
       facts.score && text.score({ score: facts.score }),
       facts.timeout_duration && text.timedOut({ time: span(Number(facts.timeout_duration)) }),
-      stamp(Date.parse(props.message.timestamp), Date.now()),
+      stamp(Date.parse(props.message.timestamp), today()),
     ].filter(Boolean);
   };
   return (

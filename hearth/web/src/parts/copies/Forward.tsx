@@ -13,7 +13,7 @@ import { Dialog } from "../../ui/Dialog.tsx";
 import { TextField } from "../../ui/Field.tsx";
 import { sending } from "../../ui/sending.ts";
 import { say } from "../../ui/toast.tsx";
-import { firstLine } from "../plainText.ts";
+import { MessagePreview } from "../Markdown.tsx";
 import { Places } from "../share/Places.tsx";
 import styles from "../share/Share.module.css";
 
@@ -63,7 +63,9 @@ export default function Forward(props: { message: Message; onClose: () => void }
       }
     >
       <div class={styles.shared}>
-        <p dir="auto">{firstLine(message, channels[message.channel_id]?.guild_id)}</p>
+        <p class="cut">
+          <MessagePreview message={message} guildId={channels[message.channel_id]?.guild_id} />
+        </p>
       </div>
       <Places files={(message.message_snapshots?.[0]?.message ?? message).attachments.length > 0} chosen={ids()} onChoose={toggle} />
       <TextField label={text.comment} maxlength="2000" dir="auto" autocomplete="off" value={comment()} onInput={(event) => setComment(event.currentTarget.value)} />

@@ -5,6 +5,7 @@ import type { Message } from "../../core/types.ts";
 import { copies } from "../../i18n/copies.ts";
 import { channelName, channels, isPrivate } from "../../store/channels.ts";
 import { guilds } from "../../store/guilds.ts";
+import { today } from "../../store/time/clock.ts";
 import { Icon } from "../../ui/Icon.tsx";
 import { jumpTo } from "../jump.ts";
 import styles from "./copies.module.css";
@@ -27,7 +28,7 @@ export default function Forwarded(props: { message: Message; children: JSX.Eleme
       <Show when={source()}>
         {(channel) => (
           <button type="button" class={styles.source} onClick={() => jumpTo({ channel_id: channel().id, id: props.message.message_reference?.message_id ?? "" })}>
-            {copies.forward.from({ place: place(), time: stamp(Date.parse(props.message.timestamp), Date.now()) })}
+            {copies.forward.from({ place: place(), time: stamp(Date.parse(props.message.timestamp), today()) })}
           </button>
         )}
       </Show>

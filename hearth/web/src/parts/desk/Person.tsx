@@ -12,6 +12,7 @@ import { lastAudit } from "../../store/audit.ts";
 import { mayIn } from "../../store/channels.ts";
 import { memberOf, nameIn, rolesOf } from "../../store/guilds.ts";
 import { myId } from "../../store/session.ts";
+import { today } from "../../store/time/clock.ts";
 import { users } from "../../store/users.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
@@ -135,7 +136,7 @@ function Facts(props: { guildId: Id; userId: Id; person: Found | undefined }): J
       <Show when={member()?.joined_at}>
         {(joined) => (
           <>
-            <Fact name={text.joined}>{stamp(Date.parse(joined()), Date.now())}</Fact>
+            <Fact name={text.joined}>{stamp(Date.parse(joined()), today())}</Fact>
             <Fact name={text.active}>{props.person?.last_active ? daysAgo(props.person.last_active) : text.unknown}</Fact>
           </>
         )}

@@ -13,21 +13,22 @@ import { desk } from "../../i18n/desk.ts";
 import { channelName, channels } from "../../store/channels.ts";
 import { guilds, nameIn } from "../../store/guilds.ts";
 import { myId } from "../../store/session.ts";
+import { today } from "../../store/time/clock.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { TextArea } from "../../ui/Field.tsx";
 import { loaded } from "../../ui/loaded.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { deedOf, linesOf } from "../auditWords.ts";
+import { withNames } from "../cases/quoted.ts";
 import { confirm } from "../dialogs.ts";
 import { draftOf } from "../drafts.ts";
 import { jumpTo } from "../jump.ts";
-import { plainText } from "../plainText.ts";
 import styles from "./desk.module.css";
 import { PersonName } from "./PersonName.tsx";
 
 const text = desk.person;
 
-const when = (id: Id) => stamp(createdMs(id), Date.now());
+const when = (id: Id) => stamp(createdMs(id), today());
 
 /** Messages are plain text here, so that no link of a spammer opens by a slip. */
 export function Messages(props: { found: Resource<Message[] | null>; onJump: () => void }): JSX.Element {
@@ -50,7 +51,7 @@ export function Messages(props: { found: Resource<Message[] | null>; onJump: () 
             <li>
               <div class="grow">
                 <p class="soft small">{[channel() && `#${channelName(channel()!)}`, when(message.id)].filter(Boolean).join(" · ")}</p>
-                <p class={styles.written}>{plainText(brief(message), channel()?.guild_id)}</p>
+                <p class={styles.written}>{withNames(brief(message), channel()?.guild_id)}</p>
               </div>
               <IconButton icon="back" class={styles.onward} label={text.jump} onClick={() => jump(message)} />
             </li>
@@ -72,7 +73,7 @@ export function History(props: { guildId: Id; entries: AuditEntry[] | null }): J
               <p class="soft small">{when(entry.id)}</p>
               <p>{deedOf(entry, props.guildId, by(entry))}</p>
               <For each={linesOf(entry, props.guildId).filter((line) => line.is)}>{(line) => <p class="soft small">{`${line.what}: ${line.is}`}</p>}</For>
-              <Show when={entry.reason}>{(reason) => <q class="soft">{reason()}</q>}</Show>
+              <Show when={entry.reason}>{(reason) => <q class="soft">{withNames(reason(), props.guildId)}</q>}</Show>
             </div>
           </li>
         )}
@@ -110,7 +111,7 @@ export function Notes(props: { guildId: Id; userId: Id; notes: Note[] | null; on
                 <p class="soft small">
                   <PersonName guildId={props.guildId} id={note.author_id} /> · {when(note.id)}
                 </p>
-                <p class={styles.written}>{note.content}</p>
+                <p class={styles.written}>{withNames(note.content, props.guildId)}</p>
               </div>
               <Show when={myId() === note.author_id || myId() === guilds[props.guildId]?.owner_id}>
                 <IconButton icon="trash" size={18} label={text.remove} onClick={() => remove(note)} />

@@ -4,10 +4,11 @@ import type { Signal } from "../../core/desk.ts";
 import type { Id } from "../../core/types.ts";
 import { desk } from "../../i18n/desk.ts";
 import { memberOf } from "../../store/guilds.ts";
+import { isFuture } from "../../store/time/clock.ts";
 import styles from "./desk.module.css";
 
 export function isTimedOut(guildId: Id, userId: Id): boolean {
-  return Date.parse(memberOf(guildId, userId)?.communication_disabled_until ?? "") > Date.now();
+  return isFuture(memberOf(guildId, userId)?.communication_disabled_until);
 }
 
 /** `signals` are from the server. Timeouts and membership follow the events, so an undo shows at once. */

@@ -3,6 +3,7 @@ import type { Id } from "../../core/types.ts";
 import { desk } from "../../i18n/desk.ts";
 import { language, locale } from "../../i18n/index.ts";
 import { nameIn } from "../../store/guilds.ts";
+import { now } from "../../store/time/clock.ts";
 
 const DAY_MS = 86_400_000;
 /** Maximum names in a sentence. */
@@ -21,5 +22,5 @@ export function namesOf(guildId: Id, ids: Id[], count = ids.length): string {
 
 /** "today", "3 days ago", for a date in UTC. */
 export function daysAgo(date: string): string {
-  return relative.format(Math.min(0, Date.parse(date) / DAY_MS - Math.floor(Date.now() / DAY_MS)), "day");
+  return relative.format(Math.min(0, Date.parse(date) / DAY_MS - Math.floor(now() / DAY_MS)), "day");
 }

@@ -4,6 +4,7 @@ import { save } from "../../actions/saved.ts";
 import { stampWithin } from "../../core/time.ts";
 import type { Id } from "../../core/types.ts";
 import { later } from "../../i18n/later.ts";
+import { today } from "../../store/time/clock.ts";
 import { attempt, say } from "../../ui/toast.tsx";
 import { PickTime } from "./PickTime.tsx";
 
@@ -12,7 +13,7 @@ const text = later.remind;
 export default function Remind(props: { message: { id: Id; channel_id: Id }; onClose: () => void }): JSX.Element {
   const set = async (at: number) => {
     const done = await attempt(() => save(props.message, at));
-    if (done) say(text.set({ time: stampWithin(at, Date.now()) }));
+    if (done) say(text.set({ time: stampWithin(at, today()) }));
     return done;
   };
   return <PickTime title={text.title} intro={text.intro} action={text.action} set={set} onClose={props.onClose} />;

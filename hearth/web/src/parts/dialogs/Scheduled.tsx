@@ -14,12 +14,14 @@ import { channelName, channels, isPrivate } from "../../store/channels.ts";
 import { authorName } from "../../store/guilds.ts";
 import { messages } from "../../store/messages.ts";
 import { reasonOf, type ScheduledMessage, scheduled } from "../../store/scheduled.ts";
+import { today } from "../../store/time/clock.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { TextArea, TextField } from "../../ui/Field.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { attempt } from "../../ui/toast.tsx";
 import { confirm } from "../dialogs.ts";
+import { Markdown } from "../Markdown.tsx";
 import { Stickers } from "../Stickers.tsx";
 import styles from "./Scheduled.module.css";
 
@@ -79,14 +81,12 @@ function Entry(props: { one: ScheduledMessage; onEdit: () => void; onRemove: () 
   };
   return (
     <>
-      <p class="soft small">{text.where({ channel: place(), time: stamp(Date.parse(props.one.scheduled_at), Date.now()) })}</p>
+      <p class="soft small">{text.where({ channel: place(), time: stamp(Date.parse(props.one.scheduled_at), today()) })}</p>
       <Show when={props.one.reply_to}>
         <p class="soft small">{reply()}</p>
       </Show>
       <Show when={props.one.content}>
-        <p class={styles.text} dir="auto">
-          {props.one.content}
-        </p>
+        <Markdown class={styles.text} text={props.one.content} guildId={channels[props.one.channel_id]?.guild_id} />
       </Show>
       <Stickers list={props.one.sticker_items} size={64} />
       <Show when={props.one.attachments.length}>

@@ -4,6 +4,7 @@ import { type Planned, schedule } from "../../actions/scheduled.ts";
 import { stamp } from "../../core/time.ts";
 import { composer } from "../../i18n/composer.ts";
 import { scheduled as text } from "../../i18n/scheduled.ts";
+import { today } from "../../store/time/clock.ts";
 import { attempt, say } from "../../ui/toast.tsx";
 import { PickTime } from "./PickTime.tsx";
 
@@ -18,7 +19,7 @@ export default function SendLater(props: { message: Planned; onDone: (message: P
       sent = await schedule(message, at, closed.signal);
     });
     if (!sent) return false;
-    say(text.set({ time: stamp(at, Date.now()) }));
+    say(text.set({ time: stamp(at, today()) }));
     onDone(message);
     // A dialog for another message may be open by now.
     return !closed.signal.aborted;

@@ -7,6 +7,7 @@ import type { Emoji } from "../../core/types.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
 import { people } from "../../i18n/people.ts";
 import { settings } from "../../store/settings.ts";
+import { today } from "../../store/time/clock.ts";
 import { boxOf, type Box } from "../../ui/beside.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import button from "../../ui/Button.module.css";
@@ -53,7 +54,7 @@ export default function SetStatus(props: { onClose: () => void }): JSX.Element {
           <IconButton icon="close" label={text.noEmoji} onClick={() => setEmoji(null)} />
         </Show>
       </div>
-      <SelectField label={text.end} value={end()} options={was?.expires_at ? [[was.expires_at, stamp(Date.parse(was.expires_at), Date.now())], ...ENDS] : ENDS} onChange={(event) => setEnd(event.currentTarget.value)} />
+      <SelectField label={text.end} value={end()} options={was?.expires_at ? [[was.expires_at, stamp(Date.parse(was.expires_at), today())], ...ENDS] : ENDS} onChange={(event) => setEnd(event.currentTarget.value)} />
       <Show when={picking()} keyed>
         {(at) => (
           <Suspense>

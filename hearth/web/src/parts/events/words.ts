@@ -5,6 +5,7 @@ import type { Channel } from "../../core/types.ts";
 import { locale } from "../../i18n/index.ts";
 import { channels, may, mayIn } from "../../store/channels.ts";
 import { myId } from "../../store/session.ts";
+import { today } from "../../store/time/clock.ts";
 import type { IconName } from "../../ui/Icon.tsx";
 import { whyHeld } from "../held.ts";
 
@@ -15,7 +16,7 @@ const far = new Intl.DateTimeFormat(locale, { ...SHOWN, year: "numeric" });
 /** "Sat 2 Jan, 19:00–21:00" in the reader's time zone. Other years than this one are named. */
 export function whenOf(date: Planned | Occurrence): string {
   const start = new Date(date.scheduled_start_time);
-  const format = start.getFullYear() === new Date().getFullYear() ? soon : far;
+  const format = start.getFullYear() === new Date(today()).getFullYear() ? soon : far;
   return date.scheduled_end_time ? format.formatRange(start, new Date(date.scheduled_end_time)) : format.format(start);
 }
 

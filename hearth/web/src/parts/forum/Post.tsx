@@ -6,7 +6,6 @@ import { isPicture, isSpoiler } from "../../core/files.ts";
 import { isArchived } from "../../core/threads.ts";
 import type { Channel, Emoji, Message } from "../../core/types.ts";
 import { forums as text } from "../../i18n/forums.ts";
-import { messages as words } from "../../i18n/messages.ts";
 import { channelName, may } from "../../store/channels.ts";
 import { authorName } from "../../store/guilds.ts";
 import { messages } from "../../store/messages.ts";
@@ -15,8 +14,8 @@ import { Icon } from "../../ui/Icon.tsx";
 import { follow } from "../../ui/router.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { AppMark } from "../Face.tsx";
+import { MessagePreview } from "../Markdown.tsx";
 import message from "../Message.module.css";
-import { firstLine } from "../plainText.ts";
 import { EmojiImage } from "../Reactions.tsx";
 import { lastActive } from "../threads/lastActive.ts";
 import { Marks } from "../threads/Marks.tsx";
@@ -43,7 +42,7 @@ export function Post(props: { post: Channel; forum: Channel; gallery: boolean })
         <Show when={first()}>
           {(one) => (
             <p class={styles.preview}>
-              <bdi>{authorName(guildId, one().author)}</bdi> <AppMark author={one().author} /> {blocked() ? words.blocked : firstLine(one(), guildId)}
+              <bdi>{authorName(guildId, one().author)}</bdi> <AppMark author={one().author} /> <MessagePreview message={one()} guildId={guildId} />
             </p>
           )}
         </Show>

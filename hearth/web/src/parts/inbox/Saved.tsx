@@ -5,6 +5,7 @@ import { stamp } from "../../core/time.ts";
 import { later } from "../../i18n/later.ts";
 import { type SavedMessage, saved } from "../../store/saved.ts";
 import { session } from "../../store/session.ts";
+import { isFuture, today } from "../../store/time/clock.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { attempt } from "../../ui/toast.tsx";
 import { openDialog } from "../dialogs.ts";
@@ -44,7 +45,7 @@ function Entry(props: { one: SavedMessage }): JSX.Element {
   const due = () => (data().due_at ? Date.parse(data().due_at as string) : null);
   const Due = () => (
     <Show when={due()}>
-      {(at) => <p class="small soft">{(at() > Date.now() ? text.dueAt : text.wasDue)({ time: stamp(at(), Date.now()) })}</p>}
+      {(at) => <p class="small soft">{(isFuture(at()) ? text.dueAt : text.wasDue)({ time: stamp(at(), today()) })}</p>}
     </Show>
   );
   const Remove = () => (

@@ -9,15 +9,16 @@ import { channels } from "../../store/channels.ts";
 import { authorName } from "../../store/guilds.ts";
 import { setPane, setPanel } from "../../store/place.ts";
 import { lastRead, mentionsIn } from "../../store/reads.ts";
+import { today } from "../../store/time/clock.ts";
 import { Badge } from "../../ui/Badge.tsx";
 import { Button } from "../../ui/Button.tsx";
 import { calm, loaded } from "../../ui/loaded.ts";
 import { narrow } from "../../ui/media.ts";
 import { navigate } from "../../ui/router.ts";
+import { MessagePreview } from "../Markdown.tsx";
 import { isWrittenByPerson } from "../messageMenu.ts";
 import panel from "../Panel.module.css";
 import { Nothing } from "../Panel.tsx";
-import { firstLine } from "../plainText.ts";
 import { systemText } from "../system.ts";
 import { againWhenBack } from "../whenBack.ts";
 import styles from "./Inbox.module.css";
@@ -109,9 +110,9 @@ function Card(props: { channel: Channel; onDone: () => void }): JSX.Element {
       <Show when={!found.error} fallback={<p class="bad">{(found.error as Error).message}</p>}>
         <For each={loaded(found)?.messages}>
           {(message) => (
-            <p class={styles.line} title={stamp(createdMs(message.id), Date.now())}>
+            <p class={styles.line} title={stamp(createdMs(message.id), today())}>
               <Show when={isWrittenByPerson(message)} fallback={systemText(message, authorName(props.channel.guild_id, message.author), props.channel)}>
-                <b>{authorName(props.channel.guild_id, message.author)}</b> {firstLine(message, props.channel.guild_id)}
+                <b dir="auto">{authorName(props.channel.guild_id, message.author)}</b> <MessagePreview message={message} guildId={props.channel.guild_id} />
               </Show>
             </p>
           )}

@@ -6,13 +6,13 @@ import type { Node } from "../../core/markdown.ts";
 import type { Id } from "../../core/types.ts";
 import { channels } from "../../store/channels.ts";
 import { roles } from "../../store/guilds.ts";
-import { follow } from "../../ui/router.ts";
 import { commandHooks } from "../commands/hooks.ts";
 import { openDialog } from "../dialogs.ts";
 import styles from "../Markdown.module.css";
 import { nameOf } from "../plainText.ts";
 import { showProfile } from "../profile.ts";
 import { openSwitcher } from "../switcher.ts";
+import { followInternalLink, leaveDialog } from "./leaveDialog.ts";
 
 /** Return what a click on a mention does. Channels are links instead. */
 function actionOf(node: Node, guildId: Id | undefined): ((anchor: Element) => void) | undefined {
@@ -40,9 +40,11 @@ export function Mention(props: { node: Node; guildId?: Id; passive?: boolean }):
       <button
         type="button"
         class={styles.mention}
-        data-mention
         data-user={node.type === "user" ? node.id : undefined}
-        onClick={(event) => action(event.currentTarget)}
+        onClick={({ currentTarget }) => {
+          action(currentTarget);
+          leaveDialog(currentTarget);
+        }}
       >
         {name()}
       </button>
@@ -59,7 +61,11 @@ export function Mention(props: { node: Node; guildId?: Id; passive?: boolean }):
       }
     >
       {(channel) => (
-        <a class={styles.mention} href={`/channels/${channel().guild_id ?? "@me"}/${channel().id}`} onClick={follow}>
+        <a
+          class={styles.mention}
+          href={`/channels/${channel().guild_id ?? "@me"}/${channel().id}`}
+          onClick={followInternalLink}
+        >
           {name()}
         </a>
       )}

@@ -7,15 +7,9 @@ import { Markdown } from "../Markdown.tsx";
 type Props = { title: string; topic: string; guildId?: Id; onClose: () => void };
 
 export default function TopicDialog(props: Props): JSX.Element {
-  // Mentions and internal links lead to the page behind the dialog.
-  const closeOnNavigation = ({ target }: MouseEvent) => {
-    if (target instanceof Element && target.closest("[data-mention], a:not([target])")) props.onClose();
-  };
   return (
     <Dialog title={props.title} onClose={props.onClose}>
-      <div onClick={closeOnNavigation}>
-        <Markdown text={props.topic} guildId={props.guildId} />
-      </div>
+      <Markdown text={props.topic} guildId={props.guildId} />
     </Dialog>
   );
 }

@@ -6,6 +6,7 @@ import { ago } from "../../core/time.ts";
 import { notifications } from "../../i18n/notifications.ts";
 import { faultText } from "../../i18n/pushFaults.ts";
 import { callSound, messageSound, reached, setCallSound, setMessageSound, setVolume, volume, wanted } from "../../store/alertPrefs.ts";
+import { now } from "../../store/time/clock.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { Slider, Switch } from "../../ui/Field.tsx";
 import { deviceIcon, Icon } from "../../ui/Icon.tsx";
@@ -103,7 +104,7 @@ function Row(props: { device: Device }): JSX.Element {
       <Icon name={deviceIcon(props.device.name ?? "")} size={24} />
       <span class="grow">
         <b>{props.device.name || notifications.devices.unknown}</b>
-        <Show when={props.device.fault} fallback={<span class="soft small">{last() ? notifications.devices.last({ when: ago(Date.parse(last() as string), Date.now()) }) : notifications.devices.never}</span>}>
+        <Show when={props.device.fault} fallback={<span class="soft small">{last() ? notifications.devices.last({ when: ago(Date.parse(last() as string), now()) }) : notifications.devices.never}</span>}>
           {(fault) => <span class="bad small">{faultText(props.device.fault_name, fault())}</span>}
         </Show>
       </span>

@@ -9,6 +9,7 @@ import { preferences } from "../../store/alerts.ts";
 import { channelName, channels, isPrivate } from "../../store/channels.ts";
 import { guilds } from "../../store/guilds.ts";
 import { me } from "../../store/session.ts";
+import { today } from "../../store/time/clock.ts";
 import { Icon, type IconName } from "../../ui/Icon.tsx";
 import { follow } from "../../ui/router.ts";
 import { Rows } from "../../ui/Rows.tsx";
@@ -26,7 +27,7 @@ function resultOf({ result, way }: Decision): Result {
   return result === "digest" && !mailed ? "held" : result;
 }
 
-const end = (iso: string) => stampWithin(Date.parse(iso), Date.now());
+const end = (iso: string) => stampWithin(Date.parse(iso), today());
 
 /** Return the sentence for a decision's rule. */
 function reasonOf({ rule, until, detail, detail_name }: Decision): string {
@@ -69,7 +70,7 @@ export function Why(): JSX.Element {
                     {placeOf(one)}
                   </a>
                   {" · "}
-                  {stamp(Date.parse(one.at), Date.now())}
+                  {stamp(Date.parse(one.at), today())}
                 </span>
               </span>
             </>

@@ -1,28 +1,24 @@
 // A poll in its message: the answers to vote for, their counts, and the time of its end.
-import { createSignal, createUniqueId, Index, type JSX, onCleanup, Show } from "solid-js";
+import { createSignal, createUniqueId, Index, type JSX, Show } from "solid-js";
 import { vote } from "../../actions/polls.ts";
 import { myAnswers, type Poll as PollObject } from "../../core/polls.ts";
 import { full, stampWithin } from "../../core/time.ts";
 import type { Message } from "../../core/types.ts";
 import { polls as text } from "../../i18n/polls.ts";
+import { isFuture, today } from "../../store/time/clock.ts";
 import { Icon } from "../../ui/Icon.tsx";
 import { attempt } from "../../ui/toast.tsx";
 import { openDialog } from "../dialogs.ts";
+import { EmojiText } from "../Markdown.tsx";
 import { EmojiImage } from "../Reactions.tsx";
 import styles from "./polls.module.css";
-
-const TICK_MS = 30_000;
 
 export default function Poll(props: { message: Message }): JSX.Element {
   const id = createUniqueId();
   const poll = () => props.message.poll as PollObject;
-  const [tick, setTick] = createSignal(0);
-  const timer = setInterval(() => setTick(tick() + 1), TICK_MS);
-  onCleanup(() => clearInterval(timer));
-  const now = () => (tick(), Date.now());
   const [peeking, setPeeking] = createSignal(false);
   const endsMs = () => Date.parse(poll().expiry);
-  const ended = () => Boolean(poll().results?.is_finalized) || endsMs() <= now();
+  const ended = () => Boolean(poll().results?.is_finalized) || !isFuture(endsMs());
   const counts = () => poll().results?.answer_counts ?? [];
   const total = () => counts().reduce((sum, one) => sum + one.count, 0);
   const mine = () => myAnswers(poll());
@@ -35,7 +31,7 @@ export default function Poll(props: { message: Message }): JSX.Element {
   return (
     <div class={styles.poll} role="group" aria-labelledby={id}>
       <p id={id} class={styles.question} dir="auto">
-        {poll().question.text}
+        <EmojiText text={poll().question.text} />
       </p>
       <Show when={!ended()}>
         <p class="soft small">{poll().allow_multiselect ? text.several : text.one}</p>
@@ -62,7 +58,9 @@ export default function Poll(props: { message: Message }): JSX.Element {
                 </Show>
               </span>
               <Show when={answer().poll_media.emoji}>{(emoji) => <EmojiImage emoji={emoji()} />}</Show>
-              <bdi class={styles.text}>{answer().poll_media.text || (answer().poll_media.emoji?.id && answer().poll_media.emoji?.name)}</bdi>
+              <span class={styles.text}>
+                <EmojiText text={answer().poll_media.text || (answer().poll_media.emoji?.id && answer().poll_media.emoji?.name)} />
+              </span>
               <Show when={leads()}>
                 <Icon name="crown" size={16} />
                 <span class="unseen">{text.winner}</span>
@@ -80,7 +78,7 @@ export default function Poll(props: { message: Message }): JSX.Element {
           {text.votes({ count: total() })}
         </button>
         <span class="grow" title={full(endsMs())}>
-          {ended() ? text.ended : text.ends({ time: stampWithin(endsMs(), now()) })}
+          {ended() ? text.ended : text.ends({ time: stampWithin(endsMs(), today()) })}
         </span>
         <Show when={!decided()}>
           <button type="button" onClick={() => setPeeking(!peeking())}>

@@ -4,6 +4,7 @@ import type { Message } from "../../core/types.ts";
 import { polls as text } from "../../i18n/polls.ts";
 import { Button } from "../../ui/Button.tsx";
 import { jumpTo } from "../jump.ts";
+import { EmojiText } from "../Markdown.tsx";
 import { EmojiImage } from "../Reactions.tsx";
 import styles from "./polls.module.css";
 
@@ -18,7 +19,7 @@ export default function Result(props: { message: Message }): JSX.Element {
         {(name) => <EmojiImage emoji={{ id: field("victor_answer_emoji_id") ?? null, name: name(), animated: field("victor_answer_emoji_animated") === "true" }} />}
       </Show>
       <p>
-        <b dir="auto">{won() ? field("victor_answer_text") : total() ? text.result.tie : text.result.empty}</b>
+        <b dir="auto">{won() ? <EmojiText text={field("victor_answer_text")} /> : total() ? text.result.tie : text.result.empty}</b>
         <Show when={total()}>
           <span class="soft small">{won() ? text.result.won({ count: Number(field("victor_answer_votes")), total: total() }) : text.votes({ count: total() })}</span>
         </Show>

@@ -11,6 +11,7 @@ import { SelectField } from "../../ui/Field.tsx";
 import { calm } from "../../ui/loaded.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { Face } from "../Face.tsx";
+import { EmojiText } from "../Markdown.tsx";
 import { UserButton } from "../people/UserButton.tsx";
 import styles from "../Reactors.module.css";
 
@@ -34,7 +35,7 @@ export default function Voters(props: { message: Message; onClose: () => void })
   const options = () =>
     answers().map(({ answer_id: id, poll_media: media }): [string, string] => [String(id), `${media.text || media.emoji?.name} · ${text.votes({ count: countOf(id) })}`]);
   return (
-    <Dialog title={text.voters.title} intro={props.message.poll?.question.text} onClose={props.onClose}>
+    <Dialog title={text.voters.title} intro={<EmojiText text={props.message.poll?.question.text} />} onClose={props.onClose}>
       <SelectField label={text.voters.answer} options={options()} value={String(chosen())} onChange={(event) => (setPeople(), setChosen(Number(event.currentTarget.value)))} />
       <ul class={styles.people} aria-busy={!people()} tabindex="0" aria-label={text.voters.title}>
         <For each={people()} fallback={<li class="soft">{people() ? text.voters.none : "…"}</li>}>

@@ -19,7 +19,7 @@ async function rules(guildId: Id, close: () => void): Promise<View | null> {
     if ((await submitForm(guildId, form, answers)).application_status === "SUBMITTED") say(text.requests.sent);
     close();
   };
-  return () => <FormDialog community={guilds[guildId]?.name ?? ""} form={form} onSend={send} onClose={close} />;
+  return () => <FormDialog guildId={guildId} community={guilds[guildId]?.name ?? ""} form={form} onSend={send} onClose={close} />;
 }
 
 async function roles(guildId: Id, close: () => void, first: boolean): Promise<View | null> {

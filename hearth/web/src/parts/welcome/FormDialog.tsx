@@ -8,11 +8,12 @@ import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { TextArea, TextField } from "../../ui/Field.tsx";
 import { sending } from "../../ui/sending.ts";
+import { Markdown } from "../Markdown.tsx";
 import styles from "./Welcome.module.css";
 
 addFieldWords(text.refusals);
 
-export function FormDialog(props: { community: string; form: Form; onSend: (answers: Answer[]) => Promise<unknown>; onClose: () => void }): JSX.Element {
+export function FormDialog(props: { community: string; guildId?: string; form: Form; onSend: (answers: Answer[]) => Promise<unknown>; onClose: () => void }): JSX.Element {
   const [answers, setAnswers] = createStore<Answer[]>([]);
   const { busy, error, send } = sending(() => props.onSend([...answers]));
   const asks = () => props.form.form_fields.some((one) => one.field_type !== "TERMS");
@@ -20,7 +21,7 @@ export function FormDialog(props: { community: string; form: Form; onSend: (answ
     <Dialog
       wide
       title={(asks() ? text.form.apply : text.form.title)({ community: props.community })}
-      intro={props.form.description || (asks() ? text.form.applyIntro : text.form.intro)}
+      intro={props.form.description ? <Markdown form="inline" text={props.form.description} guildId={props.guildId} /> : asks() ? text.form.applyIntro : text.form.intro}
       onClose={props.onClose}
       onSubmit={() => void send()}
       actions={
@@ -33,7 +34,7 @@ export function FormDialog(props: { community: string; form: Form; onSend: (answ
       }
     >
       <div class={styles.stack}>
-        <For each={props.form.form_fields}>{(field, index) => <Field field={field} onAnswer={(answer) => setAnswers(index(), answer)} />}</For>
+        <For each={props.form.form_fields}>{(field, index) => <Field field={field} guildId={props.guildId} onAnswer={(answer) => setAnswers(index(), answer)} />}</For>
         <Show when={error()}>
           <p class="bad" role="alert">
             {error()}
@@ -44,7 +45,7 @@ export function FormDialog(props: { community: string; form: Form; onSend: (answ
   );
 }
 
-function Field(props: { field: FormField; onAnswer: (answer: Answer) => void }): JSX.Element {
+function Field(props: { field: FormField; guildId?: string; onAnswer: (answer: Answer) => void }): JSX.Element {
   const name = createUniqueId();
   const kind = () => props.field.field_type;
   const label = () => (props.field.required ? props.field.label : text.form.optional({ label: props.field.label }));
@@ -55,7 +56,7 @@ function Field(props: { field: FormField; onAnswer: (answer: Answer) => void }):
         <div class={styles.group}>
           {/* The dialog begins here, and not at the box below a long list. */}
           <ol class={styles.rules} tabindex="-1" autofocus>
-            <For each={props.field.values}>{(rule) => <li>{rule}</li>}</For>
+            <For each={props.field.values}>{(rule) => <li><Markdown form="inline" text={rule} guildId={props.guildId} /></li>}</For>
           </ol>
           <label class={styles.card}>
             <input type="checkbox" required onChange={(event) => props.onAnswer(event.currentTarget.checked)} />

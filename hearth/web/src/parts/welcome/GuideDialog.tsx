@@ -8,6 +8,7 @@ import { guilds } from "../../store/guilds.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { Icon } from "../../ui/Icon.tsx";
+import { Markdown } from "../Markdown.tsx";
 import { Sign } from "./pieces.tsx";
 import styles from "./Welcome.module.css";
 
@@ -30,8 +31,8 @@ export function GuideDialog(props: { guildId: Id; welcome: Welcome; suggested: I
                   <button type="button" class={styles.card} onClick={() => props.onOpen(one.channel_id)}>
                     <Sign emoji={one.emoji} fallback={<Icon name={one.action_type ? "chat" : "compass"} size={22} />} />
                     <span>
-                      <b>{one.title || name()}</b>
-                      <span class="soft small">{[one.title && name(), one.description].filter(Boolean).join(" · ")}</span>
+                      <b>{one.title ? <Markdown form="inline" linked text={one.title} guildId={props.guildId} /> : name()}</b>
+                      <Markdown form="preview" class="soft small" text={[one.title && name(), one.description].filter(Boolean).join(" · ")} guildId={props.guildId} />
                     </span>
                   </button>
                 );
@@ -46,7 +47,7 @@ export function GuideDialog(props: { guildId: Id; welcome: Welcome; suggested: I
     <Dialog
       wide
       title={text.guide.title({ community: guilds[props.guildId]?.name ?? "" })}
-      intro={props.welcome.screenOn ? props.welcome.description : undefined}
+      intro={props.welcome.screenOn && props.welcome.description && <Markdown form="inline" text={props.welcome.description} guildId={props.guildId} />}
       onClose={props.onClose}
       actions={
         <Button kind="primary" onClick={props.onClose}>
@@ -58,7 +59,7 @@ export function GuideDialog(props: { guildId: Id; welcome: Welcome; suggested: I
         <Show when={props.welcome.guideOn}>
           <Show when={headerUrl(guilds[props.guildId])}>{(url) => <img class={styles.header} src={url()} alt="" />}</Show>
           <Show when={props.welcome.greeting}>
-            <p class={styles.words}>{props.welcome.greeting}</p>
+            <Markdown class={styles.words} text={props.welcome.greeting} guildId={props.guildId} />
           </Show>
         </Show>
         <Group title={text.guide.begin} signs={[...(props.welcome.screenOn ? props.welcome.channels : []), ...(props.welcome.guideOn ? props.welcome.steps : [])]} />

@@ -7,6 +7,7 @@ import { guilds, roles } from "../../store/guilds.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { sending } from "../../ui/sending.ts";
+import { EmojiText } from "../Markdown.tsx";
 import { Sign } from "./pieces.tsx";
 import styles from "./Welcome.module.css";
 
@@ -58,7 +59,7 @@ export function RolesDialog(props: { guildId: Id; prompts: Prompt[]; chosen: Id[
                         <Sign emoji={option.emoji} />
                         <span>
                           <b>{option.title}</b>
-                          <span class="soft small">{option.description || gives(option)}</span>
+                          <span class="soft small"><EmojiText text={option.description || gives(option)} /></span>
                         </span>
                         {/* Nobody can clear a radio button, so optional questions have boxes. */}
                         <input type={prompt.single_select && needed ? "radio" : "checkbox"} name={name} checked={chosen().includes(option)} onChange={(event) => toggle(prompt, option, event.currentTarget.checked)} />

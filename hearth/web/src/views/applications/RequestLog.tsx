@@ -8,6 +8,7 @@ import { full, stamp } from "../../core/time.ts";
 import type { Id } from "../../core/types.ts";
 import { applications } from "../../i18n/applications.ts";
 import { settings } from "../../i18n/settings.ts";
+import { today } from "../../store/time/clock.ts";
 import { Button } from "../../ui/Button.tsx";
 import { attempt } from "../../ui/toast.tsx";
 import own from "./Applications.module.css";
@@ -36,7 +37,7 @@ function Entry(props: { entry: LogEntry }): JSX.Element {
     <li>
       <span class={`${own.facts} soft small`}>
         <span>{facts().join(" · ")}</span>
-        <time title={full(props.entry.at_ms)}>{stamp(props.entry.at_ms, Date.now())}</time>
+        <time title={full(props.entry.at_ms)}>{stamp(props.entry.at_ms, today())}</time>
       </span>
       {/* The server writes these texts for programmers, in English. */}
       <b lang="en">{withCode(props.entry.reason)}</b>

@@ -13,6 +13,7 @@ import own from "../../parts/cases/cases.module.css";
 import { span } from "../../parts/durations.ts";
 import { channelName, channels, channelTree, mayIn } from "../../store/channels.ts";
 import { nameIn, rolesOf } from "../../store/guilds.ts";
+import { today } from "../../store/time/clock.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { SelectField, Switch, TextArea, TextField } from "../../ui/Field.tsx";
 import { below, Menu, type Spot } from "../../ui/Menu.tsx";
@@ -235,7 +236,7 @@ function Catches(props: { guildId: Id; run: DryRun }): JSX.Element {
         <For each={props.run.catches}>
           {(one) => {
             const channel = channels[one.channel_id ?? ""];
-            const facts = [channel && `#${channelName(channel)}`, one.message_id && stamp(createdMs(one.message_id), Date.now())];
+            const facts = [channel && `#${channelName(channel)}`, one.message_id && stamp(createdMs(one.message_id), today())];
             return (
               <li>
                 <p>

@@ -4,6 +4,7 @@ import { listBans, unban } from "../../actions/guilds.ts";
 import type { Id } from "../../core/types.ts";
 import { fold } from "../../core/words.ts";
 import { community as text } from "../../i18n/community.ts";
+import { withNames } from "../../parts/cases/quoted.ts";
 import { PersonName } from "../../parts/desk/PersonName.tsx";
 import { dialog } from "../../parts/dialogs.ts";
 import { Face } from "../../parts/Face.tsx";
@@ -36,7 +37,7 @@ export default function Bans(props: { guildId: Id }): JSX.Element {
             <Face id={one.user.id} size={32} />
             <span class="grow">
               <PersonName guildId={props.guildId} id={one.user.id} />
-              <span class="soft small">{one.reason || text.bans.noReason}</span>
+              <span class="soft small">{withNames(one.reason ?? "", props.guildId) || text.bans.noReason}</span>
             </span>
             <Button kind="quiet" onClick={() => void attempt(() => unban(props.guildId, one.user.id)).then(() => refetch())}>
               {text.bans.unban}

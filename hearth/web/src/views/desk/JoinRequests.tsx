@@ -9,6 +9,7 @@ import type { Id } from "../../core/types.ts";
 import type { FormField, JoinRequest } from "../../core/welcome.ts";
 import { raids } from "../../i18n/raids.ts";
 import { requestChanges } from "../../store/joinRequests.ts";
+import { now } from "../../store/time/clock.ts";
 import { userName } from "../../store/users.ts";
 import { Avatar } from "../../ui/Avatar.tsx";
 import { Button } from "../../ui/Button.tsx";
@@ -40,7 +41,7 @@ export default function JoinRequests(props: { guildId: Id }): JSX.Element {
               <Avatar id={one.user.id} name={userName(one.user)} src={avatarUrl(one.user)} size={40} />
               <span>
                 <b>{userName(one.user)}</b>
-                <span class="soft small">{text.facts({ username: one.user.username, asked: ago(Date.parse(one.created_at), Date.now()), created: ago(createdMs(one.user.id), Date.now()) })}</span>
+                <span class="soft small">{text.facts({ username: one.user.username, asked: ago(Date.parse(one.created_at), now()), created: ago(createdMs(one.user.id), now()) })}</span>
               </span>
             </div>
             <dl class={styles.answers}>

@@ -10,13 +10,14 @@ import own from "../../parts/cases/cases.module.css";
 import { draftOf } from "../../parts/drafts.ts";
 import { versionOf } from "../../store/cases.ts";
 import { nameIn } from "../../store/guilds.ts";
+import { today } from "../../store/time/clock.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Choice, TextArea } from "../../ui/Field.tsx";
 import { steady } from "../../ui/Rows.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
 import styles from "../Settings.module.css";
 
-export const timeOf = (iso: string): string => stampWithin(Date.parse(iso), Date.now());
+export const timeOf = (iso: string): string => stampWithin(Date.parse(iso), today());
 
 export function Queue<Kind extends keyof Queues>(props: { guildId: Id; kind: Kind; children: (one: Queues[Kind]) => JSX.Element }): JSX.Element {
   const words = text[props.kind];

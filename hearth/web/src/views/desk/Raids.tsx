@@ -14,6 +14,7 @@ import { Face } from "../../parts/Face.tsx";
 import { offerUndo } from "../../parts/undoOffer.tsx";
 import { channelName, channelTree, mayIn } from "../../store/channels.ts";
 import { guilds } from "../../store/guilds.ts";
+import { isFuture, now, today } from "../../store/time/clock.ts";
 import { userName } from "../../store/users.ts";
 import { Button } from "../../ui/Button.tsx";
 import { SelectField, Switch } from "../../ui/Field.tsx";
@@ -25,7 +26,7 @@ import styles from "../welcome/Editors.module.css";
 
 const EVERY_MS = 3000;
 const LIMITS = [5, 10, 25, 50, 100, 250];
-const timeOf = (iso: string) => stampWithin(Date.parse(iso), Date.now());
+const timeOf = (iso: string) => stampWithin(Date.parse(iso), today());
 
 /** Run a change, then load the state again. */
 type Act = (work: () => Promise<unknown>) => void;
@@ -113,7 +114,7 @@ function Queue(props: { guildId: Id; waiting: number; act: Act }): JSX.Element {
                 <span>
                   <PersonName guildId={props.guildId} id={one.id} />
                 </span>
-                <span class="soft small">{text.facts({ username: one.user.username, joined: ago(Date.parse(one.joined_at), Date.now()), created: ago(createdMs(one.id), Date.now()) })}</span>
+                <span class="soft small">{text.facts({ username: one.user.username, joined: ago(Date.parse(one.joined_at), now()), created: ago(createdMs(one.id), now()) })}</span>
               </span>
             </label>
           )}
@@ -125,7 +126,7 @@ function Queue(props: { guildId: Id; waiting: number; act: Act }): JSX.Element {
 
 function PauseField(props: { guildId: Id; what: Pause; label: string; hint: string; until?: string | null; act: Act }): JSX.Element {
   // The state is loaded again and again. An open menu must survive that.
-  const paused = createMemo(() => (props.until && Date.parse(props.until) > Date.now() ? props.until : null));
+  const paused = createMemo(() => (props.until && isFuture(props.until) ? props.until : null));
   const lengths = [1, 6, 24].map((hours): [string, string] => [String(hours), text.pauseFor({ time: span(hours * 3600) })]);
   const options = (until: string | null): [string, string][] => (until ? [["now", text.pausedUntil({ time: timeOf(until) })], ["0", text.resume], ...lengths] : [["now", text.open], ...lengths]);
   return <SelectField label={props.label} hint={props.hint} value="now" options={options(paused())} onChange={({ currentTarget: { value } }) => value !== "now" && props.act(() => pause(props.guildId, props.what, Number(value)))} />;

@@ -53,7 +53,7 @@ export function Context(props: { one: Report }): JSX.Element {
   const profile = (
     <li aria-current="true">
       <b>{one.names.join(" · ")}</b>
-      <p dir="auto">{one.bio}</p>
+      <p dir="auto">{withNames(one.bio ?? "", one.guild_id)}</p>
     </li>
   );
   return (

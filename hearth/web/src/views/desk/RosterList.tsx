@@ -8,6 +8,7 @@ import { Signals } from "../../parts/desk/Signals.tsx";
 import { daysAgo, listed } from "../../parts/desk/words.ts";
 import { Face } from "../../parts/Face.tsx";
 import { memberOf, nameIn, rolesOf } from "../../store/guilds.ts";
+import { now } from "../../store/time/clock.ts";
 import { Button } from "../../ui/Button.tsx";
 import styles from "./Members.module.css";
 import type { Roster } from "./roster.ts";
@@ -40,7 +41,7 @@ export function RosterList(props: { guildId: Id; roster: Roster; before?: (id: I
                     <p class="soft small cut">{[nameIn(props.guildId, user.id) !== user.username && user.username, entry.former_name && text.formerly({ name: entry.former_name }), roleNames(user.id)].filter(Boolean).join(" · ")}</p>
                   </div>
                   <p class={`${styles.times} soft small`}>
-                    <span>{text.joinedAgo({ time: ago(Date.parse(joined_at), Math.max(Date.now(), Date.parse(joined_at))) })}</span>
+                    <span>{text.joinedAgo({ time: ago(Date.parse(joined_at), Math.max(now(), Date.parse(joined_at))) })}</span>
                     <span>{entry.last_active ? text.activeAgo({ time: daysAgo(entry.last_active) }) : text.neverActive}</span>
                   </p>
                 </div>

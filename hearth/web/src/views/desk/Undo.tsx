@@ -13,6 +13,7 @@ import { span } from "../../parts/durations.ts";
 import { mayIn } from "../../store/channels.ts";
 import { guilds, nameIn } from "../../store/guilds.ts";
 import { myId } from "../../store/session.ts";
+import { today } from "../../store/time/clock.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { Choice } from "../../ui/Field.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
@@ -95,8 +96,8 @@ function Deleted(props: { guildId: Id; only?: Id }): JSX.Element {
                 <p class="soft small">
                   {words.by({
                     name: action.user_id ? <PersonName guildId={props.guildId} id={action.user_id} /> : text.operator,
-                    when: stamp(createdMs(action.id), Date.now()),
-                    until: stampWithin(Date.parse(action.expires_at), Date.now()),
+                    when: stamp(createdMs(action.id), today()),
+                    until: stampWithin(Date.parse(action.expires_at), today()),
                   })}
                 </p>
               </UndoEffects>

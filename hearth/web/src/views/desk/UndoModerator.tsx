@@ -8,6 +8,7 @@ import type { Id } from "../../core/types.ts";
 import { type Action, isBlocked, type Undone } from "../../core/undo.ts";
 import { undo } from "../../i18n/undo.ts";
 import { nameIn } from "../../store/guilds.ts";
+import { today } from "../../store/time/clock.ts";
 import { Button } from "../../ui/Button.tsx";
 import { SelectField, Switch } from "../../ui/Field.tsx";
 import { attempt } from "../../ui/toast.tsx";
@@ -124,7 +125,7 @@ export function UndoModerator(props: { guildId: Id; only?: Id }): JSX.Element {
                     />
                   </label>
                   <UndoEffects action={action} guildId={props.guildId} id={`action-${action.id}`}>
-                    <p class="soft small">{stamp(createdMs(action.id), Date.now())}</p>
+                    <p class="soft small">{stamp(createdMs(action.id), today())}</p>
                   </UndoEffects>
                 </li>
               )}

@@ -4,6 +4,7 @@ import { createStore, reconcile } from "solid-js/store";
 import { type Import, lookEveryMs } from "../../core/imports.ts";
 import { stamp } from "../../core/time.ts";
 import { imports as text } from "../../i18n/imports.ts";
+import { today } from "../../store/time/clock.ts";
 import type { IconName } from "../../ui/Icon.tsx";
 import { navigate } from "../../ui/router.ts";
 import { Way } from "../../ui/Way.tsx";
@@ -22,7 +23,7 @@ const COLUMNS: Column<Import>[] = [
   { title: text.list.community, cell: (one) => <Link to={`imports/${one.id}`}>{nameOf(one)}</Link> },
   { title: text.list.source, cell: (one) => <>{sourceOf(one)}</> },
   { title: text.list.state, cell: (one) => <StateTag of={one} /> },
-  { title: text.list.when, cell: (one) => <time>{stamp(Date.parse(one.started_at ?? one.created_at), Date.now())}</time> },
+  { title: text.list.when, cell: (one) => <time>{stamp(Date.parse(one.started_at ?? one.created_at), today())}</time> },
 ];
 
 export default function Imports(props: { rest: string[] }): JSX.Element {

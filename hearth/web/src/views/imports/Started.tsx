@@ -7,6 +7,7 @@ import { imports as text } from "../../i18n/imports.ts";
 import { allHidden, HiddenChannels, hiddenIn } from "../../parts/claims/HiddenChannels.tsx";
 import { mayIn } from "../../store/channels.ts";
 import { guilds } from "../../store/guilds.ts";
+import { today } from "../../store/time/clock.ts";
 import { Button } from "../../ui/Button.tsx";
 import { navigate } from "../../ui/router.ts";
 import { saveFile } from "../../ui/saveFile.ts";
@@ -87,7 +88,7 @@ function Progress(props: Props): JSX.Element {
       <Show when={!state().startsWith("undo") && !nothingNew() && !gone()} fallback={state() === "undoing" && <Bar label={words.titles.undoing} />}>
         <Amounts counts={props.one.done} />
       </Show>
-      <Show when={state() === "following" && props.one.fetched_at}>{(at) => <p class="soft small">{words.fetched({ when: stamp(Date.parse(at()), Date.now()) })}</p>}</Show>
+      <Show when={state() === "following" && props.one.fetched_at}>{(at) => <p class="soft small">{words.fetched({ when: stamp(Date.parse(at()), today()) })}</p>}</Show>
       <Show when={props.one.problem}>{(problem) => <Problem of={problem()} />}</Show>
       <form class={styles.form} onSubmit={(event) => (event.preventDefault(), toggle.busy() || void toggle.send())}>
         <Show when={needsToken()}>

@@ -61,7 +61,7 @@ export default function Rules(props: { guildId: Id }): JSX.Element {
       intro={text.intro}
       load={() => getForm(props.guildId).then(toDraft)}
       save={save}
-      preview={(draft, close) => <FormDialog community={guilds[props.guildId]?.name ?? ""} form={toForm(draft)} onSend={async () => close()} onClose={close} />}
+      preview={(draft, close) => <FormDialog guildId={props.guildId} community={guilds[props.guildId]?.name ?? ""} form={toForm(draft)} onSend={async () => close()} onClose={close} />}
     >
       {(draft) => (
         <>

@@ -3,6 +3,7 @@ import { createSignal, For, type JSX, Show } from "solid-js";
 import { consoleCall } from "../../../actions/console.ts";
 import type { Id } from "../../../core/types.ts";
 import { consoleCommunities as text } from "../../../i18n/consoleCommunities.ts";
+import { withNames } from "../../../parts/cases/quoted.ts";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { TextField } from "../../../ui/Field.tsx";
 import { attempt, say } from "../../../ui/toast.tsx";
@@ -72,7 +73,7 @@ export function Messages(props: { of: CommunityDetails }): JSX.Element {
                       <span class="soft small">
                         <When at={one.timestamp} clock />
                       </span>
-                      <p dir="auto">{one.content}</p>
+                      <p dir="auto">{withNames(one.content, props.of.id)}</p>
                       <Show when={one.attachments.length}>
                         <p class="soft small">{words.files({ names: one.attachments.join(", ") })}</p>
                       </Show>

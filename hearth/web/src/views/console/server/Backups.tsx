@@ -5,6 +5,7 @@ import { bytes } from "../../../core/duration.ts";
 import { stamp } from "../../../core/time.ts";
 import { consoleFrame } from "../../../i18n/console.ts";
 import { consoleServer } from "../../../i18n/consoleServer.ts";
+import { today } from "../../../store/time/clock.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { Choice, Switch } from "../../../ui/Field.tsx";
 import { saveFile } from "../../../ui/saveFile.ts";
@@ -100,7 +101,7 @@ function List(props: { server: Server; state: ServerState }): JSX.Element {
           rows={[...backups().kept].reverse()}
           nothing={text.none}
           columns={[
-            { title: text.made, cell: (one) => stamp(Date.parse(one.made_at), Date.now()) },
+            { title: text.made, cell: (one) => stamp(Date.parse(one.made_at), today()) },
             { title: text.name, cell: (one) => one.name },
             { title: text.result, cell: result },
             { title: text.size, number: true, cell: (one) => bytes(one.archive.size + one.file_bytes) },

@@ -2,6 +2,7 @@
 import { createMemo, createSignal, type JSX, Show } from "solid-js";
 import { stamp } from "../../../core/time.ts";
 import { consoleServer } from "../../../i18n/consoleServer.ts";
+import { today } from "../../../store/time/clock.ts";
 import { pathsOf } from "./lines.ts";
 import styles from "./server.module.css";
 
@@ -27,7 +28,7 @@ export function Graph(props: {
   const paths = createMemo(() => pathsOf(props.values, Math.max(props.least, ...known()) * 1.05));
   const point = () => {
     const value = props.values[at()];
-    return text.point({ time: stamp(props.timeOf(at()), Date.now()), value: value === undefined ? text.gap : props.write(value) });
+    return text.point({ time: stamp(props.timeOf(at()), today()), value: value === undefined ? text.gap : props.write(value) });
   };
   const summary = () => {
     if (!known().length) return text.empty;

@@ -8,6 +8,7 @@ import { consoleRestore as text } from "../../../i18n/consoleRestore.ts";
 import { consoleServer } from "../../../i18n/consoleServer.ts";
 import { consoleSettings } from "../../../i18n/consoleSettings.ts";
 import { restoringIs } from "../../../store/restoring.ts";
+import { today } from "../../../store/time/clock.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { Choice, SelectField, TextField } from "../../../ui/Field.tsx";
 import { attempt } from "../../../ui/toast.tsx";
@@ -187,7 +188,7 @@ function PlaceDialog(props: { hasPlace: boolean; run: (place: Place) => Promise<
 
 function KeyDialog(props: { server: Server; choosing: Choosing; onStarted: () => void; onClose: () => void }): JSX.Element {
   const { step, found, place } = props.choosing;
-  const options = found.map((one): [string, string] => [one.name, stamp(Date.parse(one.made_at), Date.now()) + (one.faults.length || one.archive_damaged ? ` (${backups.failed})` : "")]).reverse();
+  const options = found.map((one): [string, string] => [one.name, stamp(Date.parse(one.made_at), today()) + (one.faults.length || one.archive_damaged ? ` (${backups.failed})` : "")]).reverse();
   const [backup, setBackup] = createSignal(options[0]?.[0] ?? "");
   const [key, setKey] = createSignal("");
   let input!: HTMLInputElement;

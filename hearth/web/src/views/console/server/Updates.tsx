@@ -4,6 +4,7 @@ import { full, stamp } from "../../../core/time.ts";
 import { consoleFrame } from "../../../i18n/console.ts";
 import { consoleRestore } from "../../../i18n/consoleRestore.ts";
 import { consoleServer } from "../../../i18n/consoleServer.ts";
+import { today } from "../../../store/time/clock.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { ask, Facts, Loaded, Page, Part, Tag } from "../pieces.tsx";
 import { ConfirmLoss, WentBack } from "./goingBack.tsx";
@@ -17,7 +18,7 @@ function factsOf({ version, machine: { updates } }: ServerState): [string, JSX.E
   const at = updates.looks && updates.looked_at;
   const newest = updates.newer ? <Tag tone="warn">{updates.newer}</Tag> : at && !updates.failure ? <Tag tone="ok">{text.current}</Tag> : <Tag>{text.unknown}</Tag>;
   const facts: [string, JSX.Element][] = [[text.installed, version], [text.newest, newest]];
-  return at ? [...facts, [text.looked, stamp(Date.parse(at), Date.now())]] : facts;
+  return at ? [...facts, [text.looked, stamp(Date.parse(at), today())]] : facts;
 }
 
 export default function Updates(): JSX.Element {

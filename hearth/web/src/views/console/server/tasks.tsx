@@ -8,6 +8,7 @@ import { consoleServer as text } from "../../../i18n/consoleServer.ts";
 import { serverAlerts } from "../../../i18n/serverAlerts.ts";
 import { takeOverWords } from "../../../parts/takeOver.ts";
 import type { ServerAlert } from "../../../store/serverAlerts.ts";
+import { today, now } from "../../../store/time/clock.ts";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { copy } from "../../../ui/clipboard.ts";
 import { Icon, type IconName } from "../../../ui/Icon.tsx";
@@ -21,12 +22,12 @@ import type { Finding, Server, Step, TaskName } from "./state.ts";
 const TONES = { ok: "ok", warning: "warn", trouble: "bad" } as const;
 
 /** Return a moment as part of a sentence: "today at 14:05". */
-export const moment = (iso: string): string => stampWithin(Date.parse(iso), Date.now());
+export const moment = (iso: string): string => stampWithin(Date.parse(iso), today());
 
 /** A moment with its distance from now. */
 export const Moment = (props: { at: string }): JSX.Element => (
   <time dateTime={props.at}>
-    {full(Date.parse(props.at))} <span class="soft">({ago(Date.parse(props.at), Date.now())})</span>
+    {full(Date.parse(props.at))} <span class="soft">({ago(Date.parse(props.at), now())})</span>
   </time>
 );
 
