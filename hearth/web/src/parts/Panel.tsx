@@ -2,9 +2,10 @@
 import { For, type JSX, type Resource, Show, splitProps, Suspense } from "solid-js";
 import { meetThread } from "../actions/meeting.ts";
 import { brief } from "../core/brief.ts";
+import { textOf } from "../core/components.ts";
 import { createdMs } from "../core/snowflake.ts";
 import { stamp } from "../core/time.ts";
-import type { Message } from "../core/types.ts";
+import { type Message, MessageFlag } from "../core/types.ts";
 import { common } from "../i18n/common.ts";
 import { channels } from "../store/channels.ts";
 import { authorName } from "../store/guilds.ts";
@@ -12,6 +13,8 @@ import { setPanel } from "../store/place.ts";
 import { today } from "../store/time/clock.ts";
 import { IconButton } from "../ui/Button.tsx";
 import { Icon, type IconName } from "../ui/Icon.tsx";
+import { Attachments } from "./Attachments.tsx";
+import { Embeds } from "./Embeds.tsx";
 import { AppMark, AuthorFace } from "./Face.tsx";
 import { type Marker, Markdown } from "./Markdown.tsx";
 import { Stickers } from "./Stickers.tsx";
@@ -80,6 +83,7 @@ export function MessageCard(
 ): JSX.Element {
   const [own, rest] = splitProps(props, ["message", "where", "marker", "children", "class"]);
   meetThread(() => own.message.channel_id);
+  const shown = () => ({ ...own.message, ...own.message.message_snapshots?.[0]?.message });
   const author = () => own.message.author;
   const guildId = () => channels[own.message.channel_id]?.guild_id;
   const name = () => authorName(guildId(), author());
@@ -94,10 +98,12 @@ export function MessageCard(
         <AppMark author={author()} />
         <time class="soft small">{stamp(createdMs(own.message.id), today())}</time>
       </p>
-      <Show when={own.message.content || own.message.components?.length || !(own.message.attachments.length || own.message.sticker_items?.length)}>
+      <Show when={textOf(shown()) || !(shown().attachments.length || shown().embeds.length || shown().sticker_items?.length)}>
         <Markdown text={brief(own.message)} guildId={guildId()} marker={own.marker} />
       </Show>
-      <Stickers list={own.message.sticker_items} size={96} />
+      <Stickers list={shown().sticker_items} size={96} />
+      <Attachments list={shown().flags & MessageFlag.COMPONENTS_V2 ? [] : shown().attachments} channelId={own.message.channel_id} />
+      <Embeds list={shown().embeds} guildId={guildId()} text={shown().content} />
       {own.children}
     </article>
   );

@@ -2,15 +2,13 @@
 import { createEffect, createMemo, createSignal, For, type JSX, Match, on, onCleanup, Show, Switch } from "solid-js";
 import { find } from "../../actions/search.ts";
 import { asksAnything, marker, MOST, PAGE, type Sort } from "../../core/search.ts";
-import { type Channel, type Message, MessageFlag } from "../../core/types.ts";
+import { type Channel, type Message } from "../../core/types.ts";
 import { common } from "../../i18n/common.ts";
 import { search as words } from "../../i18n/search.ts";
 import { channels } from "../../store/channels.ts";
 import { search, searchIn } from "../../store/search.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Choice } from "../../ui/Field.tsx";
-import { Attachments } from "../Attachments.tsx";
-import { Embeds } from "../Embeds.tsx";
 import { placeName } from "../inbox/unreadChannels.ts";
 import { jumpTo } from "../jump.ts";
 import { MessageCard, Nothing, Panel } from "../Panel.tsx";
@@ -120,8 +118,6 @@ export default function Search(props: { channel: Channel }): JSX.Element {
                             if (!(event.target as Element).closest("a, button, video, audio") && !getSelection()?.toString()) jumpTo(message);
                           }}
                         >
-                          <Attachments list={message.flags & MessageFlag.COMPONENTS_V2 ? [] : message.attachments} channelId={message.channel_id} />
-                          <Embeds list={message.embeds} guildId={props.channel.guild_id} text={message.content} />
                           <Button tabindex="-1" class={styles.jump} onClick={() => jumpTo(message)}>
                             {words.jump}
                           </Button>

@@ -72,7 +72,7 @@ export function EventCard(props: { event: Planned; whole: boolean; reload: () =>
       <div class={styles.foot}>
         <p class={styles.facts}>
           <span>
-            <Icon name={iconOf(event)} size={16} /> <bdi>{placeOf(event)}</bdi>
+            <Icon name={iconOf(event)} size={16} /> <Markdown form="inline" text={placeOf(event)} guildId={event.guild_id} />
           </span>
           <span>
             <Icon name="people" size={16} /> {text.attendees({ count: event.user_count ?? 0 })}
