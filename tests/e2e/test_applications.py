@@ -81,10 +81,10 @@ async def test_a_person_sets_up_a_bot(browser: Browser, server: Server) -> None:
         await bot.post(commands, {"name": "pong", "description": "x" * 101})
         await expect(page.get_by_text(re.compile("^description: "))).to_be_visible()
         await page.set_viewport_size({"width": 390, "height": 844})
-        await expect(page.get_by_role("link", name="Request log")).to_be_in_viewport()
-        await expect(page.get_by_role("main").get_by_text("Pinger")).to_be_visible()
+        await expect(page.get_by_role("banner").get_by_text("Pinger")).to_be_visible()
         await inspector.look(page, "log")
 
+        await page.get_by_role("button", name="Back", exact=True).click()
         await go(page, "General")
         await button(page, "Delete application").click()
         await page.get_by_role("dialog").get_by_label(re.compile("Pinger")).fill("Pinger")

@@ -48,15 +48,21 @@ class Tour(Inspector):
             await self.page.keyboard.press(key)
         raise AssertionError(f"the keyboard does not reach {target}")
 
+    @property
+    def back(self) -> Locator:
+        """The button that leads to the list of pages on phones."""
+        return self.page.get_by_role("banner").get_by_role("button", name="Back", exact=True)
+
     async def walk(self) -> None:
         """Open each page of the frame's list by keyboard."""
-        nav = self.page.get_by_role("navigation", name="Server console")
-        opener, links = nav.get_by_role("button", name="Pages"), nav.locator("a")
+        nav = self.page.get_by_role("navigation", name="Server console", include_hidden=True)
+        opener, links = self.back, nav.locator("a")
         for link in await links.all():
             name = (await link.text_content() or "").strip()
             if await opener.is_visible():
                 await self.tab_to(opener, "Shift+Tab")
                 await self.page.keyboard.press("Enter")
+                await expect(link).to_be_visible()
                 await self.tab_to(link)
             else:
                 await self.tab_to(link, "Shift+Tab")
@@ -89,8 +95,8 @@ class Tour(Inspector):
     async def go(self, name: str) -> None:
         """Open a page from the frame's list."""
         nav = self.page.get_by_role("navigation", name="Server console")
-        if await nav.get_by_role("button", name="Pages").is_visible():
-            await self.press("Pages", nav)
+        if await self.back.is_visible():
+            await self.back.click()
         await nav.get_by_role("link", name=name, exact=True).click()
 
     async def shows(self, text: str) -> None:
@@ -117,7 +123,7 @@ async def enter(browser: Browser, server: Server, width: int, scheme: str) -> tu
     """Open the console as ann."""
     size = {"width": width, "height": 844}
     ann = await Reader.open(browser, server, "ann", viewport=size, color_scheme=scheme)
-    await ann.page.goto(f"{server.url}/console")
+    await ann.page.goto(f"{server.url}/console/overview")
     await expect(ann.page.get_by_role("heading", level=1)).to_be_visible()
     return ann, Tour(ann.page)
 

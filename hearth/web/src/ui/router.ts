@@ -90,13 +90,19 @@ export function navigate(to: string, options: { replace?: boolean } = {}): void 
     const open = layers.filter((layer) => layer.entry);
     // A new page takes the entry of an open layer, so Back leads to the page before.
     if (options.replace || open.length) history.replaceState(null, "", to);
-    else history.pushState(null, "", to);
+    else history.pushState({ from: location.pathname }, "", to);
     for (const layer of open) layer.entry = false;
   });
   // The signals change last: pages that react to them may navigate again.
   read(new URL(to, location.origin));
   // Layers that stay open over the new page get new entries.
   queueMicrotask(() => layers.forEach(addEntry));
+}
+
+/** Show a parent page, so that Back does not lead to the present page again. */
+export function navigateUp(to: string): void {
+  if (!leaving && history.state?.from === to) history.back();
+  else navigate(to, { replace: true });
 }
 
 /** Return the parts of a path by a pattern such as "/channels/:guild/:channel?", or null if the path does not match. */

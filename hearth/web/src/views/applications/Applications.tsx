@@ -126,7 +126,7 @@ function List(): JSX.Element {
 
 function Creation(props: { onClose: () => void }): JSX.Element {
   const [name, setName] = createSignal("");
-  const { busy, error, send } = sending(async () => navigate(`${BASE}/${await createApplication(name().trim())}`));
+  const { busy, error, send } = sending(async () => navigate(`${BASE}/${await createApplication(name().trim())}/start`));
   return (
     <Dialog
       title={text.list.create}

@@ -1,17 +1,24 @@
 // The frame of the operator's console: the list of pages, the open page, and the question for a proof.
-import { createEffect, createSignal, For, type JSX, on, onCleanup, Show, Suspense } from "solid-js";
+import { createEffect, type JSX, on, onCleanup, Show, Suspense } from "solid-js";
 import { Dynamic } from "solid-js/web";
 import { consoleFrame as text } from "../../i18n/console.ts";
 import { Dialogs } from "../../parts/Dialogs.tsx";
 import { proofAnswered, proofWanted } from "../../store/console.ts";
 import { places } from "../../store/prefs.ts";
 import { session } from "../../store/session.ts";
-import { Button, IconButton } from "../../ui/Button.tsx";
+import { Button } from "../../ui/Button.tsx";
 import { Icon } from "../../ui/Icon.tsx";
-import { follow, navigate, path } from "../../ui/router.ts";
+import { narrow } from "../../ui/media.ts";
+import { navigate, path } from "../../ui/router.ts";
+import { type PageGroup, SettingsLayout } from "../settings/SettingsLayout.tsx";
 import styles from "./Console.module.css";
 import { type ConsolePage, GROUPS, PAGES } from "./pages.ts";
 import { ProofQuestion } from "./ProofQuestion.tsx";
+
+const PAGE_GROUPS = GROUPS.map((group): PageGroup => [
+  group === "start" ? "" : text.groups[group],
+  PAGES.filter((page) => page.group === group).map(({ name, title, icon }) => ({ tab: name, name: title, icon })),
+]);
 
 const close = () => navigate(places()[""] ?? "/channels/@me");
 
@@ -26,13 +33,10 @@ export default function Console(): JSX.Element {
 function Frame(): JSX.Element {
   const parts = () => path().split("/").filter(Boolean).slice(1);
   const page = () => PAGES.find((one) => one.name === parts()[0]) ?? (PAGES[0] as ConsolePage);
-  // On phones a button opens the list of pages, in place of the page.
-  const [listed, setListed] = createSignal(false);
-  let main!: HTMLElement;
+  let main: HTMLElement | undefined;
   const show = () => {
-    setListed(false);
-    main.scrollTo(0, 0);
-    main.focus();
+    main?.scrollTo(0, 0);
+    main?.focus();
   };
   createEffect(on(() => parts().slice(0, 2).join("/"), show, { defer: true }));
   createEffect(() => {
@@ -40,49 +44,34 @@ function Frame(): JSX.Element {
   });
   onCleanup(() => proofAnswered(false));
   return (
-    <div class={styles.frame} data-listed={listed() || undefined}>
-      <a class={styles.skip} href="#console-page" onClick={(event) => (event.preventDefault(), show())}>
-        {text.skip}
-      </a>
-      <nav class={styles.nav} aria-label={text.title}>
-        <div class={styles.head}>
-          <IconButton icon="back" label={text.close} onClick={close} />
-          <h2 class="cut grow">{text.title}</h2>
-          <Button class={styles.opener} icon="menu" aria-expanded={listed()} aria-controls="console-pages" onClick={() => setListed(!listed())}>
-            {text.pages}
-          </Button>
-        </div>
-        <div id="console-pages" class={styles.groups}>
-          <For each={GROUPS.filter((group) => PAGES.some((one) => one.group === group))}>
-            {(group) => (
-              <div>
-                <h3 classList={{ unseen: group === "start" }}>{text.groups[group]}</h3>
-                <ul>
-                  <For each={PAGES.filter((one) => one.group === group)}>
-                    {(one) => (
-                      <li>
-                        <a href={`/console/${one.name}`} aria-current={one === page() ? "page" : undefined} onClick={(event) => (follow(event), show())}>
-                          <Icon name={one.icon} size={18} /> {one.title}
-                        </a>
-                      </li>
-                    )}
-                  </For>
-                </ul>
-              </div>
-            )}
-          </For>
-        </div>
-      </nav>
-      <main ref={main} id="console-page" class={styles.main} tabindex="0" aria-label={page().title}>
-        <Suspense>
-          <Dynamic component={page().view} rest={parts().slice(1)} />
-        </Suspense>
-      </main>
+    <>
+      <Show when={!narrow()}>
+        <a class={styles.skip} href="#console-page" onClick={(event) => (event.preventDefault(), show())}>
+          {text.skip}
+        </a>
+      </Show>
+      <SettingsLayout
+        wide
+        title={text.title}
+        label={text.title}
+        base="/console"
+        groups={PAGE_GROUPS}
+        currentTab={page().name}
+        closeLabel={text.close}
+        onClose={close}
+        onSelect={show}
+      >
+        <main ref={main} id="console-page" class={styles.main} tabindex="0" aria-label={page().title}>
+          <Suspense>
+            <Dynamic component={page().view} rest={parts().slice(1)} />
+          </Suspense>
+        </main>
+      </SettingsLayout>
       <Dialogs />
       <Show when={proofWanted()}>
         <ProofQuestion />
       </Show>
-    </div>
+    </>
   );
 }
 

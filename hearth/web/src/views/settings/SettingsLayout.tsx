@@ -1,0 +1,114 @@
+// The frame of all settings: a grouped list of pages beside the open page. Phones show one of the two.
+import { createEffect, createMemo, Index, type JSX, on, Show } from "solid-js";
+import { Dynamic } from "solid-js/web";
+import { navigation } from "../../i18n/navigation.ts";
+import { IconButton } from "../../ui/Button.tsx";
+import { Icon } from "../../ui/Icon.tsx";
+import { narrow } from "../../ui/media.ts";
+import { follow, match, navigateUp, path } from "../../ui/router.ts";
+import type { PageLink } from "../guildPages.ts";
+import styles from "./SettingsLayout.module.css";
+
+export type PageGroup<Page = PageLink> = [heading: string, pages: Page[]];
+
+interface LayoutProps {
+  title: string;
+  /** The accessible name of the list. */
+  label: string;
+  /** The path of the list. Each page is at BASE/TAB. */
+  base: string;
+  groups: PageGroup[];
+  currentTab: string;
+  /** The page above the list. */
+  parent?: { path: string; name: string };
+  /** Buttons below the list. */
+  actions?: JSX.Element;
+  /** Give the page the full width. The close button then stands above the list. */
+  wide?: boolean;
+  closeLabel: string;
+  onClose: () => void;
+  onSelect?: () => void;
+  /** The open page, as a `main` element. */
+  children: JSX.Element;
+}
+
+export function SettingsLayout(props: LayoutProps): JSX.Element {
+  let layout!: HTMLDivElement;
+  let lastLink: HTMLElement | undefined;
+  const listOnly = createMemo(() => narrow() && match(props.base, path()) !== null);
+  const backPath = () => (listOnly() ? props.parent?.path : props.base);
+  const select = (event: MouseEvent & { currentTarget: HTMLAnchorElement }) => {
+    lastLink = event.currentTarget;
+    follow(event);
+    layout.querySelector("main")?.scrollTo(0, 0);
+    props.onSelect?.();
+  };
+  // The focused element disappears with its half of the layout.
+  createEffect(on(listOnly, (list) => (list ? lastLink : layout.querySelector("main"))?.focus(), { defer: true }));
+  return (
+    <div ref={layout} class={styles.layout} data-wide={props.wide || undefined}>
+      <Show when={narrow()}>
+        <header class={styles.bar}>
+          <Show when={backPath()}>
+            {(to) => <IconButton icon="back" label={navigation.back} onClick={() => navigateUp(to())} />}
+          </Show>
+          <Dynamic component={listOnly() ? "h1" : "p"} class="cut grow">
+            {props.title}
+          </Dynamic>
+          <IconButton icon="close" label={props.closeLabel} onClick={() => props.onClose()} />
+        </header>
+      </Show>
+      <div class={styles.sidebar} role={listOnly() ? "main" : undefined} hidden={narrow() && !listOnly()}>
+        <nav aria-label={props.label}>
+          <Show when={!narrow()}>
+            <div class={styles.title}>
+              {props.wide && <IconButton icon="back" label={props.closeLabel} onClick={() => props.onClose()} />}
+              <h2 class="cut">{props.title}</h2>
+            </div>
+            <Show when={props.parent}>
+              <a href={props.parent?.path} onClick={follow}>
+                <Icon name="back" size={18} /> {props.parent?.name}
+              </a>
+            </Show>
+          </Show>
+          <Index each={props.groups}>
+            {(group) => (
+              <Group group={group()} base={props.base} current={listOnly() ? "" : props.currentTab} onClick={select} />
+            )}
+          </Index>
+          <div class={styles.actions}>{props.actions}</div>
+        </nav>
+      </div>
+      <Show when={!listOnly()}>{props.children}</Show>
+    </div>
+  );
+}
+
+function Group(props: { group: PageGroup; base: string; current: string; onClick: typeof follow }): JSX.Element {
+  const heading = () => props.group[0] || undefined;
+  return (
+    <div>
+      <Show when={heading()}>
+        <Dynamic component={narrow() ? "h2" : "h3"} class={styles.heading}>
+          {heading()}
+        </Dynamic>
+      </Show>
+      <ul aria-label={heading()}>
+        <Index each={props.group[1]}>
+          {(page) => (
+            <li>
+              <a
+                href={`${props.base}/${page().tab}`}
+                aria-current={page().tab === props.current ? "page" : undefined}
+                onClick={(event) => props.onClick(event)}
+              >
+                <Icon name={page().icon} size={18} /> {page().name}
+                <Icon name="chevron" size={18} class={styles.chevron} />
+              </a>
+            </li>
+          )}
+        </Index>
+      </ul>
+    </div>
+  );
+}
