@@ -177,6 +177,7 @@ async def test_people_in_firefox_and_chromium_hear_and_see_each_other(
     await hears(ann, 880)
     await bob.hears(440)
     # Cameras work both ways. Each viewer gets the layer that fits.
+    await bob.page.evaluate("videoSize = { width: 1280, height: 720 }")
     await ann.click("button", "Turn on camera")
     await bob.page.get_by_role("button", name="Turn on camera").click()
 

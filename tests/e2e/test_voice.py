@@ -34,13 +34,14 @@ MEDIA = """hertz => {
   };
   // Pages without https have none.
   const devices = navigator.mediaDevices ?? {};
-  // Pictures are made, coded and drawn by the processor here.
-  const slowly = (wanted) => ({ ...wanted, video: { ...wanted.video, frameRate: 8 } });
+  // The CPU generates, encodes and draws every frame. A test of sizes sets a larger `videoSize`.
+  window.videoSize = { width: 320, height: 180 };
+  const cheap = (wanted) => ({ ...wanted, video: { ...wanted.video, ...videoSize, frameRate: 8 } });
   const real = devices.getUserMedia?.bind(devices);
   const screen = devices.getDisplayMedia?.bind(devices);
-  devices.getDisplayMedia = (wanted) => screen(slowly(wanted));
+  devices.getDisplayMedia = (wanted) => screen(cheap(wanted));
   devices.getUserMedia = async (wanted) => {
-    if (!wanted.audio) return real(slowly(wanted));
+    if (!wanted.audio) return real(cheap(wanted));
     if (!hertz) throw new DOMException('no', 'NotAllowedError');
     const context = new AudioContext();
     const tone = new OscillatorNode(context, { frequency: hertz });
