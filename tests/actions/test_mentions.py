@@ -181,6 +181,16 @@ async def test_mentions_are_listed_for_a_week(house: House):
     await house.refused(UNKNOWN_MESSAGE, "delete_recent_mention", CAT, message_id=old)
 
 
+async def test_a_deleted_mention_leaves_the_count(house: House):
+    first = await say(house, ANN, f"one <@{CAT}>")
+    await say(house, ANN, f"two <@{CAT}>")
+    await listed(house, CAT)
+    assert await house.call("get_mention_count", CAT, channel_id=TEXT) == {"mention_count": 2}
+    await house.call("delete_message", ANN, channel_id=TEXT, message_id=first)
+    await listed(house, CAT)
+    assert await house.call("get_mention_count", CAT, channel_id=TEXT) == {"mention_count": 1}
+
+
 async def test_bots_have_no_list_of_mentions(house: House):
     house.bots.add(BOB)
     await house.refused(USERS_ONLY, "list_recent_mentions", BOB)

@@ -234,16 +234,24 @@ class _Parser:
             start = at + len(mark)
             if not source.startswith(mark, at) or (mark == "_" and _in_word(source[at - 1 : at])):
                 continue
+            if source.startswith("_ _", at) and not _in_word(source[at + 3 : at + 4]):
+                self._out.append(Token("text", " "))  # Bots write this for an empty line.
+                return at + 3
             if len(mark) == 1 and not source[start : start + 1].strip():
                 continue
             close = self._closing(start, mark)
+            is_triple = close and mark == "**" and source[start] == "*"
+            if is_triple and (outer_close := self._closing(start + 1, "*")) > close + 1:
+                # In `***a** b*`, the single mark is the outer one.
+                self._nested(source[at + 1 : outer_close]).read(linked=linked)
+                return outer_close + 1
             inner = source[start:close]
             if close and mark == "||":
                 self._out.append(Token("spoiler"))
                 self._nested(inner).read(linked=linked)
                 self._out.append(Token("spoiler_end"))
                 return close + 2
-            if inner.strip():
+            if close:
                 self._nested(inner).read(linked=linked)
                 return close + len(mark)
         return 0

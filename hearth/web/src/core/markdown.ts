@@ -291,11 +291,15 @@ function paired(source: string, at: number, marks: Marks) {
     if (!source.startsWith(mark, at)) continue;
     const single = mark.length === 1;
     if (mark === "_" && IN_WORD.test(source[at - 1] ?? "")) continue;
+    // Bots write "_ _" or "** **" for an empty line.
+    if (source.startsWith("_ _", at) && !IN_WORD.test(source[at + 3] ?? "")) return { type, inner: " ", end: at + 3 };
     if (single && /\s/.test(source[at + 1] ?? " ")) continue;
     const close = marks.closing(at + mark.length, mark);
     if (close < 0) continue;
+    // In "***a** b*", the single mark is the outer one.
+    const outerClose = mark === "**" && source[at + 2] === "*" ? marks.closing(at + 3, "*") : -1;
+    if (outerClose > close + 1) return { type: "italic" as const, inner: source.slice(at + 1, outerClose), end: outerClose + 1 };
     const inner = source.slice(at + mark.length, close);
-    if (!inner.trim() && type !== "spoiler") continue;
     return { type, inner, end: close + mark.length };
   }
   return null;
