@@ -58,6 +58,16 @@ async def test_a_message_is_sent_once_at_its_time(house: House) -> None:
     assert await house.call("list_scheduled_messages", BOB) == []
 
 
+async def test_the_silent_prefix_suppresses_notifications(house: House) -> None:
+    for content in ("@silent good night", "@silently"):
+        await schedule(house, content)
+    house.clock.seconds += HOUR_S
+    await send_due(house.owner)
+    messages = await house.call("list_messages", ANN, channel_id=TEXT)
+    flags = {message["content"]: message["flags"] for message in messages}
+    assert flags == {"good night": 1 << 12, "@silently": 0}
+
+
 async def test_a_repeated_request_schedules_nothing_more(house: House) -> None:
     once = {"nonce": "n1", "enforce_nonce": True}
     name = await announced(house)

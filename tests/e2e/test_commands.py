@@ -117,6 +117,7 @@ async def test_a_member_uses_commands(
     page, inspector = bob.page, Inspector()
     await bob.go("Den")
     composer, offered = page.locator("[data-composer]"), page.get_by_role("option")
+    of_bots = offered.filter(has_not_text="Built-in").locator("b")
     bot = server.bot("helper", "ann", int(guild))
     try:
         await bot.connect()
@@ -124,7 +125,7 @@ async def test_a_member_uses_commands(
         await composer.fill("/")
         path = f"/applications/{bot.id}/commands"
         note = (await bot.put(path, COMMANDS)).body[1]
-        await expect(offered.locator("b")).to_have_text(["/kiln fire", "/noter"])
+        await expect(of_bots).to_have_text(["/kiln fire", "/noter"])
         await inspector.look(page, "picker")
         await page.keyboard.type("fire\n")
         await fill_in(page, bot, inspector)
@@ -172,7 +173,7 @@ async def test_a_member_uses_commands(
 
         await composer.fill("/")
         await limit(await Reader.open(browser, server, "ann"), server, guild, inspector)
-        await expect(offered.locator("b")).to_have_text(["/kiln fire", "/purge"])
+        await expect(of_bots).to_have_text(["/kiln fire", "/purge"])
     finally:
         await bot.close()
     assert inspector.faults + bob.faults == []

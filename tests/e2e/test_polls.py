@@ -50,7 +50,8 @@ def button(place: Page | Locator, name: str) -> Locator:
 
 
 async def hold_a_poll(page: Page, bob: Client, channel: str, eye: Inspector) -> None:
-    await button(page, "Create poll").click()
+    await button(page, "Upload or create").click()
+    await page.get_by_role("menuitem", name="Create poll").click()
     form = page.get_by_role("dialog", name="Create poll")
     await expect(form.get_by_label("Question")).to_be_focused()
     await page.keyboard.type("What shall we drink?\nTea\nCoffee\nWater")

@@ -8,6 +8,7 @@ them their message.
 
 import asyncio
 import logging
+import re
 from collections.abc import Mapping, Sequence
 
 from msgspec import UNSET, Struct
@@ -31,7 +32,12 @@ from hearth.core.ids import first_id
 from hearth.core.limits import Rate
 from hearth.core.models.accounts import ACTIVE
 from hearth.core.models.attachments import PreparedFiles
-from hearth.core.models.messages import AllowedMentions, MessageCreate, ReferenceRequest
+from hearth.core.models.messages import (
+    AllowedMentions,
+    MessageCreate,
+    MessageFlag,
+    ReferenceRequest,
+)
 from hearth.core.models.scheduled import (
     EMPTY,
     MOST_SCHEDULED,
@@ -318,8 +324,10 @@ async def post_scheduled(here: InMessages, body: ScheduledMessage) -> None:
     if body.reply_to is not None:
         reference = ReferenceRequest(message_id=body.reply_to, fail_if_not_exists=False)
     allowed = AllowedMentions(parse=["users", "roles", "everyone"], replied_user=body.ping)
+    content = _without_silent_prefix(body.content)
     form = MessageCreate(
-        content=body.content,
+        content=content,
+        flags=0 if content == body.content else int(MessageFlag.SUPPRESS_NOTIFICATIONS),
         message_reference=reference,
         allowed_mentions=allowed,
         sticker_ids=[each.id for each in body.stickers] or UNSET,
@@ -335,6 +343,11 @@ async def post_scheduled(here: InMessages, body: ScheduledMessage) -> None:
         logger.exception("scheduled message sent with an error id=%d", body.id)
 
 
+def _without_silent_prefix(content: str) -> str:
+    """Return a text without a leading "@silent", which stays editable until the message is due."""
+    return re.sub(r"^@silent(?:\s+|$)", "", content)
+
+
 async def _is_sent(here: InMessages, scheduled: ScheduledMessage, after: int) -> bool:
     """Return whether one of the next messages after an ID is the scheduled one."""
     files = {each.id for each in scheduled.files}
@@ -344,7 +357,7 @@ async def _is_sent(here: InMessages, scheduled: ScheduledMessage, after: int) ->
                 return True
         elif (each.author_id, each.content, each.stickers) == (
             scheduled.user_id,
-            scheduled.content,
+            _without_silent_prefix(scheduled.content),
             scheduled.stickers,
         ):
             return True

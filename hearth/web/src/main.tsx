@@ -16,6 +16,7 @@ import { whenSettled } from "./store/settled.ts";
 import { Flame } from "./ui/Icon.tsx";
 import "./ui/install.ts";
 import { hash, navigate, path } from "./ui/router.ts";
+import { guardImeKeys } from "./ui/text/ime.ts";
 import { showTips } from "./ui/tips.ts";
 import { say, Toasts } from "./ui/toast.tsx";
 import "./ui/tokens.css";
@@ -138,6 +139,7 @@ applyPrefs();
 createRoot(() => whenSettled(() => import("./parts/alerts/alerts.ts").then((alerts) => alerts.startAlerts())));
 // Without a service worker, no page opens while the server is away.
 if (navigator.serviceWorker) createRoot(() => whenSettled(() => import("./actions/offline.ts").then((offline) => offline.prepare())));
+guardImeKeys();
 showTips();
 resume();
 keepStatus();

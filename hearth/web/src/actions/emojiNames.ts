@@ -6,6 +6,7 @@ import { emojiGuilds } from "../store/channels.ts";
 
 type Table = typeof import("../core/emoji/index.ts");
 const [table, setTable] = createSignal<Table>();
+export { table as emojiTable };
 
 /** Load the table of all emoji once. */
 export async function loadEmoji(): Promise<Table> {

@@ -9,6 +9,7 @@ import { channels } from "../store/channels.ts";
 import { apply } from "../store/index.ts";
 import { noteScheduled, type ScheduledMessage, scheduledChanges } from "../store/scheduled.ts";
 import { dropUpload, type Upload, uploadsIn } from "../store/uploads.ts";
+import { resolveNames } from "./editor/mentions.ts";
 import { nameAllEmoji } from "./emojiNames.ts";
 import { fresh } from "./fresh.ts";
 import { attachmentsOf, sent } from "./send.ts";
@@ -54,7 +55,7 @@ export async function schedule(planned: Planned, atMs: number, givenUp?: AbortSi
   if (!files) return false;
   const body = {
     channel_id: channelId,
-    content: await nameAllEmoji(content, channels[channelId]?.guild_id),
+    content: await resolveNames(content, channelId),
     scheduled_at: new Date(atMs).toISOString(),
     reply_to: replyTo ?? null,
     ping: ping ?? true,

@@ -10,7 +10,8 @@ import { apply } from "../store/index.ts";
 import { enqueue, failed, filesReady, type Outgoing, outbox, type SentFile, settle, waits } from "../store/outbox.ts";
 import { session } from "../store/session.ts";
 import { addUpload, changeUpload, dropUpload, type Upload, uploads, uploadsIn, uploadsOf } from "../store/uploads.ts";
-import { nameAllEmoji, nameEmoji } from "./emojiNames.ts";
+import { resolveNames } from "./editor/mentions.ts";
+import { nameEmoji } from "./emojiNames.ts";
 import { cancelUpload, retryUpload } from "./uploads.ts";
 
 const FIRST_WAIT_MS = 300;
@@ -27,7 +28,7 @@ const aborts = new Map<string, AbortController>();
 let wake: (() => void)[] = [];
 
 /** The parts of a message that a person chooses. */
-export type Written = Partial<Pick<Outgoing, "content" | "files" | "stickers" | "replyTo" | "ping">>;
+export type Written = Partial<Pick<Outgoing, "content" | "files" | "stickers" | "replyTo" | "ping" | "silent">>;
 
 /** Queue a message. With `attached`, the files in the channel's composer go with it. */
 export function send(channelId: Id, written: Written, attached = false): void {
@@ -129,7 +130,7 @@ async function pump(channelId: Id): Promise<void> {
       const abort = new AbortController();
       aborts.set(next.nonce, abort);
       try {
-        const content = await nameAllEmoji(next.content, channels[channelId]?.guild_id);
+        const content = await resolveNames(next.content, channelId);
         const message = await request<Message>("POST", `/channels/${channelId}/messages`, {
           body: form({ ...next, content }),
           signal: abort.signal,
@@ -187,6 +188,7 @@ function form(one: Outgoing): Record<string, unknown> {
     body.attachments = attachmentsOf(one.files);
     if (one.files.some((file) => file.spoken)) body.flags = MessageFlag.VOICE;
   }
+  if (one.silent) body.flags = MessageFlag.SILENT;
   if (one.replyTo) {
     body.message_reference = { message_id: one.replyTo, channel_id: one.channel_id, fail_if_not_exists: false };
     body.allowed_mentions = { parse: ["users", "roles", "everyone"], replied_user: one.ping ?? true };

@@ -1,15 +1,16 @@
 // Actions on threads and posts: start, find, change and delete them, and manage their members.
 import { batch } from "solid-js";
 import { request } from "../api/client.ts";
+import type { MessageIntent } from "../core/editor/shorthand.ts";
 import type { ThreadMember } from "../core/threads.ts";
-import { type Channel, ChannelType, type Id, type Member, type Message } from "../core/types.ts";
+import { type Channel, ChannelType, type Id, type Member, type Message, MessageFlag } from "../core/types.ts";
 import { channels, noteThreads } from "../store/channels.ts";
 import { noteMember } from "../store/guilds.ts";
 import { apply } from "../store/index.ts";
 import { leaving } from "../store/place.ts";
 import { myId } from "../store/session.ts";
 import { dropUpload, uploadsIn } from "../store/uploads.ts";
-import { nameAllEmoji } from "./emojiNames.ts";
+import { resolveNames } from "./editor/mentions.ts";
 import { meetMembers } from "./messages.ts";
 import { attachmentsOf, sent } from "./send.ts";
 
@@ -34,9 +35,10 @@ export async function startThread(parent: Channel, name: string, invitable?: boo
 }
 
 /** Create a post with the files that were attached in its forum. */
-export async function createPost(forum: Channel, name: string, text: string, tags: Id[]): Promise<Channel> {
+export async function createPost(forum: Channel, name: string, text: MessageIntent, tags: Id[]): Promise<Channel> {
   const files = uploadsIn(forum.id);
-  const message = { content: await nameAllEmoji(text, forum.guild_id), attachments: attachmentsOf(files.map(sent)) };
+  const content = await resolveNames(text.content, forum.id);
+  const message = { content, flags: text.silent ? MessageFlag.SILENT : 0, attachments: attachmentsOf(files.map(sent)) };
   const { message: _, ...made } = await request<Channel & { message: Message }>("POST", `/channels/${forum.id}/threads`, {
     body: { name, message, applied_tags: tags },
     // A wait in slow mode can take hours. The form shows the reason instead.

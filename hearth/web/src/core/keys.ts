@@ -38,6 +38,7 @@ export const FIXED = {
   strike: "ctrl shift x",
   code: "ctrl shift c",
   link: "ctrl k",
+  emoji: "ctrl e",
 };
 
 /** The keys that a person chose, by command. An empty text stands for none. */

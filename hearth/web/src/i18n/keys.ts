@@ -44,6 +44,7 @@ export const keys = texts("keys", {
     remove: "Delete",
   },
   fixed: {
+    emoji: "Open the emoji picker",
     move: "Move the focused channel or community",
     messages: "On a message: previous or next one",
     removeSoon: "On a message: delete it without a question",

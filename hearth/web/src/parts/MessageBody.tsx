@@ -11,7 +11,7 @@ import { Button } from "../ui/Button.tsx";
 import { AutomodAlert, later, OnlyYou, Thinking } from "./AnswerHosts.tsx";
 import { Attachments } from "./Attachments.tsx";
 import { ComponentsHost } from "./ComponentsHost.tsx";
-import { Editor } from "./Editor.tsx";
+import { MessageEditor } from "./editor/MessageEditor.tsx";
 import { Linked } from "./Linked.tsx";
 import { EmojiText, Markdown } from "./Markdown.tsx";
 import styles from "./Message.module.css";
@@ -65,7 +65,7 @@ export function MessageBody(props: Place): JSX.Element {
           </p>
         );
       case "editor":
-        return <Editor message={props.message} onDone={edited} />;
+        return <MessageEditor message={props.message} onDone={edited} />;
       case "blocked":
         return (
           <button type="button" class={styles.blocked} onClick={() => setBlockedShown(true)}>

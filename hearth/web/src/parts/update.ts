@@ -21,7 +21,7 @@ const tried = carried("client", newer);
 /** Fields whose text a reload would lose. The composer, its files and the editor of messages keep theirs. */
 const FIELDS = "textarea:not([data-composer], [data-edit]), input:not([type=checkbox], [type=radio], [type=range], [type=color], [data-state] > input)";
 /** Something is open, a voice message is recorded (which hides the composer), or one is played. */
-const ACTIVE = `${OPEN}, [hidden] > [data-composer], [data-playing]`;
+const ACTIVE = `${OPEN}, [hidden] [data-composer], [data-playing]`;
 
 /** Whether the browser's dialog for choosing files is open. It hides the page on phones. */
 let choosing = false;

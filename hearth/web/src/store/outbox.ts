@@ -31,6 +31,8 @@ export interface Outgoing {
   replyTo?: Id;
   /** Whether a reply mentions the author of the first message. */
   ping?: boolean;
+  /** Whether the message notifies nobody. */
+  silent?: boolean;
   /** Why it was not sent. The person then sends it again or discards it. */
   failed?: string;
 }

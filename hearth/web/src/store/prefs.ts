@@ -13,6 +13,8 @@ export const [scale, setScale] = remembered<number>("scale", 100);
 export const [membersOpen, setMembersOpen] = remembered<boolean>("members", true);
 /** The skin tone of emoji, from 1 to 5; 0 is yellow. */
 export const [skinTone, setSkinTone] = remembered<number>("skinTone", 0);
+/** Whether emoticons such as :) become emoji in sent messages. */
+export const [emoticons, setEmoticons] = remembered<boolean>("emoticons", true);
 /** IDs of folded categories. */
 export const [folded, setFolded] = remembered<string[]>("folded", []);
 /** IDs of the open folders of communities. */

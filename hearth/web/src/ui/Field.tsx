@@ -2,6 +2,7 @@
 import { createUniqueId, type JSX, Show, splitProps } from "solid-js";
 import styles from "./Field.module.css";
 import { Icon } from "./Icon.tsx";
+import { autoGrow } from "./text/autoGrow.ts";
 
 interface Around {
   label: string;
@@ -11,7 +12,7 @@ interface Around {
   plain?: boolean;
 }
 
-function Frame(props: Around & { id: string; children: JSX.Element }): JSX.Element {
+export function Frame(props: Around & { id: string; children: JSX.Element }): JSX.Element {
   return (
     <div class={styles.field}>
       <label for={props.id} class={props.plain ? "unseen" : undefined}>{props.label}</label>
@@ -48,7 +49,7 @@ export function TextArea(props: Around & JSX.TextareaHTMLAttributes<HTMLTextArea
   const [own, rest] = splitProps(props, ["label", "hint", "error", "plain"]);
   return (
     <Frame {...own} id={id}>
-      <textarea {...rest} id={id} class={styles.input} />
+      <textarea ref={(textarea) => autoGrow(textarea, () => rest.value)} {...rest} id={id} class={styles.input} />
     </Frame>
   );
 }

@@ -1,13 +1,13 @@
 // The composer of a channel: it writes, replies, attaches files, and says why a person can't post.
-import { batch, createEffect, createSignal, type JSX, lazy, on, Show, Suspense } from "solid-js";
+import { batch, createEffect, createMemo, createSignal, type JSX, lazy, on, Show, Suspense } from "solid-js";
 import type { Planned } from "../../actions/scheduled.ts";
 import * as actions from "../../actions/messages.ts";
 import { send, type Written } from "../../actions/send.ts";
-import { attach, MOST_FILES } from "../../actions/uploads.ts";
-import { emojiTag } from "../../core/emoji/names.ts";
-import { compare } from "../../core/snowflake.ts";
-import { type Channel, ChannelType, type Emoji, type Id, type Message } from "../../core/types.ts";
+import { type ActionIntent, MAX_MESSAGE_LENGTH, parseAction, parseMessage } from "../../core/editor/shorthand.ts";
+import { FIXED, pressed } from "../../core/keys.ts";
+import { type Channel, ChannelType, type Id, type Message } from "../../core/types.ts";
 import { composer } from "../../i18n/composer.ts";
+import { editor as labels } from "../../i18n/editor.ts";
 import { messages as words } from "../../i18n/messages.ts";
 import { carried } from "../../store/carried.ts";
 import { channels, hasMessageAccess, isPrivate, may, signedName, stickerGuilds } from "../../store/channels.ts";
@@ -15,24 +15,27 @@ import { hasStickerPacks } from "../../store/guilds.ts";
 import { messages, stretches } from "../../store/messages.ts";
 import { draft, draftOf } from "../../store/outbox.ts";
 import { editing, replyingTo, setEditing, setReplyingTo } from "../../store/place.ts";
-import { myId } from "../../store/session.ts";
+import { emoticons } from "../../store/prefs.ts";
 import { whenSettled } from "../../store/settled.ts";
 import { uploadsIn } from "../../store/uploads.ts";
 import { type Box, boxOf } from "../../ui/beside.ts";
 import { IconButton } from "../../ui/Button.tsx";
 import { narrow, touch } from "../../ui/media.ts";
+import { below, Menu, type MenuItem, type Spot } from "../../ui/Menu.tsx";
 import { longPress } from "../../ui/press.ts";
-import { say } from "../../ui/toast.tsx";
-import { commandHooks } from "../commands/hooks.ts";
+import { keepFocus } from "../../ui/text/keepFocus.ts";
+import { attempt, say } from "../../ui/toast.tsx";
+import type { Hooks } from "../commands/hooks.ts";
 import { openDialog } from "../dialogs.ts";
-import { isEditable } from "../messageMenu.ts";
-import { openPicker } from "../EmojiPickerHost.tsx";
+import { attachFiles, attachPaste, canAttachMore, textFile } from "../editor/attachments.ts";
+import { Editor } from "../editor/Editor.tsx";
+import { withNames } from "../editor/labels.ts";
+import type { EditorModel } from "../editor/model.ts";
+import { activeComposer, registerComposer } from "./active.ts";
+import { lastEditable, runAction } from "./builtins.ts";
 import { Closed } from "./Closed.tsx";
-import { completion, Suggestions } from "./Suggestions.tsx";
 import styles from "./Composer.module.css";
 import { DropFiles } from "./DropFiles.tsx";
-import { formatKey, pasteLink } from "./formatKeys.ts";
-import { pastedFiles } from "./pasted.ts";
 import { Replying } from "./Replying.tsx";
 import { SlowMode } from "./SlowMode.tsx";
 import { typeAnywhere } from "./typeAnywhere.ts";
@@ -47,8 +50,6 @@ const SendLater = lazy(() => import("../dialogs/SendLater.tsx"));
 const StickerPicker = lazy(() => import("../StickerPicker.tsx"));
 const UploadTray = lazy(() => import("./UploadTray.tsx"));
 
-/** Maximum characters per message, as the server counts them: an emoji of one code point is one. */
-const LONGEST = 2000;
 /** The number of characters that are left is shown from here on. */
 const NEARLY = 200;
 const TYPING_EVERY_MS = 8000;
@@ -70,7 +71,7 @@ const [commandsLoaded, setCommandsLoaded] = createSignal(false);
 
 export function Composer(props: { channel: Channel; name: string }): JSX.Element {
   const id = props.channel.id;
-  const [text, setText] = createSignal(draftOf(id));
+  const text = () => draftOf(id);
   const before = carried("composer", (): Open => ({ id, reply: replyingTo(), ping: ping(), editing: editing() }));
   const [ping, setPing] = createSignal(before?.ping ?? true);
   if (before?.id === id) {
@@ -80,7 +81,10 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   const [recording, setRecording] = createSignal(false);
   const [planned, setPlanned] = createSignal<Planned | null>(null);
   const [stickersAt, setStickersAt] = createSignal<Box | null>(null);
-  let area!: HTMLTextAreaElement;
+  const [menuAt, setMenuAt] = createSignal<Spot>();
+  const [commandHooks, setCommandHooks] = createSignal<Hooks>();
+  let editor: EditorModel | undefined;
+  const area = () => editor?.textarea();
   let picker!: HTMLInputElement;
   let typed = 0;
   const guildId = () => props.channel.guild_id;
@@ -92,109 +96,120 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   const canAttach = () => can() && may(channels[id], "ATTACH_FILES");
   const canSpeak = () => canAttach() && may(channels[id], "SEND_VOICE_MESSAGES") && !ready();
   const ready = () => text().trim() !== "" || uploadsIn(id).length > 0;
-  const left = () => LONGEST - [...text()].length;
+  const parsed = createMemo(() => parseMessage(text(), emoticons()));
+  const left = () => MAX_MESSAGE_LENGTH - [...parsed().content].length;
+  const reply = () => (replyingTo()?.channel_id === id && replyingTo()) || undefined;
+  const isActive = () => activeComposer() === editor || !activeComposer();
 
   const add = (files: File[]) => {
     if (commandHooks()?.takeFile(files[0])) return;
-    if (!canAttach()) return say(composer.files.notAllowed, true);
-    const over = attach(id, files);
-    if (over) say(composer.files.tooMany({ count: over, most: MOST_FILES }), true);
-    area?.focus();
+    if (!can()) return say(composer.files.notAllowed, true);
+    attachFiles(props.channel, files);
+    area()?.focus();
   };
   // One step, because the name of a command empties the text again.
-  const write = (next: string) =>
-    batch(() => {
-      setText(next);
-      draft(id, next);
-    });
-  const insert = (what: string, from: number, to: number) => {
-    write(text().slice(0, from) + what + text().slice(to));
-    area.focus();
-    area.setSelectionRange(from + what.length, from + what.length);
-  };
-  const names = completion(() => props.channel, () => area, insert);
-  typeAnywhere(() => area);
+  const write = (next: string) => batch(() => draft(id, next));
+  typeAnywhere(() => (isActive() ? area() : undefined));
   whenSettled(() => loadScheduledLine().then(() => setLineLoaded(true)));
   whenSettled(() => loadCommands().then(() => setCommandsLoaded(true)));
 
-  createEffect(on(() => draftOf(id), (kept) => kept !== text() && setText(kept), { defer: true }));
   createEffect(on(replyingTo, () => setPing(true), { defer: true }));
-  createEffect(() => {
-    text();
-    // Browsers without field-sizing.
-    if (area && !CSS.supports("field-sizing", "content")) {
-      area.style.height = "auto";
-      area.style.height = `${area.scrollHeight}px`;
-    }
-  });
 
-  const input = () => {
-    write(area.value);
-    names.look();
+  const input = (value: string) => {
+    write(value);
     const now = Date.now();
-    if (area.value.trim() && now - typed > TYPING_EVERY_MS) {
+    if (value.trim() && now - typed > TYPING_EVERY_MS) {
       typed = now;
       void actions.type(id);
     }
   };
   const dispatch = (written: Written, attached = false) => {
-    const to = replyingTo();
+    const to = reply();
     send(id, { ...written, ...(to ? { replyTo: to.id, ping: ping() } : {}) }, attached);
-    setReplyingTo(null);
+    if (to) setReplyingTo(null);
+  };
+  /** Return whether the message can be sent, and tell the user if it is too long. */
+  const validate = () => {
+    if (left() < 0) say(composer.tooLong({ count: MAX_MESSAGE_LENGTH - left(), limit: MAX_MESSAGE_LENGTH }), true);
+    return left() >= 0 && (parsed().content !== "" || uploadsIn(id).length > 0);
+  };
+  const run = async (action: ActionIntent) => {
+    const [source, to] = [text(), reply()];
+    write("");
+    const succeeded = await attempt(() => runAction(action, props.channel, to));
+    if (!succeeded) write([source, text()].filter(Boolean).join("\n"));
+    else if (to && to === reply()) setReplyingTo(null);
   };
   const submit = () => {
     if (!ready() || commandHooks()?.refuses()) return;
-    if (left() < 0) return say(composer.tooLong({ count: LONGEST - left(), limit: LONGEST }), true);
-    dispatch({ content: text().trim() }, true);
+    const action = parseAction(text());
+    if (action) return void run(action);
+    if (!validate()) return;
+    dispatch(parsed(), true);
     write("");
-    names.close();
     typed = 0;
   };
   const plan = (written: Pick<Planned, "content" | "stickers" | "attached">) =>
-    setPlanned({ ...written, channelId: id, replyTo: replyingTo()?.id, ping: ping() });
+    setPlanned({ ...written, channelId: id, replyTo: reply()?.id, ping: ping() });
+  // The server reads the prefix when the message is due.
+  const scheduledText = () => {
+    const { content, silent } = parseMessage(text(), emoticons());
+    return silent ? `@silent ${content}` : content;
+  };
   const planText = () => {
-    if (left() < 0) return say(composer.tooLong({ count: LONGEST - left(), limit: LONGEST }), true);
-    plan({ content: text().trim(), attached: true });
+    if (parseAction(text())) say(labels.errors.notSchedulable, true);
+    else if (validate()) plan({ content: scheduledText(), attached: true });
   };
   // Small screens have no room for the clock.
   const held = longPress(() => ready() && planText());
   // The person may have closed the dialog and gone on writing, also in another channel.
   const sentLater = (message: Planned) => {
     if (replyingTo()?.id === message.replyTo) setReplyingTo(null);
-    if (message.attached && draftOf(id).trim() === message.content) write("");
+    if (message.attached && scheduledText() === message.content) write("");
   };
   const editLast = () => {
-    const mine = (one: string) => {
-      const message = messages[one];
-      return message?.author.id === myId() && [0, 19].includes(message.type) && isEditable(message);
-    };
-    const last = [...(stretches[id]?.ids ?? [])].sort(compare).findLast(mine);
-    if (last) setEditing(last);
+    const last = lastEditable(stretches[id]?.ids.flatMap((messageId) => messages[messageId] ?? []) ?? []);
+    if (last) setEditing(last.id);
   };
   const keys = (event: KeyboardEvent) => {
-    if (event.isComposing || commandHooks()?.key(event) || names.key(event)) return;
-    // On phones, Enter starts a new line.
-    if (event.key === "Enter" && !event.shiftKey && !matchMedia("(pointer: coarse)").matches) {
-      event.preventDefault();
-      submit();
-    } else if (formatKey(event, area)) {
-      return;
-    } else if (event.key === "ArrowUp" && !text()) {
-      event.preventDefault();
-      editLast();
-    } else if (event.key === "Escape" && replyingTo()) {
-      event.stopPropagation();
-      setReplyingTo(null);
+    if (commandHooks()?.key(event)) return true;
+    if (pressed(event) === FIXED.last && !text()) editLast();
+    else if (event.key === "Escape" && reply()) setReplyingTo(null);
+    else return false;
+    return true;
+  };
+  const textToFile = () => {
+    add([textFile(withNames(text(), guildId()))]);
+    editor?.insert("", { from: 0, to: editor.doc().text.length });
+  };
+  const menuItems = () => {
+    const items: MenuItem[] = [];
+    if (canAttach()) items.push({ text: labels.upload, icon: "clip", run: () => picker.click() });
+    if (left() < 0 && canAttachMore(props.channel)) items.push({ text: labels.textAsFile, icon: "note", run: textToFile });
+    if (may(channels[id], "SEND_POLLS")) {
+      items.push({ text: words.createPoll, icon: "poll", run: () => openDialog({ kind: "poll", channelId: id }) });
     }
+    if (ready() && narrow()) items.push({ text: composer.later, icon: "clock", run: planText });
+    return items;
   };
 
   return (
-    <div class={styles.composer}>
-      <Replying guildId={guildId()} ping={ping()} onPing={setPing} />
-      <Suggestions from={names} guildId={guildId()} />
+    <div class={styles.composer} onMouseDown={keepFocus}>
+      <Show when={reply()}>
+        <Replying guildId={guildId()} ping={ping()} onPing={setPing} />
+      </Show>
       <Show when={commandsLoaded()}>
         <Suspense>
-          <Commands channel={props.channel} text={text()} writable={can()} area={() => area} write={write} />
+          <Commands
+            channel={props.channel}
+            text={text()}
+            writable={can()}
+            active={isActive()}
+            area={area}
+            write={(next) => editor?.insert(next, { from: 0, to: editor.doc().text.length })}
+            clear={() => write("")}
+            onHooks={setCommandHooks}
+          />
         </Suspense>
       </Show>
       <Show when={can()} fallback={<Closed channel={props.channel} label={label()} text={text()} />}>
@@ -210,7 +225,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
               onSend={(file) => dispatch({ files: [file] })}
               onClose={() => {
                 setRecording(false);
-                area?.focus();
+                area()?.focus();
               }}
             />
           </Suspense>
@@ -229,50 +244,45 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
                 picker.value = "";
               }}
             />
-            <IconButton icon="plus" label={composer.attach} tip="above" onClick={() => picker.click()} />
           </Show>
-          <textarea
-            ref={area}
-            data-composer
-            dir="auto"
-            rows="1"
-            value={text()}
-            placeholder={small() ? composer.short : composer.placeholder({ channel: label() })}
-            aria-label={composer.placeholder({ channel: label() })}
-            autocomplete="off"
-            aria-autocomplete="list"
-            aria-controls={names.choices().length || commandHooks()?.highlighted() ? "choices" : undefined}
-            aria-activedescendant={names.choices().length ? `choice${names.chosen()}` : commandHooks()?.highlighted()}
-            onInput={input}
-            onKeyDown={keys}
-            onBlur={names.close}
-            onPaste={(event) => {
-              const files = pastedFiles(event.clipboardData);
-              if (!files.length) return pasteLink(event, area);
-              event.preventDefault();
-              add(files);
+          <Show when={menuItems().length}>
+            <IconButton
+              icon="plus"
+              label={labels.add}
+              tip="above"
+              aria-haspopup="menu"
+              onClick={(event) => setMenuAt(below(event.currentTarget))}
+            />
+          </Show>
+          <Editor
+            ref={(model) => {
+              editor = model;
+              registerComposer(model);
             }}
+            frameless
+            allowSilent
+            channel={props.channel}
+            value={text()}
+            emojiLabel={composer.emoji}
+            attributes={{
+              "data-composer": "",
+              placeholder: small() ? composer.short : composer.placeholder({ channel: label() }),
+              "aria-label": composer.placeholder({ channel: label() }),
+              "aria-controls": commandHooks()?.highlighted() && "choices",
+              "aria-activedescendant": commandHooks()?.highlighted(),
+            }}
+            onChange={input}
+            onSubmit={submit}
+            onKey={keys}
+            onPaste={(event) => attachPaste(event, props.channel)}
           />
           <Show when={left() < NEARLY}>
             <span class={styles.left} data-over={left() < 0 || undefined}>
               {left()}
             </span>
           </Show>
-          <IconButton
-            icon="smile"
-            label={composer.emoji}
-            tip="above"
-            onClick={(event) =>
-              openPicker(event.currentTarget, guildId(), (one: Emoji) =>
-                insert(one.id ? emojiTag(one) : (one.name ?? ""), area.selectionStart, area.selectionEnd),
-              )
-            }
-          />
           <Show when={(hasStickerPacks() || stickerGuilds(props.channel).length) && !(small() && text())}>
             <IconButton icon="sticker" label={composer.stickers} tip="above" onClick={(event) => setStickersAt(boxOf(event.currentTarget))} />
-          </Show>
-          <Show when={!ready() && !small() && may(channels[id], "SEND_POLLS")}>
-            <IconButton icon="poll" label={words.createPoll} tip="above" onClick={() => openDialog({ kind: "poll", channelId: id })} />
           </Show>
           <Show when={ready()}>
             <IconButton icon="clock" label={composer.later} tip="above" class={styles.clock} onClick={planText} />
@@ -281,6 +291,9 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
             <IconButton icon="mic" label={composer.record} tip="above" onClick={() => setRecording(true)} />
           </Show>
         </div>
+      </Show>
+      <Show when={menuAt()}>
+        {(at) => <Menu label={labels.add} at={at()} items={menuItems()} onClose={() => setMenuAt(undefined)} />}
       </Show>
       <Show when={stickersAt()}>
         {(spot) => (
@@ -305,7 +318,9 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
         </Show>
         <SlowMode channelId={id} />
       </div>
-      <DropFiles channel={label()} onFiles={(files) => add([...files])} />
+      <Show when={isActive()}>
+        <DropFiles channel={label()} onFiles={(files) => add([...files])} />
+      </Show>
     </div>
   );
 }

@@ -1,4 +1,5 @@
 // Suggestions for search filters, and the filters that typed text means.
+import { bestMatches } from "../../core/editor/completion.ts";
 import { begunFilter, dayAt, dayIn, type Filter, type Kind, KINDS } from "../../core/search.ts";
 import { isForum } from "../../core/threads.ts";
 import { longDate } from "../../core/time.ts";
@@ -9,7 +10,6 @@ import { members, nameIn } from "../../store/guilds.ts";
 import { messages } from "../../store/messages.ts";
 import { myId } from "../../store/session.ts";
 import { userName, users } from "../../store/users.ts";
-import { best } from "../complete.ts";
 
 export interface Choice {
   label: string;
@@ -78,13 +78,13 @@ function values(kind: Kind, typed: string, channel: Channel): Choice[] {
     case "mentions": {
       const ids = guildId ? Object.keys(members[guildId] ?? {}) : [...(channel.recipient_ids ?? []), myId()];
       if (kind === "from" && guildId) ids.push(...othersIn(guildId));
-      const found = best(ids, typed, (id) => [nameIn(guildId, id), userName(users[id]), users[id]?.username ?? ""]);
+      const found = bestMatches(ids, typed, (id) => [nameIn(guildId, id), userName(users[id]), users[id]?.username ?? ""]);
       return found.map((id) => made(id, nameIn(guildId, id), users[id]?.username ?? "", id));
     }
     case "in": {
       const all = Object.values(channels).filter((one) => one.guild_id === guildId && (isWritten(one) || isForum(one)) && one.type !== ChannelType.VOICE && may(one, "READ_MESSAGE_HISTORY"));
       const parent = (one: Channel) => (one.parent_id && channels[one.parent_id] ? channelName(channels[one.parent_id] as Channel) : "");
-      return best(all, typed.replace(/^#/, ""), (one) => [channelName(one)]).map((one) => made(one.id, `#${channelName(one)}`, parent(one)));
+      return bestMatches(all, typed.replace(/^#/, ""), (one) => [channelName(one)]).map((one) => made(one.id, `#${channelName(one)}`, parent(one)));
     }
     case "has":
       return HAS.filter(([value]) => value.startsWith(typed)).map(([value, note]) => made(value, value, note));

@@ -9,8 +9,6 @@ import { type CommandDraft, commandDraft, setCommandDraft } from "../../store/co
 import { guilds, nameIn } from "../../store/guilds.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { Icon } from "../../ui/Icon.tsx";
-import { touch } from "../../ui/media.ts";
-import { completion, Suggestions } from "../Composer/Suggestions.tsx";
 import { Face } from "../Face.tsx";
 import styles from "./Commands.module.css";
 import { commandHooks } from "./hooks.ts";
@@ -133,30 +131,24 @@ export function CommandForm(props: { channel: Channel; entry: Entry; usable: Ent
     if (next) focus(next);
   };
 
-  let written: { option: Option; area: HTMLTextAreaElement };
-  const names = completion(() => channel, () => written.area, (what, from, to) => {
-    written.area.setRangeText(what, from, to, "end");
-    fill(written.option, { text: written.area.value });
-  });
   /** Move the values of text such as "count:3" to their fields; return whether there are any. */
-  const distribute = (option: Option, text: string, control: Element) => {
+  const distribute = (option: Option, text: string, control?: Element) => {
     const found = spread(entry, draft().fields, option, text);
     if (!found) return false;
     change({ fields: new Map([...draft().fields, ...found]), errors: new Map([...draft().errors].filter(([name]) => !found.has(name))) });
     // Solid sees no change if the field was empty before a paste.
-    (control as HTMLInputElement).value = textOf(option);
+    if (control instanceof HTMLInputElement) control.value = textOf(option);
     focus(entry.options.find((one) => one.name === [...found.keys()].at(-1)));
     return true;
   };
   let moved = false;
   const keys = (event: KeyboardEvent) => {
-    if (event.isComposing || names.key(event)) return;
-    const inField = (event.target as Element).matches("input, textarea");
+    const inField = (event.target as Element).matches("input");
     const offered = list.current();
     if (event.key === "Tab") return void (offered && !event.shiftKey && (query() || moved) && take(offered));
     if (event.key === "Escape") open() ? setOpen(undefined) : cancel();
     else if (list.move(event)) moved = true;
-    else if (event.key !== "Enter" || !inField || event.shiftKey || (touch() && event.target instanceof HTMLTextAreaElement)) return;
+    else if (event.key !== "Enter" || !inField || event.shiftKey) return;
     else if (offered) takeAndGoOn(offered);
     else submit();
     event.preventDefault();
@@ -176,7 +168,6 @@ export function CommandForm(props: { channel: Channel; entry: Entry; usable: Ent
         submit();
       }}
     >
-      <Suggestions from={names} guildId={guildId} />
       <Show when={open()}>
         {(option) => (
           <List label={labelOf(option())} of={list} status={status()} atField heading={(_, before) => !before && `/${entry.label} ${labelOf(option())}`} onChoose={takeAndGoOn}>
@@ -209,16 +200,15 @@ export function CommandForm(props: { channel: Channel; entry: Entry; usable: Ent
           {(option) => (
             <OptionField
               option={option}
+              channel={channel}
+              onSubmit={submit}
               filled={draft().fields.get(option.name)}
               error={draft().errors.get(option.name)}
               list={open() === option && offers().length ? { id: LIST_ID, highlighted: list.highlighted() } : undefined}
               onFill={(filled, control) => {
-                if (distribute(option, filled.text, control)) return names.close();
+                if (distribute(option, filled.text, control)) return;
                 fill(option, filled);
                 offer(option);
-                if (!(control instanceof HTMLTextAreaElement)) return;
-                written = { option, area: control };
-                names.look();
               }}
               onEnter={() => {
                 moved = false;
@@ -226,7 +216,6 @@ export function CommandForm(props: { channel: Channel; entry: Entry; usable: Ent
               }}
               onLeave={() => {
                 setOpen(undefined);
-                names.close();
                 check(option);
               }}
             />

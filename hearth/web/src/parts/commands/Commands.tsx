@@ -3,13 +3,17 @@ import { createEffect, createMemo, createSignal, type JSX, on, onCleanup, Show }
 import { loadCommands } from "../../actions/commands.ts";
 import { CommandType, type Entry, isNamedIn, labelOf, OptionType, restAfter, search } from "../../core/commands.ts";
 import { fieldsIn } from "../../core/commandValues.ts";
+import { BUILTIN_COMMANDS, type BuiltinCommand, builtinIn } from "../../core/editor/shorthand.ts";
 import type { Channel, Id } from "../../core/types.ts";
 import { commands as words } from "../../i18n/commands.ts";
+import { editor } from "../../i18n/editor.ts";
 import { commandDraft, commandsOf, isCurrent, outdate, placeOf, setCommandDraft, usableIn } from "../../store/commands.ts";
 import { nameIn } from "../../store/guilds.ts";
 import { session } from "../../store/session.ts";
+import { Flame } from "../../ui/Icon.tsx";
 import type { MenuItem } from "../../ui/Menu.tsx";
 import { say } from "../../ui/toast.tsx";
+import { isAvailable } from "../Composer/builtins.ts";
 import { Face } from "../Face.tsx";
 import { CommandForm } from "./CommandForm.tsx";
 import { commandHooks, type Hooks, setCommandHooks } from "./hooks.ts";
@@ -26,7 +30,15 @@ interface Props {
   writable: boolean;
   area: () => HTMLTextAreaElement | undefined;
   write: (text: string) => void;
+  clear: () => void;
+  /** Whether menus and command mentions use this composer. */
+  active: boolean;
+  onHooks: (hooks: Hooks) => void;
 }
+
+type Row = Entry | BuiltinCommand;
+
+const isBuiltin = (row: Row | undefined) => typeof row === "string";
 
 export default function Commands(props: Props): JSX.Element {
   const { id, guild_id: guildId } = props.channel;
@@ -52,10 +64,20 @@ export default function Commands(props: Props): JSX.Element {
   const [dismissed, setDismissed] = createSignal(false);
   const [focused, setFocused] = createSignal(document.activeElement === props.area());
   const typed = () => props.text.slice(1);
-  const wanted = createMemo(() => props.text.startsWith("/") && !dismissed() && !draft() && focused() && place() !== undefined);
-  const waiting = () => wanted() && !known() && !failed() && session.connection === "ready";
+  const listing = createMemo(() => props.text.startsWith("/") && !dismissed() && !draft() && focused());
+  const wanted = createMemo(() => listing() && place() !== undefined);
+  const waiting = () => wanted() && !builtinIn(props.text) && !known() && !failed() && session.connection === "ready";
   const found = createMemo(() => (wanted() ? search(slash(), typed(), botName) : []));
-  const list = navigation(found, () => 0);
+  const rows = createMemo((): Row[] => {
+    if (!listing()) return [];
+    const builtins = BUILTIN_COMMANDS.filter((name) => name.startsWith(typed()) && isAvailable(name, props.channel));
+    const builtinFirst = builtinIn(props.text) && !found().some((entry) => entry.label === typed());
+    return builtinFirst ? [...builtins, ...found()] : [...found(), ...builtins];
+  });
+  // "/s" marks sarcasm, so Enter must not turn it into /shrug.
+  const list = navigation(rows, () => (isBuiltin(rows()[0]) && (typed().length < 2 || waiting()) ? -1 : 0));
+  const ownerOf = (row: Row) => (isBuiltin(row) ? editor.builtIn : botName(row.botId));
+  const botOf = (row: Row) => (isBuiltin(row) ? undefined : row.botId);
   const follow = (event: FocusEvent) => event.target === props.area() && setFocused(event.type === "focusin");
   for (const name of ["focusin", "focusout"] as const) {
     addEventListener(name, follow);
@@ -65,9 +87,10 @@ export default function Commands(props: Props): JSX.Element {
   createEffect(on(wanted, (open) => open && (!guildId || failed()) && outdate(place() as Id)));
 
   const begin = (entry: Entry, rest = "") => setCommandDraft(id, { entry, fields: fieldsIn(entry, rest), errors: new Map() });
-  const choose = (entry: Entry) => {
+  const choose = (entry: Row) => {
+    if (isBuiltin(entry)) return props.write(`/${entry} `);
     begin(entry, restAfter(entry, typed()) ?? "");
-    props.write("");
+    props.clear();
   };
   createEffect(
     on([() => props.text, known], () => {
@@ -83,8 +106,10 @@ export default function Commands(props: Props): JSX.Element {
     highlighted: () => list.highlighted(),
     filling: () => draft() !== undefined,
     key(event) {
-      if (!found().length && !waiting()) return false;
-      const entry = list.current();
+      if (!rows().length && !waiting()) return false;
+      const entry = list.current() ?? (event.key === "Tab" ? rows()[0] : undefined);
+      const isComplete = entry === typed() && ["shrug", "tableflip", "unflip"].includes(typed());
+      if (event.key === "Enter" && (isComplete || (!entry && !waiting()))) return false;
       // The list closes first, or it could take the focus with it.
       if (event.key === "Tab" && event.shiftKey) setFocused(false);
       if (event.key === "Escape") setDismissed(true);
@@ -96,7 +121,7 @@ export default function Commands(props: Props): JSX.Element {
     },
     refuses() {
       const isTyped = (entry: Entry) => isNamedIn(entry, typed());
-      const denied = props.text.startsWith("/") && !slash().some(isTyped) && known()?.entries.find(isTyped);
+      const denied = props.text.startsWith("/") && !builtinIn(props.text) && !slash().some(isTyped) && known()?.entries.find(isTyped);
       if (denied) say(words.denied({ name: `/${labelOf(denied.command)}` }), true);
       return Boolean(denied);
     },
@@ -133,31 +158,34 @@ export default function Commands(props: Props): JSX.Element {
       return entries.length ? [{ text: words.apps, items: entries.map(item) }] : [];
     },
   };
-  setCommandHooks(hooks);
+  props.onHooks(hooks);
+  createEffect(() => props.active && setCommandHooks(hooks));
   onCleanup(() => commandHooks() === hooks && setCommandHooks(undefined));
 
   return (
     <>
-      <Show when={found().length || waiting()}>
+      <Show when={rows().length || waiting()}>
         <List
           label={words.list}
           of={list}
           tabindex={0}
           status={waiting() ? words.loading : undefined}
-          heading={(entry, before) => !typed() && entry.botId !== before?.botId && botName(entry.botId)}
+          heading={(entry, before) => !typed() && (!before || botOf(entry) !== botOf(before)) && ownerOf(entry)}
           onChoose={choose}
         >
           {(entry) => (
             <>
-              <Face id={entry.botId} guildId={guildId} size={28} />
+              <Show when={botOf(entry)} fallback={<Flame size={28} />}>
+                {(botId) => <Face id={botId()} guildId={guildId} size={28} />}
+              </Show>
               <span class="grow" data-lines>
                 <bdi class="cut">
-                  <b>/{entry.label}</b>
+                  <b>/{isBuiltin(entry) ? entry : entry.label}</b>
                 </bdi>
-                <bdi class="soft small cut">{entry.description}</bdi>
+                <bdi class="soft small cut">{isBuiltin(entry) ? editor.commands[entry] : entry.description}</bdi>
               </span>
               <bdi class="soft small cut" data-owner>
-                {botName(entry.botId)}
+                {ownerOf(entry)}
               </bdi>
             </>
           )}

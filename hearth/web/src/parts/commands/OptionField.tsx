@@ -2,18 +2,22 @@
 import { createUniqueId, type JSX, Match, Show, Switch } from "solid-js";
 import { descriptionOf, labelOf, type Option, OptionType } from "../../core/commands.ts";
 import { type Filled, isClosed } from "../../core/commandValues.ts";
+import type { Channel } from "../../core/types.ts";
 import { commands as words } from "../../i18n/commands.ts";
 import { IconButton } from "../../ui/Button.tsx";
 import { Icon } from "../../ui/Icon.tsx";
+import { Editor } from "../editor/Editor.tsx";
 import styles from "./Commands.module.css";
 
 export function OptionField(props: {
   option: Option;
+  channel: Channel;
+  onSubmit: () => void;
   filled?: Filled;
   error?: string;
   /** The list of values, while it is open for this field. */
   list?: { id: string; highlighted?: string };
-  onFill: (filled: Filled, control: Element) => void;
+  onFill: (filled: Filled, control?: Element) => void;
   onEnter: () => void;
   onLeave: () => void;
 }): JSX.Element {
@@ -30,7 +34,7 @@ export function OptionField(props: {
     "aria-invalid": props.error ? true : undefined,
     "aria-describedby": `${id}-note`,
   });
-  const typed = (event: { currentTarget: HTMLInputElement | HTMLTextAreaElement }) => props.onFill({ text: event.currentTarget.value }, event.currentTarget);
+  const typed = (event: { currentTarget: HTMLInputElement }) => props.onFill({ text: event.currentTarget.value }, event.currentTarget);
   let picker!: HTMLInputElement;
   const clear = () => {
     props.onFill({ text: "" }, picker);
@@ -63,7 +67,13 @@ export function OptionField(props: {
           />
         </Match>
         <Match when={option.type === OptionType.STRING && !listed}>
-          <textarea {...shared()} rows="1" dir="auto" placeholder={kind} value={props.filled?.text ?? ""} onInput={typed} />
+          <Editor
+            channel={props.channel}
+            value={props.filled?.text ?? ""}
+            attributes={{ ...shared(), class: undefined, placeholder: kind }}
+            onChange={(text) => props.onFill({ text })}
+            onSubmit={props.onSubmit}
+          />
         </Match>
         <Match when>
           <input

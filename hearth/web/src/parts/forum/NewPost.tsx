@@ -1,7 +1,7 @@
 // The form for a new post. Its title is the search of the forum, so similar posts appear below it.
 import { createSignal, type JSX, onMount, Show } from "solid-js";
 import { createPost } from "../../actions/threads.ts";
-import { attach, MOST_FILES } from "../../actions/uploads.ts";
+import { MAX_MESSAGE_LENGTH, parseMessage } from "../../core/editor/shorthand.ts";
 import type { Channel, Id } from "../../core/types.ts";
 import { common } from "../../i18n/common.ts";
 import { composer } from "../../i18n/composer.ts";
@@ -9,24 +9,22 @@ import { forums } from "../../i18n/forums.ts";
 import { threads } from "../../i18n/threads.ts";
 import { may, signedName } from "../../store/channels.ts";
 import { draft, draftOf } from "../../store/outbox.ts";
+import { emoticons } from "../../store/prefs.ts";
 import { uploadsIn } from "../../store/uploads.ts";
 import { Button } from "../../ui/Button.tsx";
-import { TextArea, TextField } from "../../ui/Field.tsx";
+import { TextField } from "../../ui/Field.tsx";
 import { navigate } from "../../ui/router.ts";
 import { sending } from "../../ui/sending.ts";
-import { say } from "../../ui/toast.tsx";
 import { DropFiles } from "../Composer/DropFiles.tsx";
-import { pastedFiles } from "../Composer/pasted.ts";
 import UploadTray from "../Composer/UploadTray.tsx";
 import type { Draft } from "../drafts.ts";
+import { attachFiles, attachPaste } from "../editor/attachments.ts";
+import { EditorField } from "../editor/EditorField.tsx";
 import { pathOf } from "../threads/rights.ts";
 import styles from "./Forum.module.css";
 import { existing, PostTags, requiresTag } from "./Tags.tsx";
 
 const text = forums.new;
-
-/** Maximum characters of the first message. */
-const LONGEST = 2000;
 
 export function NewPost(props: { forum: Channel; title: Draft; onClose: () => void }): JSX.Element {
   const { forum, title } = props;
@@ -37,23 +35,20 @@ export function NewPost(props: { forum: Channel; title: Draft; onClose: () => vo
   let picker!: HTMLInputElement;
   onMount(() => form.querySelector<HTMLElement>(title() ? "textarea" : "input")?.focus());
 
-  const add = (files: File[]) => {
-    if (!may(forum, "ATTACH_FILES")) return say(composer.files.notAllowed, true);
-    const over = attach(id, files);
-    if (over) say(composer.files.tooMany({ count: over, most: MOST_FILES }), true);
-  };
+  const add = (files: File[]) => attachFiles(forum, files);
+  const message = () => parseMessage(draftOf(id), emoticons());
   const problem = () => {
-    const length = [...draftOf(id).trim()].length;
+    const length = [...message().content].length;
     if (!title().trim()) return text.needsTitle;
     if (!length && !uploadsIn(id).length) return text.needsText;
-    if (length > LONGEST) return composer.tooLong({ count: length, limit: LONGEST });
+    if (length > MAX_MESSAGE_LENGTH) return composer.tooLong({ count: length, limit: MAX_MESSAGE_LENGTH });
     if (requiresTag(forum) && !existing(forum, tags()).length) return text.needsTag;
     return uploadsIn(id).some((one) => one.state !== "there") && text.uploading;
   };
   const { busy, error, send } = sending(async () => {
     setTried(true);
     if (problem()) return;
-    const made = await createPost(forum, title().trim(), draftOf(id).trim(), existing(forum, tags()));
+    const made = await createPost(forum, title().trim(), message(), existing(forum, tags()));
     draft(id, "");
     title.clear();
     navigate(pathOf(made));
@@ -70,15 +65,18 @@ export function NewPost(props: { forum: Channel; title: Draft; onClose: () => vo
         if (!busy()) void send();
       }}
       onKeyDown={(event) => event.key === "Enter" && (event.ctrlKey || event.metaKey) && form.requestSubmit()}
-      onPaste={(event) => {
-        const files = pastedFiles(event.clipboardData);
-        if (!files.length) return;
-        event.preventDefault();
-        add(files);
-      }}
+      onPaste={(event) => attachPaste(event, forum)}
     >
       <TextField label={threads.post.name} dir="auto" maxlength="100" autocomplete="off" value={title()} onInput={(event) => title.set(event.currentTarget.value)} />
-      <TextArea label={text.text} dir="auto" rows="5" value={draftOf(id)} onInput={(event) => draft(id, event.currentTarget.value)} />
+      <EditorField
+        label={text.text}
+        channel={forum}
+        rows={4}
+        allowSilent
+        value={draftOf(id)}
+        onChange={(value) => draft(id, value)}
+        onPaste={(event) => attachPaste(event, forum)}
+      />
       <Show when={uploadsIn(id).length}>
         <UploadTray channelId={id} />
       </Show>

@@ -1,0 +1,100 @@
+// Shorthand in a new message: built-in commands, @silent, +:emoji:, s/old/new and emoticons.
+import { overlaps, scan } from "./syntax.ts";
+
+/** Maximum code points in the wire text of a message. */
+export const MAX_MESSAGE_LENGTH = 2000;
+
+const TEXT_COMMANDS = {
+  shrug: (text: string) => `${text} ¯\\\\\\_(ツ)\\_/¯`,
+  tableflip: (text: string) => `${text} (╯°□°)╯︵ ┻━┻`,
+  unflip: (text: string) => `${text} ┬─┬ノ( º \\_ ºノ)`,
+  me: (text: string) => text && `_${text}_`,
+  spoiler: (text: string) => text && `||${text}||`,
+};
+
+type TextCommand = keyof typeof TEXT_COMMANDS;
+export type BuiltinCommand = TextCommand | "nick" | "thread";
+export const BUILTIN_COMMANDS = [...Object.keys(TEXT_COMMANDS), "nick", "thread"] as BuiltinCommand[];
+
+export interface MessageIntent {
+  content: string;
+  silent: boolean;
+}
+
+export type ActionIntent =
+  | { kind: "react"; emoji: string }
+  | { kind: "replace"; search: string; replacement: string }
+  | { kind: "nick" | "thread"; name: string };
+
+const REACTION = /^\+(:[\w+\-]{1,64}:|<a?:\w{1,32}:\d{1,20}>|\p{RGI_Emoji})$/v;
+const SUBSTITUTION = /^s\/((?:\\.|[^\\/\n])+)\/((?:\\.|[^\\/\n])*)\/?$/;
+
+const EMOTICONS = new Map(
+  Object.entries({
+    "🙂": ":) :-) =)",
+    "😄": ":D :-D =D",
+    "😦": ":( :-( =(",
+    "😉": ";) ;-)",
+    "😛": ":P :-P :p :-p",
+    "😮": ":O :-O :o :-o",
+    "😐": ":| :-|",
+    "😕": ":-/",
+    "😢": ":'( :'-( :’(",
+    "😂": ":') :'-) :’)",
+    "😠": ">:( >:-(",
+    "😇": "O:) O:-)",
+    "😎": "8-)",
+    "😗": ":* :-*",
+    "❤️": "<3",
+    "💔": "</3",
+  }).flatMap(([emoji, emoticons]) => emoticons.split(" ").map((emoticon) => [emoticon, emoji] as const)),
+);
+
+/** Replace emoticons that stand alone, except in code. */
+export function convertEmoticons(text: string): string {
+  const regions = scan(text);
+  return text.replace(/\S+/g, (word, from: number) => {
+    const emoji = EMOTICONS.get(word);
+    return emoji && !regions.some((region) => overlaps(region, { from, to: from + word.length })) ? emoji : word;
+  });
+}
+
+/** Return the built-in command that a text starts with. */
+export function builtinIn(text: string): BuiltinCommand | undefined {
+  const name = /^\/(\S+)/.exec(text)?.[1];
+  return BUILTIN_COMMANDS.find((command) => command === name);
+}
+
+const argumentOf = (text: string) => text.replace(/^\S+/, "").trim();
+
+/** Return the message that a text stands for. */
+export function parseMessage(source: string, emoticons: boolean): MessageIntent {
+  let content = (emoticons ? convertEmoticons(source) : source).trim();
+  const silent = /^@silent(?:\s|$)/.test(content);
+  if (silent) content = argumentOf(content);
+  const command = builtinIn(content);
+  if (command && command in TEXT_COMMANDS) content = TEXT_COMMANDS[command as TextCommand](argumentOf(content)).trim();
+  return { content, silent };
+}
+
+/** Return the action that a text asks for, or undefined if the text is a message. */
+export function parseAction(source: string): ActionIntent | undefined {
+  const text = source.trim();
+  const command = builtinIn(text);
+  if (command === "nick" || command === "thread") return { kind: command, name: argumentOf(text) };
+  const emoji = REACTION.exec(text)?.[1];
+  if (emoji) return { kind: "react", emoji };
+  const [, search, replacement = ""] = SUBSTITUTION.exec(text)?.map((part) => part.replaceAll("\\/", "/")) ?? [];
+  return search ? { kind: "replace", search, replacement } : undefined;
+}
+
+/** Replace the first occurrence that cuts no tag. Return undefined if there is none. */
+export function substitute(content: string, search: string, replacement: string): string | undefined {
+  const tags = scan(content).filter((region) => region.kind === "tag");
+  const cutsTag = (position: number) => tags.some(({ from, to }) => from < position && position < to);
+  for (let from = content.indexOf(search); from >= 0; from = content.indexOf(search, from + 1)) {
+    const to = from + search.length;
+    if (!cutsTag(from) && !cutsTag(to)) return content.slice(0, from) + replacement + content.slice(to);
+  }
+  return undefined;
+}

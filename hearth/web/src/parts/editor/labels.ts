@@ -1,0 +1,20 @@
+// How the editor displays tags.
+import { EMOJI_PLACEHOLDER, fromWire, toPlain } from "../../core/editor/document.ts";
+import { parse } from "../../core/markdown.ts";
+import type { Id } from "../../core/types.ts";
+import { guilds } from "../../store/guilds.ts";
+import { nameOf } from "../plainText.ts";
+
+/** Return the text that stands for a tag. Emoji of unknown communities may have no image, so they show their name. */
+export function labelOf(wire: string, guildId: Id | undefined): string {
+  const [node] = parse(wire);
+  if (node?.type === "command") return `/${node.name}`;
+  if (node?.type !== "emoji") return node ? nameOf(node, guildId) : wire;
+  const isKnown = Object.values(guilds).some((guild) => guild.emojis.some((emoji) => emoji.id === node.id));
+  return isKnown ? EMOJI_PLACEHOLDER : `:${node.name}:`;
+}
+
+/** Return wire text with names in place of its tags. Markdown stays. */
+export function withNames(text: string, guildId: Id | undefined): string {
+  return toPlain(fromWire(text, (wire) => labelOf(wire, guildId)));
+}
