@@ -7,12 +7,14 @@ output, and knows nothing but the files that it is told to read. If it dies, the
 import base64
 import io
 import json
+import math
 import mmap
 import os
 import resource
 import signal
 import sys
-from typing import Any, Literal
+from pathlib import Path
+from typing import Any
 
 import msgspec
 from PIL import Image, ImageFile, ImageOps, ImageSequence
@@ -20,10 +22,12 @@ from PIL import Image, ImageFile, ImageOps, ImageSequence
 from hearth.core.images import MIME, ImageType, PictureType, sniff
 from hearth.core.media import HEAD_BYTES, FileContent, duration, read_headers, sound_type
 from hearth.core.metadata import file_type, parts, strip
+from hearth.core.models.images import Crop
 from hearth.core.pages import read_page
-from hearth.core.ports.pictures import MAX_JPEG_PIXELS, MAX_PIXELS, Banner
+from hearth.core.ports.pictures import MAX_JPEG_PIXELS, MAX_PIXELS, BadPicture, Banner
 from hearth.core.thumbhash import MOST_SIDE, thumbhash
 from hearth.edge.priority import prefer_oom_kill
+from hearth.store.image_colors import read_code_points, to_rgb
 
 MEMORY_BYTES = 1536 << 20
 OUTPUT_BYTES = 256 << 20
@@ -45,18 +49,26 @@ JPEG_QUALITY, WEBP_QUALITY = 90, 85
 TURNED_QUALITY = 95
 """For photos that are encoded again because they were turned upright."""
 
+REDUCED_QUALITY = 65
+"""For images that exceed their limit in bytes. Below this quality, fewer pixels look better."""
+
+MIN_SIDE = 32
+"""An image does not shrink below this many pixels to meet its limit in bytes."""
+
+COLOR_HEADER_BYTES = 1 << 16
+"""AVIF and HEIC files name their color space within this many bytes."""
+
 _FORMATS: dict[PictureType, str] = {
     "png": "PNG",
     "jpeg": "JPEG",
     "gif": "GIF",
     "webp": "WEBP",
     "avif": "AVIF",
+    "heic": "HEIF",
 }
 _ORIENTATION = 0x0112
-
-
-class Refused(Exception):
-    """The picture cannot be shown. The text is a sentence for the sender."""
+_STILL_TYPES = ("jpeg", "heic")
+"""Further images in these files are depth maps or bursts, not frames of an animation."""
 
 
 def main() -> None:
@@ -100,12 +112,12 @@ def answer(request: dict[str, Any]) -> dict[str, Any]:
                 return _banner(request)
             case _:
                 return _variant(request)
-    except Refused as refused:
-        return {"bad": str(refused)}
+    except BadPicture as error:
+        return {"bad": str(error), "cause": error.cause}
     except MemoryError:
-        return {"bad": "The picture needs too much memory."}
+        return {"bad": "The picture needs too much memory.", "cause": "too large"}
     except Exception:  # noqa: BLE001  (decoders raise anything)
-        return {"bad": "The picture is damaged or cut short."}
+        return {"bad": "The picture is damaged or cut short.", "cause": "damaged"}
 
 
 def _strip(file: str, into: str) -> bool:
@@ -131,7 +143,7 @@ def _type_of(file: str) -> PictureType:
     with open(file, "rb") as source:
         kind = sniff(source.read(HEAD_BYTES))
     if kind is None:
-        raise Refused("This is not a PNG, JPEG, GIF, WebP or AVIF picture.")
+        raise BadPicture("This is not a PNG, JPEG, GIF, WebP, AVIF or HEIC image.", "unsupported")
     return kind
 
 
@@ -139,11 +151,18 @@ def _open(file: str) -> tuple[PictureType, Image.Image]:
     """Open a picture without decoding it yet; refuse one that is too large to decode."""
     kind = _type_of(file)
     if kind == "heic":
-        raise Refused("HEIC photos cannot be shown. Save the photo as JPEG.")
+        import pillow_heif  # loaded with the first HEIC photo only
+
+        pillow_heif.register_heif_opener(  # pyright: ignore[reportUnknownMemberType]
+            thumbnails=False, depth_images=False, aux_images=False, decode_threads=2
+        )
     image = Image.open(file, formats=[_FORMATS[kind]])
     limit = MAX_JPEG_PIXELS if kind == "jpeg" else MAX_PIXELS
     if image.width * image.height > limit:
-        raise Refused(f"The picture has more than {limit // 1_000_000} million pixels.")
+        raise BadPicture(f"The picture has more than {limit // 1_000_000} million pixels.")
+    if kind in ("avif", "heic"):
+        with open(file, "rb") as source:
+            read_code_points(image, source.read(COLOR_HEADER_BYTES))
     return kind, image
 
 
@@ -155,22 +174,23 @@ def _clean(file: str, into: str) -> dict[str, Any]:
     written = _strip(file, into)
     kind, image = _open(into if written else file)
     frames = _count_frames(kind, image)
-    image.seek(0)
+    if frames > 1:
+        image.seek(0)
     orientation = image.getexif().get(_ORIENTATION, 1)
     width, height = image.size
     if orientation >= 5:
         width, height = height, width
     # Encoding again takes long for AVIF and for very large photos, and would stop an animation.
     # Their files keep the orientation, which browsers apply.
-    turn = orientation != 1 and frames == 1 and kind != "avif" and width * height <= MAX_PIXELS
+    can_encode = kind not in ("avif", "heic") and frames == 1 and width * height <= MAX_PIXELS
+    turn = orientation != 1 and can_encode
     if not turn:
         image.draft("RGB", (MOST_SIDE, MOST_SIDE))
     upright = ImageOps.exif_transpose(image)
-    small = upright.convert("RGBA")
-    small.thumbnail((MOST_SIDE, MOST_SIDE))
+    small = _shrink(upright, MOST_SIDE, keep_gamut=False).convert("RGBA")
     if turn:
         assert kind in ("png", "jpeg", "webp")
-        _write(upright, into, kind, TURNED_QUALITY, image.info.get("icc_profile"))
+        Path(into).write_bytes(_encode([upright], kind, TURNED_QUALITY))
     return {
         "written": written or turn,
         "content_type": MIME[kind],
@@ -185,7 +205,7 @@ def _clean(file: str, into: str) -> dict[str, Any]:
 
 def _count_frames(kind: PictureType, image: Image.Image) -> int:
     """Decode and count all frames, so that a damaged animation is noticed now."""
-    if kind == "jpeg":
+    if kind in _STILL_TYPES:
         return 1
     frames = 0
     for frame in ImageSequence.Iterator(image):
@@ -197,7 +217,7 @@ def _count_frames(kind: PictureType, image: Image.Image) -> int:
 
 def _check_frames(image: Image.Image, frames: int) -> None:
     if frames * image.width * image.height > FRAMES_FACTOR * MAX_PIXELS:
-        raise Refused("The animation has too many frames for its size.")
+        raise BadPicture("The animation has too many frames for its size.")
 
 
 def _measure(file: str) -> dict[str, Any]:
@@ -211,7 +231,7 @@ def _measure(file: str) -> dict[str, Any]:
             found = TinyTag.get(file_obj=source, tags=False)
             media = FileContent(content_type=kind, duration_ms=duration(found.duration))
             if media.duration_ms is None:
-                raise Refused("The sound does not say how long it is.")
+                raise BadPicture("The sound does not say how long it is.", "damaged")
         else:
 
             def read(at: int, length: int) -> bytes:
@@ -243,57 +263,83 @@ def _banner(request: dict[str, Any]) -> dict[str, Any]:
 
 def _variant(request: dict[str, Any]) -> dict[str, Any]:
     """Write the picture in another format or size."""
-    _, image = _open(request["file"])
+    source_type, image = _open(request["file"])
     kind: ImageType = request["type"]
     size: int = request["size"]
-    frames = getattr(image, "n_frames", 1)
-    if request["moving"] and frames > 1 and kind in ("gif", "webp"):
-        _check_frames(image, frames)
-        _write_animation(image, request["into"], kind, size)
-    else:
-        image.draft("RGB", (size, size))
-        still = ImageOps.exif_transpose(image)
-        still = still.convert("RGBA" if still.mode != "RGB" else "RGB")
-        still.thumbnail((size, size))
-        quality = JPEG_QUALITY if kind == "jpeg" else WEBP_QUALITY
-        _write(still, request["into"], kind, quality, image.info.get("icc_profile"))
+    crop = msgspec.convert(request["crop"], Crop) if request.get("crop") else None
+    can_move = request["moving"] and kind in ("gif", "webp") and source_type not in _STILL_TYPES
+    count = getattr(image, "n_frames", 1) if can_move else 1
+    _check_frames(image, count)
+    if crop is None:
+        scale = size / max(image.size)
+        image.draft("RGB", (math.ceil(image.width * scale), math.ceil(image.height * scale)))
+
+    frames: list[Image.Image] = []
+    for frame in ImageSequence.Iterator(image) if count > 1 else [image]:
+        upright = ImageOps.exif_transpose(frame)
+        small = _shrink(_crop(upright, crop) if crop else upright, size, keep_gamut=kind != "gif")
+        if count > 1:
+            small.info["duration"] = int(frame.info.get("duration", 100))
+            small.info["loop"] = int(image.info.get("loop", 0))
+        frames.append(small)
+    # The limit of a preview is meant for one frame, and would ruin an animation.
+    is_limited = count == 1 or request["do"] == "convert"
+    max_bytes = request.get("max_bytes") if is_limited else None
+    Path(request["into"]).write_bytes(_encode_within(frames, kind, max_bytes or sys.maxsize))
     return {}
 
 
-def _write(
-    image: Image.Image, into: str, kind: ImageType, quality: int, profile: bytes | None
-) -> None:
-    if kind == "jpeg" and image.mode not in ("RGB", "L", "CMYK"):
+def _crop(image: Image.Image, crop: Crop) -> Image.Image:
+    """Return at least one pixel. A rectangle that crosses an edge moves inside."""
+    width = max(1, round(crop.width * image.width))
+    height = max(1, round(crop.height * image.height))
+    left = min(round(crop.x * image.width), image.width - width)
+    top = min(round(crop.y * image.height), image.height - height)
+    return image.crop((left, top, left + width, top + height))
+
+
+def _shrink(image: Image.Image, size: int, *, keep_gamut: bool) -> Image.Image:
+    """Return an RGB or RGBA copy whose longer side is at most `size`."""
+    # Converting colors is cheaper afterwards, but palettes and color keys cannot be resampled.
+    can_resample = image.mode in ("RGB", "RGBA", "L", "CMYK") and "transparency" not in image.info
+    small = image.copy() if can_resample else to_rgb(image, keep_gamut=keep_gamut)
+    small.thumbnail((size, size))
+    return to_rgb(small, keep_gamut=keep_gamut) if can_resample else small
+
+
+def _encode_within(frames: list[Image.Image], kind: ImageType, max_bytes: int) -> bytes:
+    """Encode the frames. If they exceed `max_bytes`, lower the quality and then the size."""
+    data = _encode(frames, kind, JPEG_QUALITY if kind == "jpeg" else WEBP_QUALITY)
+    if len(data) > max_bytes and kind in ("jpeg", "webp"):
+        data = _encode(frames, kind, REDUCED_QUALITY)
+    while len(data) > max_bytes:
+        # Shrinking also smooths noise, so bytes fall faster than the area.
+        side = int(max(frames[0].size) * 0.95 * (max_bytes / len(data)) ** 0.4)
+        if side < MIN_SIDE:
+            raise BadPicture("The animation has too many frames for its size.")
+        for frame in frames:
+            frame.thumbnail((side, side))
+        data = _encode(frames, kind, REDUCED_QUALITY)
+    return data
+
+
+def _encode(frames: list[Image.Image], kind: ImageType, quality: int) -> bytes:
+    """Return a file without the Exif data and comments that Pillow copies from its source."""
+    image = frames[0]
+    options: dict[str, Any] = {"quality": quality, "icc_profile": image.info.get("icc_profile")}
+    if kind == "webp":
+        options["method"] = 2  # Faster than the default, for slightly larger files.
+    if len(frames) > 1:
+        options |= {"save_all": True, "append_images": frames[1:], "disposal": 2}
+        options["duration"] = [frame.info["duration"] for frame in frames]
+        options["loop"] = image.info["loop"]
+    if kind == "jpeg" and image.mode == "RGBA":
         background = Image.new("RGB", image.size, (255, 255, 255))
-        background.paste(image, mask=image.convert("RGBA").getchannel("A"))
+        background.paste(image, mask=image)
         image = background
-    options: dict[str, Any] = {"quality": quality} if kind in ("jpeg", "webp") else {}
-    if profile and kind != "gif":
-        options["icc_profile"] = profile
-    _save(image, into, kind, options)
-
-
-def _write_animation(
-    image: Image.Image, into: str, kind: Literal["gif", "webp"], size: int
-) -> None:
-    frames: list[Image.Image] = []
-    durations: list[int] = []
-    for frame in ImageSequence.Iterator(image):
-        small = ImageOps.exif_transpose(frame).convert("RGBA")
-        small.thumbnail((size, size))
-        frames.append(small)
-        durations.append(int(frame.info.get("duration", 100)))
-    options: dict[str, Any] = {"disposal": 2} if kind == "gif" else {"quality": WEBP_QUALITY}
-    options |= {"save_all": True, "append_images": frames[1:], "duration": durations}
-    _save(frames[0], into, kind, {**options, "loop": int(image.info.get("loop", 0))})
-
-
-def _save(image: Image.Image, into: str, kind: ImageType, options: dict[str, Any]) -> None:
-    """Write a picture without the Exif data and comments that Pillow copies from its source."""
-    made = io.BytesIO()
-    image.save(made, _FORMATS[kind], exif=b"", **options)
-    with open(into, "wb") as target:
-        target.write(strip(kind, made.getvalue()))
+    output = io.BytesIO()
+    image.save(output, _FORMATS[kind], exif=b"", **options)
+    return strip(kind, output.getvalue())
 
 
 if __name__ == "__main__":

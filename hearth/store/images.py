@@ -23,6 +23,7 @@ import msgspec
 from hearth.core.images import ImageType, sniff
 from hearth.core.media import HEAD_BYTES, FileContent, may_be_media
 from hearth.core.metadata import file_type
+from hearth.core.models.images import Crop
 from hearth.core.pages import Page
 from hearth.core.ports.blobs import Blob, Blobs, NoBlob, TooLarge
 from hearth.core.ports.failures import StorageFull
@@ -41,11 +42,14 @@ ANSWER_S = 40.0
 BYTES_PER_S = 10_000_000
 """Large files get another second for this many bytes."""
 
-FORM = 1
+FORM = 2
 """Part of each cache key. Raise it when variants are made differently, so that all are new."""
 
 MOST_BANNERS = 64
 """Pictures of widgets that stay in memory. Each has a few kilobytes."""
+
+MAX_FAILURES, FAILURE_TTL_S = 1000, 60.0
+"""Variants that failed are remembered, so that a bad image is not decoded for every reader."""
 
 PIECE_BYTES = 256 * 1024
 
@@ -72,6 +76,8 @@ class ImagePool:
         self._resting: list[Process] = []
         self._making: dict[bytes, asyncio.Future[None]] = {}
         self._banners: dict[tuple[Banner, bytes | None], bytes] = {}
+        self._failures: dict[bytes, tuple[str, str]] = {}
+        self._converting = asyncio.Lock()
         self._drawing = asyncio.Lock()
         self._end: asyncio.TimerHandle | None = None
         path.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -140,7 +146,7 @@ class ImagePool:
                 waiting = bytearray()
         await asyncio.to_thread(self._append, path, waiting)
 
-    def _append(self, path: Path, data: bytearray) -> None:
+    def _append(self, path: Path, data: bytes | bytearray) -> None:
         if free_bytes(self._path) < self._reserve_bytes:
             raise disk_full(self._path, self._reserve_bytes)
         try:
@@ -169,24 +175,47 @@ class ImagePool:
         except (BadPicture, msgspec.ValidationError):
             return None
 
-    async def variant(self, hash: bytes, type: ImageType, size: int, *, moving: bool) -> bytes:
+    async def variant(
+        self, hash: bytes, type: ImageType, size: int, *, moving: bool, max_bytes: int | None = None
+    ) -> bytes:
         """See the port."""
-        key = hashlib.sha256(f"{FORM} {hash.hex()} {type} {size} {moving}".encode()).digest()
+        name = f"{FORM} {hash.hex()} {type} {size} {moving} {max_bytes}"
+        key = hashlib.sha256(name.encode()).digest()
         while (other := self._making.get(key)) is not None:
             await asyncio.wait([other])
+        if key in self._failures:
+            raise BadPicture(*self._failures[key])
         self._making[key] = asyncio.get_running_loop().create_future()
         into = self._path / secrets.token_hex(16)
         try:
             if await self._cache.touch(key):
                 return key
-            wanted = {"type": type, "size": size, "moving": moving}
+            wanted = {"type": type, "size": size, "moving": moving, "max_bytes": max_bytes}
             await self._ask("variant", hash, into=str(into), **wanted)
             made = await self._cache.put(_pieces(into), sys.maxsize, under=key)
             await self._make_room(made.size)
+        except BadPicture as error:
+            if len(self._failures) < MAX_FAILURES:
+                self._failures[key] = str(error), error.cause
+                asyncio.get_running_loop().call_later(FAILURE_TTL_S, self._failures.pop, key)
+            raise
         finally:
             self._making.pop(key).set_result(None)
             await asyncio.to_thread(into.unlink, missing_ok=True)
         return key
+
+    async def convert(
+        self, data: bytes, type: ImageType, size: int, *, max_bytes: int, crop: Crop | None
+    ) -> bytes:
+        """See the port."""
+        # One conversion at a time leaves a worker for uploads and previews.
+        async with self._converting, self._draft() as original, self._draft() as result:
+            await asyncio.to_thread(self._append, original, data)
+            options = {"type": type, "size": size, "moving": True, "max_bytes": max_bytes}
+            await self._convert(
+                "convert", original, result, crop=msgspec.to_builtins(crop), **options
+            )
+            return await asyncio.to_thread(result.read_bytes)
 
     async def _make_room(self, size: int) -> None:
         """Keep the cache within its limit after `size` new bytes. Trimming frees a tenth of it."""
@@ -263,7 +292,7 @@ class ImagePool:
             self._resting.append(worker)
             self._rest()
         if "bad" in answer:
-            raise BadPicture(answer["bad"])
+            raise BadPicture(answer["bad"], answer["cause"])
         return answer
 
     def _rest(self) -> None:

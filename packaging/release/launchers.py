@@ -18,3 +18,14 @@ def compile_launcher(build: Build, name: str, into: Path, **constants: str | int
         *("-o", into, f"{name}.c", "-lzstd"),
         cwd=HERE / "launcher",
     )
+
+
+def replace_hevc_encoder(gcc: str, packages: Path) -> None:
+    """Replace x265 in pillow-heif by an empty library. It is GPL-licensed, large and unused."""
+    (library,) = packages.glob("pillow_heif.libs/libx265*")
+    library.unlink()
+    run(
+        *(gcc, "-shared", "-fPIC", "-nostdlib", "-s", f"-Wl,-soname,{library.name}"),
+        *(f"-DAPI_GET=x265_api_get_{library.suffix[1:]}", "-o", library, "no_encoder.c"),
+        cwd=HERE / "launcher",
+    )

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from release import debian, wheels
 from release.base import HERE, LIBRARY, PACKAGES, PYTHON, Architecture, Build, native, remove, run
-from release.launchers import compile_launcher
+from release.launchers import compile_launcher, replace_hevc_encoder
 
 _TAG = PYTHON.replace("python", "cpython-").replace(".", "")
 
@@ -60,6 +60,7 @@ def assemble(build: Build, wheel: Path, public_key: Path | None, release_url: st
         archive.extractall(packages)
     shutil.copytree(HERE / "av", packages / "av")
     remove(packages, *_UNUSED_IN_WHEELS)
+    replace_hevc_encoder(build.architecture.tool("gcc"), packages)
     if public_key is not None:
         shutil.copyfile(public_key, packages / "hearth" / "release.pub")
     if release_url:

@@ -99,7 +99,7 @@ BAD = {
     "too many pixels": (png(30_000, 30_000, b""), "more than 64 million pixels"),
     "a bomb": (png(7_000, 7_000, b""), "damaged"),
     "a huge GIF": (moving("gif").replace(b"\x18\0\x10\0", b"\xff\xff\xff\xff"), "64 million"),
-    "a HEIC": (b"\0\0\0\x10ftypheic\0\0\0\0", "Save the photo as JPEG"),
+    "an empty HEIC": (b"\0\0\0\x10ftypheic\0\0\0\0", "damaged"),
 }
 
 

@@ -660,6 +660,7 @@ REST: dict[str, Row] = {
     "start_passkey_proof": Row(people(200)),
     "prove_with_passkey": Row(people(50035), body=NO_PASSKEY),
     "prove_with_sso": Row(people(50035), body=NO_VISIT),
+    "convert_image": Row(people(200), body={"image": data_uri(still()), "size": 16}),
     "draw_totp_secret": Row(people(200), body={"secret": "A" * 32}),
     "forgot_password": Row(dict.fromkeys(ROLES, 40006), body={"login": "victim"}),
     "verify_email": Row(dict.fromkeys(ROLES, 50020), body={"token": "x"}),

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.packages.roots import PACKAGES, ROOT, Release, Root, output
+from tests.photos import heic, quadrants
 
 LOAD_EVERYTHING = """
 import importlib, pathlib, ssl, sys, zoneinfo
@@ -29,6 +30,15 @@ def test_all_libraries_load_in_an_empty_root(tree: Path, place: Path) -> None:
     output("cp", "--archive", "--link", tree, root.folder / "tree")
     authorities = output(*root.command("/tree/bin/python3", "-c", LOAD_EVERYTHING))
     assert int(authorities) > 50
+
+
+def test_heic_decodes_without_the_gpl_encoder(tree: Path, tmp_path: Path) -> None:
+    (encoder,) = (tree / PACKAGES).glob("pillow_heif.libs/libx265*")
+    assert encoder.stat().st_size < 100_000
+    photo = tmp_path / "photo.heic"
+    photo.write_bytes(heic(quadrants(128, 64)))
+    code = "import sys, pillow_heif; print(pillow_heif.read_heif(sys.argv[1]).to_pillow().size)"
+    assert output(tree / "bin/python3", "-c", code, photo) == "(128, 64)\n"
 
 
 def test_every_file_has_a_hash_and_a_signature(release: Release, keys: Path, tree: Path) -> None:

@@ -111,6 +111,7 @@ BEYOND = {
     "start_passkey_proof": "people without a password show who they are",
     "prove_with_passkey": "by a passkey",
     "prove_with_sso": "or at their provider",
+    "convert_image": "browsers cannot crop animations or decode HEIC photos",
     "draw_totp_secret": "authenticators read their secret from a QR code",
     "forgot_password": "people's clients ask for a link by mail",
     "reset_password": "people set a password by a link",

@@ -36,17 +36,23 @@ async def keep(world: World, data: bytes) -> Blob:
         raise error.refused() from error
 
 
+def decode_image(field: str, data_uri: str, max_bytes: int) -> bytes:
+    """Return the image file in a data URI; refuse other data, naming `field`."""
+    if data_uri_size(data_uri) > max_bytes:
+        text = f"File cannot be larger than {max_bytes / 1024:.1f} kb."
+        raise invalid_form(((field,), "BINARY_TYPE_MAX_SIZE", text))
+    data = parse_data_uri(data_uri)
+    if data is None or sniff(data) is None:
+        text = "Expected a data URI of a PNG, JPEG, GIF, WebP, AVIF or HEIC image."
+        raise invalid_form(((field,), "IMAGE_INVALID", text))
+    return data
+
+
 async def picture(
     world: World, field: str, data_uri: str, most: int = MOST_PICTURE_BYTES
 ) -> tuple[Blob, FileContent]:
     """Store the picture of a data URI without its metadata; refuse other data, naming `field`."""
-    if data_uri_size(data_uri) > most:
-        text = f"File cannot be larger than {most / 1024:.1f} kb."
-        raise invalid_form(((field,), "BINARY_TYPE_MAX_SIZE", text))
-    data = parse_data_uri(data_uri)
-    if data is None or sniff(data) is None:
-        text = "Expected a data URI of a PNG, JPEG, GIF, WebP or AVIF picture."
-        raise invalid_form(((field,), "IMAGE_INVALID", text))
+    data = decode_image(field, data_uri, most)
     try:
         return await world.pictures.clean(as_chunks(data), most)
     except BadPicture as bad:

@@ -8,6 +8,7 @@ from msgspec import Struct
 
 from hearth.core.images import ImageType
 from hearth.core.media import FileContent
+from hearth.core.models.images import Crop
 from hearth.core.pages import Page
 from hearth.core.ports.blobs import Blob, Blobs
 
@@ -32,7 +33,14 @@ class Banner(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class BadPicture(Exception):
-    """A picture that cannot be shown. The text is a sentence that says why."""
+    """A picture that cannot be shown. The text is a sentence that says why.
+
+    `cause` says the same to clients: "damaged", "too large" or "unsupported".
+    """
+
+    def __init__(self, text: str, cause: str = "too large") -> None:
+        super().__init__(text)
+        self.cause = cause
 
 
 class Pictures(Protocol):
@@ -75,11 +83,22 @@ class Pictures(Protocol):
         """Return type, length and size of a sound or video, or None if its headers are invalid."""
         ...
 
-    async def variant(self, hash: bytes, type: ImageType, size: int, *, moving: bool) -> bytes:
+    async def variant(
+        self, hash: bytes, type: ImageType, size: int, *, moving: bool, max_bytes: int | None = None
+    ) -> bytes:
         """Make a picture in another format, its longer side at most `size`; return its cache key.
 
-        It is animated only with `moving`, and if the format allows it. Raises `BadPicture`,
-        `NoBlob`, `StorageFull`.
+        It is animated only with `moving`, and if the format allows it. A still image loses quality
+        and size until it fits `max_bytes`. Raises `BadPicture`, `NoBlob`, `StorageFull`.
+        """
+        ...
+
+    async def convert(
+        self, data: bytes, type: ImageType, size: int, *, max_bytes: int, crop: Crop | None
+    ) -> bytes:
+        """Return an image or animation, cropped and shrunk to `size` and `max_bytes`.
+
+        Nothing is stored. Raises `BadPicture` and `StorageFull`.
         """
         ...
 

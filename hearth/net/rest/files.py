@@ -69,6 +69,9 @@ _TYPES: Mapping[str, ImageType] = {
 
 LEAST_SIZE, MOST_SIZE = 16, 4096
 
+MAX_PREVIEW_BYTES = 160_000
+"""Maximum size of a still image with `quality=preview`, however noisy the photo is."""
+
 
 class Files:
     """Answers requests below /cdn and /media."""
@@ -174,7 +177,9 @@ class Files:
             "Content-Disposition": content_disposition(how, file.filename, file.title),
         }
         wanted = _wanted_variant(query)
-        if wanted is None and request.method == "GET":
+        # Pages read the preview of a text file, which a bucket without a CORS rule would refuse.
+        is_preview = query.get("quality") == "preview"
+        if wanted is None and request.method == "GET" and not is_preview:
             elsewhere = await self._in_bucket(file, kind, shown=shown)
             if elsewhere is not None:
                 return elsewhere
@@ -183,9 +188,13 @@ class Files:
         # The media proxy: another size or format of the picture.
         type, size, moving = wanted
         form = type or _TYPES.get(kind.removeprefix("image/"), "webp")
+        max_bytes = MAX_PREVIEW_BYTES if is_preview else None
         try:
-            key = await world.pictures.variant(file.blob, form, size or MOST_SIZE, moving=moving)
-        except BadPicture:
+            key = await world.pictures.variant(
+                file.blob, form, size or MOST_SIZE, moving=moving, max_bytes=max_bytes
+            )
+        except BadPicture as error:
+            headers |= {"X-Preview-Error": error.cause, "Cache-Control": "private, max-age=60"}
             return await self._blob(request, world.blobs, file.blob, headers)
         headers["Content-Type"] = MIME[form]
         return await self._blob(request, world.pictures.cache, key, headers)
