@@ -9,6 +9,7 @@ import { guilds, memberOf } from "../store/guilds.ts";
 import { apply } from "../store/index.ts";
 import { moment, place, reactAtOnce, type Stretch, stretches } from "../store/messages.ts";
 import { lastRead, noteRead, reads } from "../store/reads.ts";
+import { recordReaction } from "../store/reactions/frequent.ts";
 import { token } from "../store/session.ts";
 import { learn } from "../store/users.ts";
 import { nameAllEmoji } from "./emojiNames.ts";
@@ -209,6 +210,7 @@ export async function react(message: Message, emoji: Emoji, on: boolean): Promis
   reactAtOnce(message.id, emoji, on);
   try {
     await request(on ? "PUT" : "DELETE", `${path(message)}/reactions/${emojiPath(emoji)}/@me`);
+    if (on) recordReaction(emoji);
   } catch (error) {
     reactAtOnce(message.id, emoji, !on);
     throw error;

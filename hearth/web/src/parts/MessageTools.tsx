@@ -2,11 +2,13 @@
 import { createMemo, For, type JSX, Show } from "solid-js";
 import type { Channel, Message } from "../core/types.ts";
 import { messages as words } from "../i18n/messages.ts";
+import { frequentReactions } from "../store/reactions/frequent.ts";
 import { IconButton } from "../ui/Button.tsx";
 import styles from "./Message.module.css";
 import { actionsOf } from "./messageMenu.ts";
+import { QuickEmoji, reactionLabel } from "./reactions/quickReactions.tsx";
 
-const QUICK = ["👍", "❤️", "😂"];
+const QUICK_REACTIONS = 3;
 
 export function MessageTools(props: {
   message: Message;
@@ -15,14 +17,15 @@ export function MessageTools(props: {
   open: boolean;
 }): JSX.Element {
   const can = createMemo(() => actionsOf(props.message, props.channel));
+  const favorites = frequentReactions(props.channel, QUICK_REACTIONS);
   return (
     <div class={styles.tools} role="group" aria-label={words.actions}>
       <Show when={can().quick}>
         {(quick) => (
-          <For each={QUICK}>
+          <For each={favorites}>
             {(emoji) => (
-              <button type="button" class={styles.quick} tabindex="-1" aria-label={words.reactWith({ emoji })} onClick={() => quick()(emoji)}>
-                {emoji}
+              <button type="button" class={styles.quick} tabindex="-1" aria-label={reactionLabel(emoji)} onClick={() => quick()(emoji)}>
+                <QuickEmoji emoji={emoji} />
               </button>
             )}
           </For>

@@ -16,7 +16,9 @@ import { attempt, say } from "../ui/toast.tsx";
 import { commandHooks } from "./commands/hooks.ts";
 import { openDialog } from "./dialogs.ts";
 import { openPicker } from "./EmojiPickerHost.tsx";
+import { copyIdItem } from "./menus/copyId.ts";
 import { messageKey } from "./messageKeys.ts";
+import { hasReacted, quickReactionItems } from "./reactions/quickReactions.tsx";
 import { removeSoon } from "./undo.ts";
 
 /** The message whose deletion waits for a confirmation. */
@@ -51,7 +53,8 @@ function linkTo(message: Message, guildId: Id | undefined): string {
 /** The actions of a message; undefined if the person lacks the right. */
 export interface MessageActions {
   react?: (beside: Element) => void;
-  quick?: (emoji: string) => void;
+  /** Adds a reaction, or removes the person's own. */
+  quick?: (emoji: Emoji) => void;
   reply?: () => void;
   thread?: () => void;
   forward?: () => void;
@@ -78,7 +81,7 @@ export function actionsOf(message: Message, of: Channel): MessageActions {
   const open = !isArchived(channel) && !isReadOnly(of.guild_id);
   if (open && may(channel, "ADD_REACTIONS") && may(channel, "READ_MESSAGE_HISTORY")) {
     found.react = (beside) => openPicker(beside, of.guild_id, add);
-    found.quick = (name) => add({ id: null, name });
+    found.quick = (emoji) => void attempt(() => actions.react(message, { ...emoji }, !hasReacted(message, emoji)));
   }
   if (written && may(channel, "SEND_MESSAGES")) {
     found.reply = () => {
@@ -114,7 +117,7 @@ export function actionsOf(message: Message, of: Channel): MessageActions {
 /** Return the menu of a message; a picker opens beside `row`. */
 export function menuOf(message: Message, of: Channel, row: Element): MenuItem[] {
   const can = actionsOf(message, of);
-  const list: MenuItem[] = [];
+  const list: MenuItem[] = can.quick ? quickReactionItems(message, of, can.quick) : [];
   if (can.react) list.push({ text: words.react, icon: "react", run: () => can.react?.(row) });
   if (message.reactions?.length) list.push({ text: words.reactors, icon: "people", run: () => openDialog({ kind: "reactors", message }) });
   if (can.reply) list.push({ text: words.reply, icon: "reply", run: can.reply });
@@ -139,7 +142,7 @@ export function menuOf(message: Message, of: Channel, row: Element): MenuItem[] 
     list.push({ text: words.report, icon: "warning", run: () => openDialog({ kind: "report", guildId: of.guild_id as Id, userId: message.author.id, message }) });
   }
   if (can.remove) list.push({ text: words.delete, icon: "trash", bad: true, apart: true, run: can.remove });
-  return list;
+  return [...list, copyIdItem("message", message.id)];
 }
 
 /** Run the command that a letter means on a message; return whether there is one. */
