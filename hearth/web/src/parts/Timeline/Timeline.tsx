@@ -2,6 +2,7 @@
 import { createEffect, createMemo, createSelector, createSignal, type JSX, mapArray, on, onCleanup, onMount, Show, untrack } from "solid-js";
 import { unwrap } from "solid-js/store";
 import * as actions from "../../actions/messages.ts";
+import { isApplePhone } from "../../core/browser.ts";
 import type { Channel } from "../../core/types.ts";
 import { common } from "../../i18n/common.ts";
 import { messages as texts } from "../../i18n/messages.ts";
@@ -18,11 +19,12 @@ import { Icon } from "../../ui/Icon.tsx";
 import { oneStopEach } from "../../ui/inside.ts";
 import { say } from "../../ui/toast.tsx";
 import { Invocations } from "../AnswerHosts.tsx";
-import { Anchor } from "./anchor.ts";
+import { Anchor, type Scroller } from "./anchor.ts";
 import { Announcer } from "./Announcer.tsx";
 import { attention } from "./attention.ts";
 import { Beginning } from "./Beginning.tsx";
 import { dropsFarRows } from "./far.ts";
+import { momentumScroller } from "./momentum.ts";
 import { News } from "./News.tsx";
 import { rowPlaces } from "./places.ts";
 import { Row } from "./Row.tsx";
@@ -95,6 +97,8 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
     found?.dataset.key === key && found.parentNode === feed ? found : (found = feed.querySelector<HTMLElement>(`:scope > [data-key="${key}"]`));
   const rowAt = (index: number) => feed.children[index] as HTMLElement | undefined;
   let anchor: Anchor;
+  /** The scroll position, including corrections that wait for the end of a flick. */
+  let position: Scroller;
 
   /** Whether rows of a long page wait to be shown. */
   let making = false;
@@ -112,7 +116,7 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
     queueMicrotask(look);
   };
 
-  const dropSoon = dropsFarRows(id, () => scroller);
+  const dropSoon = dropsFarRows(id, () => position);
   let frame = 0;
   /** Show what is loaded: long pages in parts, unless somebody waits for their rows. */
   const follow = (atOnce = false) => {
@@ -154,8 +158,8 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
   const fill = () => {
     const now = stretch();
     if (!now || now.stale || failure() || frame || session.connection !== "ready") return;
-    const above = scroller.scrollTop;
-    const under = scroller.scrollHeight - scroller.clientHeight - above;
+    const above = position.scrollTop;
+    const under = position.scrollHeight - scroller.clientHeight - above;
     // Somebody who scrolls will need the next page soon.
     const near = scroller.clientHeight * (anchor.stuck ? 1.5 : 2.5);
     if (!now.atStart && above < near) void guard(actions.older(id));
@@ -219,6 +223,7 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
   };
 
   onMount(() => {
+    position = isApplePhone(navigator.userAgent, navigator.maxTouchPoints) ? momentumScroller(scroller, content) : scroller;
     anchor = new Anchor(
       {
         count: () => feed.childElementCount,
@@ -226,7 +231,7 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
         top: (index) => rowAt(index)?.offsetTop ?? 0,
         topOf: (key) => rowOf(key)?.offsetTop,
       },
-      scroller,
+      position,
       () => stretch()?.atEnd ?? true,
     );
     anchor.stuck = !away;
