@@ -43,6 +43,8 @@ export function Dialog(props: {
       classList={{ [styles.wide as string]: props.wide ?? false }}
       aria-labelledby={id}
       onCancel={(event) => {
+        // A canceled file chooser sends this event too.
+        if (event.target !== dialog) return;
         event.preventDefault();
         props.onClose();
       }}

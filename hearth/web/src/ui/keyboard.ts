@@ -2,6 +2,8 @@
 
 /** Smallest part of the page that a keyboard covers. Bars of the browser cover less. */
 const LEAST_PX = 120;
+/** A visible height below this has no room for fixed bars in dialogs. */
+const SHORT_PX = 320;
 
 const view = window.visualViewport;
 
@@ -10,6 +12,11 @@ function fit(): void {
   const covered = view && view.scale < 1.05 ? innerHeight - view.height : 0;
   const open = covered >= LEAST_PX;
   document.documentElement.style.setProperty("--keyboard", `${open ? Math.round(covered) : 0}px`);
+  document.documentElement.toggleAttribute("data-keyboard", open);
+  document.documentElement.toggleAttribute("data-short", innerHeight - covered < SHORT_PX);
+  // A form that has become smaller may hide the field.
+  const field = document.activeElement;
+  if (view && view.scale < 1.05 && field?.matches(":read-write")) field.scrollIntoView({ block: "nearest" });
   // The browser has moved the page up to show the field. The smaller page shows it by itself.
   if (open) scrollTo(0, 0);
 }

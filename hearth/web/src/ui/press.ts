@@ -20,7 +20,7 @@ export function longPress(open: (x: number, y: number) => void): (event: Pointer
       };
       const done = new AbortController();
       addEventListener("click", swallow, { capture: true, once: true, signal: done.signal });
-      addEventListener("pointerdown", () => done.abort(), { capture: true, once: true });
+      for (const name of ["pointerdown", "keydown"]) addEventListener(name, () => done.abort(), { capture: true, signal: done.signal });
       open(x, y);
     }, LONG_MS);
     over.signal.addEventListener("abort", () => clearTimeout(timer));
