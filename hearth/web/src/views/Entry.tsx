@@ -122,7 +122,9 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
     setBusy(true);
     try {
       await work();
-      if (session.phase !== "out" && !guarded()) await arrive(inviteCode());
+      // The owner of a new server has no community yet.
+      if (session.phase !== "out" && props.kind === "claim" && path() === "/") navigate("/welcome#new", { replace: true });
+      else if (session.phase !== "out" && !guarded()) await arrive(inviteCode());
       if (session.phase !== "out" && restored) navigate("/console/backups", { replace: true });
     } catch (failure) {
       if (!(failure instanceof Refusal)) throw failure;

@@ -1,11 +1,12 @@
-// The checklist of a new community. Its steps tick themselves, and it goes away after the last one.
+// The checklist of a new community, in its first text channel. Its steps tick themselves, and it goes away after the last one.
 import { createEffect, createSignal, For, type JSX, Show } from "solid-js";
 import { createStore } from "solid-js/store";
 import { endChecklist, hasWritten } from "../../actions/firstSteps.ts";
 import type { Guild, Id } from "../../core/types.ts";
 import { firstSteps as text } from "../../i18n/firstSteps.ts";
-import { channels, channelTree, isVoice } from "../../store/channels.ts";
+import { channels, channelTree, isVoice, isWritten } from "../../store/channels.ts";
 import { messages } from "../../store/messages.ts";
+import { place } from "../../store/place.ts";
 import { IconButton } from "../../ui/Button.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { narrow } from "../../ui/media.ts";
@@ -30,11 +31,8 @@ export default function FirstSteps(props: { guild: Guild }): JSX.Element {
     if (!written[id] && Object.values(messages).some((one) => isMine(one) && channels[one.channel_id]?.guild_id === id)) setWritten(id, true);
   });
   const entrance = () => channels[props.guild.system_channel_id ?? ""] ?? channelTree(id).flatMap((branch) => branch.channels).find((one) => !isVoice(one));
-  const write = () => {
-    const composer = () => document.querySelector<HTMLElement>("[data-composer]");
-    if (!composer()) navigate(`/channels/${id}/${entrance()?.id ?? ""}`);
-    composer()?.focus();
-  };
+  const home = () => channelTree(id).flatMap((branch) => branch.channels).find((channel) => isWritten(channel) && !isVoice(channel));
+  const write = () => document.querySelector<HTMLElement>("[data-composer]")?.focus();
   const invite = () => {
     const channel = entrance();
     openDialog(channel ? { kind: "invite", channelId: channel.id } : { kind: "channel", guildId: id });
@@ -53,25 +51,27 @@ export default function FirstSteps(props: { guild: Guild }): JSX.Element {
     endChecklist(id).then(() => say(words), () => {});
   });
   return (
-    <section class={styles.steps} aria-label={text.title}>
-      <button type="button" class={styles.fold} aria-expanded={unfolded()} onClick={() => setUnfolded(!unfolded())}>
-        <Icon name="chevron" size={16} />
-        <b>{text.title}</b> <span class="soft small">{text.count({ done: done(), all: steps.length })}</span>
-      </button>
-      <IconButton icon="close" size={18} label={text.dismiss} onClick={() => void attempt(() => endChecklist(id))} />
-      <Show when={unfolded()}>
-        <ul>
-          <For each={steps}>
-            {(one) => (
-              <li>
-                <button type="button" data-done={one.done() || undefined} onClick={one.run}>
-                  <span class={styles.tick}>{one.done() && [<Icon name="check" size={14} />, <span class="unseen">{text.done}</span>]}</span> {one.words}
-                </button>
-              </li>
-            )}
-          </For>
-        </ul>
-      </Show>
-    </section>
+    <Show when={!home() || place().channel === home()?.id}>
+      <section class={styles.steps} aria-label={text.title}>
+        <button type="button" class={styles.fold} aria-expanded={unfolded()} onClick={() => setUnfolded(!unfolded())}>
+          <Icon name="chevron" size={16} />
+          <b>{text.title}</b> <span class="soft small">{text.count({ done: done(), all: steps.length })}</span>
+        </button>
+        <IconButton icon="close" size={18} label={text.dismiss} onClick={() => void attempt(() => endChecklist(id))} />
+        <Show when={unfolded()}>
+          <ul>
+            <For each={steps}>
+              {(one) => (
+                <li>
+                  <button type="button" data-done={one.done() || undefined} onClick={one.run}>
+                    <span class={styles.tick}>{one.done() && [<Icon name="check" size={14} />, <span class="unseen">{text.done}</span>]}</span> {one.words}
+                  </button>
+                </li>
+              )}
+            </For>
+          </ul>
+        </Show>
+      </section>
+    </Show>
   );
 }

@@ -6,6 +6,7 @@ import { CHANNEL_KINDS, channelsOf, entranceOf, type Named, ROLE_KINDS, starterF
 import type { Id } from "../../core/types.ts";
 import { common } from "../../i18n/common.ts";
 import { welcome as text } from "../../i18n/starter.ts";
+import { guildList } from "../../store/guilds.ts";
 import { places } from "../../store/prefs.ts";
 import { session } from "../../store/session.ts";
 import { Avatar } from "../../ui/Avatar.tsx";
@@ -74,7 +75,7 @@ export function Create(props: { settingUp: boolean; onCreated: (guildId: Id) => 
       </div>
       <Show when={session.me?.operator}>
         <p class={setup.foot}>{text.moving({ link: moving() })}</p>
-        <Show when={props.settingUp}>
+        <Show when={props.settingUp || !guildList().length}>
           <p class={setup.foot}>{text.restore({ link: <a href="/console/backups" onClick={follow}>{text.restoreLink}</a> })}</p>
         </Show>
       </Show>
