@@ -1,7 +1,9 @@
-// Texts for moving through menus and settings.
+// Texts for moving through menus, settings and forms.
 import { texts } from "./index.ts";
 
 export const navigation = texts("navigation", {
   back: "Back",
+  findConversation: "Find a conversation",
+  showPassword: "Show password",
   groups: { user: "User settings", app: "App settings", developer: "Developer" },
 });

@@ -85,7 +85,7 @@ export function Header(props: { title: string; channel?: Channel; icon?: IconNam
         )}
       </Show>
       <IconButton icon="at" label={text.inbox} pressed={panel() === "inbox"} onClick={() => setPanel(panel() === "inbox" ? "none" : "inbox")} />
-      <IconButton class={styles.go} icon="compass" label={shortcut("go") ? text.go({ keys: keysFor("go") }) : text.goPlain} onClick={openSwitcher} />
+      <IconButton class={styles.go} icon="bolt" label={shortcut("go") ? text.go({ keys: keysFor("go") }) : text.goPlain} onClick={openSwitcher} />
       <Show when={personal()}>
         {(channel) => <IconButton class={styles.wide} icon="people" label={people.group.add} onClick={() => openDialog({ kind: "people", channelId: channel().id })} />}
       </Show>

@@ -7,6 +7,7 @@ import { ChannelType, RelationshipType } from "../core/types.ts";
 import { switcher as text } from "../i18n/switcher.ts";
 import { channelName, channels, isPrivate, isVoice, isWritten } from "../store/channels.ts";
 import { guildList, guilds, nameIn } from "../store/guilds.ts";
+import { setPane } from "../store/place.ts";
 import { isUnread, mentionsIn } from "../store/reads.ts";
 import { relationships } from "../store/relationships.ts";
 import { backCloses } from "../ui/back.ts";
@@ -84,6 +85,7 @@ export default function Switcher(props: { onClose: () => void }): JSX.Element {
   const go = (aim: Aim | undefined) => {
     if (!aim) return;
     props.onClose();
+    setPane("none");
     aim.go();
   };
   const keys = (event: KeyboardEvent) => {

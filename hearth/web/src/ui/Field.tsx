@@ -1,6 +1,8 @@
 // Form fields: a label, a control, and a hint or an error.
 import { createUniqueId, type JSX, Show, splitProps } from "solid-js";
+import { Dynamic } from "solid-js/web";
 import styles from "./Field.module.css";
+import { PasswordInput } from "./fields/PasswordInput.tsx";
 import { Icon } from "./Icon.tsx";
 import { autoGrow } from "./text/autoGrow.ts";
 
@@ -32,7 +34,8 @@ export function TextField(props: Around & JSX.InputHTMLAttributes<HTMLInputEleme
   const [own, rest] = splitProps(props, ["label", "hint", "error", "plain"]);
   return (
     <Frame {...own} id={id}>
-      <input
+      <Dynamic
+        component={props.type === "password" ? PasswordInput : "input"}
         {...rest}
         id={id}
         class={styles.input}

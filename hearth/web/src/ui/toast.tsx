@@ -4,6 +4,8 @@ import { reasonOf } from "../core/refusal.ts";
 import styles from "./toast.module.css";
 
 const LASTS_MS = 6000;
+/** A confirmation up to this length is read at a glance, so the next toast replaces it. */
+const MAX_BRIEF_LENGTH = 30;
 
 interface Toast {
   text: string;
@@ -23,8 +25,9 @@ function raise(): void {
 /** Show a message; `bad` marks an error. */
 export function say(text: string, bad = false): void {
   const toast = { text, bad };
+  const stays = (earlier: Toast) => earlier.text !== text && (earlier.bad || earlier.text.length > MAX_BRIEF_LENGTH);
   raise();
-  setToasts((all) => [...all.slice(-2), toast]);
+  setToasts((all) => [...all.filter(stays).slice(-1), toast]);
   setTimeout(() => setToasts((all) => all.filter((one) => one !== toast)), LASTS_MS);
 }
 

@@ -45,6 +45,8 @@ const PAIRS: [text: string, on: string[], least: number][] = [
   ["warn", ["side", "main"], 4.5],
   ["bad", PANES, 4.5],
   ["info", ["side", "main"], 4.5],
+  // Focus rings.
+  ["info", PANES, 3],
   ["on-ember", ["ember"], 4.5],
   ["on-bad", ["bad-fill"], 4.5],
   ["control-line", ["main"], 3],

@@ -3,6 +3,7 @@ import { createEffect, createSignal, on, type JSX, lazy, Match, onCleanup, Show,
 import { lookForCall } from "../actions/voice.ts";
 import { isForum, isThread } from "../core/threads.ts";
 import { common } from "../i18n/common.ts";
+import { navigation } from "../i18n/navigation.ts";
 import { shell } from "../i18n/shell.ts";
 import { Composer } from "../parts/Composer/Composer.tsx";
 import { ModalHost } from "../parts/ComponentsHost.tsx";
@@ -171,6 +172,7 @@ export default function Shell(): JSX.Element {
                   <Flame size={22} />
                   <span>{common.brand}</span>
                 </header>
+                <SwitcherButton />
                 <div class={styles.list} data-region>
                   <PrivateList />
                 </div>
@@ -180,6 +182,7 @@ export default function Shell(): JSX.Element {
             {(one) => (
               <>
                 <GuildHead guild={one()} />
+                <SwitcherButton />
                 <div class={styles.list} data-region>
                   <Show when={withNav()}>
                     <ChannelTree guildId={one().id} />
@@ -324,6 +327,17 @@ export default function Shell(): JSX.Element {
         </Suspense>
       </Show>
     </div>
+  );
+}
+
+/** Opens the quick switcher on phones, whose header has no room for it. */
+function SwitcherButton(): JSX.Element {
+  return (
+    <Show when={narrow() && touch()}>
+      <Button class={styles.switcher} icon="search" onClick={() => setSwitching(true)}>
+        {navigation.findConversation}
+      </Button>
+    </Show>
   );
 }
 
