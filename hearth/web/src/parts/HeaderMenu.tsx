@@ -6,7 +6,7 @@ import { messages } from "../i18n/messages.ts";
 import { people } from "../i18n/people.ts";
 import { shell } from "../i18n/shell.ts";
 import { threadLinks } from "../i18n/threadLinks.ts";
-import { isPrivate, isWritten, may } from "../store/channels.ts";
+import { isPrivate } from "../store/channels.ts";
 import { setPanel } from "../store/place.ts";
 import { IconButton } from "../ui/Button.tsx";
 import { below, Menu, type MenuItem, type Spot } from "../ui/Menu.tsx";
@@ -24,9 +24,6 @@ export function HeaderMenu(props: { channel: Channel }): JSX.Element {
     ];
     if (isForum(props.channel)) all.shift();
     if (hasThreads(props.channel)) all.push({ text: threadLinks.list, icon: "thread", run: () => setPanel("threads") });
-    if (isWritten(props.channel) && may(props.channel, "SEND_MESSAGES") && may(props.channel, "SEND_POLLS")) {
-      all.push({ text: messages.createPoll, icon: "poll", run: () => openDialog({ kind: "poll", channelId }) });
-    }
     if (type === ChannelType.ANNOUNCEMENT) all.push({ text: messages.follow, icon: "megaphone", run: () => openDialog({ kind: "follow", channelId }) });
     if (isPrivate(props.channel)) all.push({ text: people.group.add, icon: "people", run: () => openDialog({ kind: "people", channelId }) });
     if (type === ChannelType.GROUP_DM) all.push({ text: text.group, icon: "gear", run: () => openDialog({ kind: "group", channelId }) });

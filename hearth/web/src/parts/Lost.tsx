@@ -34,7 +34,7 @@ export default function Lost(props: { channelId: string; guildId: string | null;
         {words().title}
       </h2>
       <p class="soft">{words().why}</p>
-      <Show when={unsentIn(props.channelId)}>{(text) => <KeptText text={text()} note={lost.kept} />}</Show>
+      <Show when={unsentIn(props.channelId)}>{(text) => <KeptText text={text()} guildId={guild()?.id} note={lost.kept} />}</Show>
       <Show when={!guild() && removalOf(props.seen?.guildId ?? "") === "banned"}>
         <Button onClick={() => navigate("/settings/cases")}>{lost.appeal}</Button>
       </Show>

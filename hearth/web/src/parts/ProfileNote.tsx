@@ -4,6 +4,7 @@ import { saveNote } from "../actions/social.ts";
 import type { Id } from "../core/types.ts";
 import { people } from "../i18n/people.ts";
 import { notes } from "../store/notes.ts";
+import { autoGrow } from "../ui/text/autoGrow.ts";
 import { attempt } from "../ui/toast.tsx";
 import { draftOf } from "./drafts.ts";
 import styles from "./ProfileNote.module.css";
@@ -26,7 +27,7 @@ export function ProfileNote(props: { id: Id }): JSX.Element {
   return (
     <section>
       <h3 id={label}>{people.note.label}</h3>
-      <textarea class={styles.note} aria-labelledby={label} placeholder={people.note.hint} maxlength="256" rows="1" value={note()} onInput={(event) => note.set(event.currentTarget.value)} onBlur={() => void save()} />
+      <textarea ref={(textarea) => autoGrow(textarea, note)} class={styles.note} aria-labelledby={label} placeholder={people.note.hint} maxlength="256" rows="1" value={note()} onInput={(event) => note.set(event.currentTarget.value)} onBlur={() => void save()} />
     </section>
   );
 }

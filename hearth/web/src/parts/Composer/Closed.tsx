@@ -30,7 +30,7 @@ export function Closed(props: { channel: Channel; label: string; text: string })
     <>
       <Show when={props.text.trim()}>
         <div class={styles.kept}>
-          <KeptText text={props.text} note={lost.keptHere} />
+          <KeptText text={props.text} guildId={props.channel.guild_id} note={lost.keptHere} />
         </div>
       </Show>
       <p class={styles.closed}>

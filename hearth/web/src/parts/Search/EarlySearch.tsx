@@ -22,7 +22,7 @@ export function EarlySearch(): JSX.Element {
         class="unseen"
         aria-label={search.label}
         onInput={() => void (typed = { text: field.value, entered: false })}
-        onKeyDown={(event) => event.key === "Enter" && !event.isComposing && (typed = { text: field.value, entered: true })}
+        onKeyDown={(event) => event.key === "Enter" && (typed = { text: field.value, entered: true })}
       />
     </div>
   );

@@ -69,7 +69,6 @@ export function SearchBox(props: { channel: Channel; onDown: () => void }): JSX.
     input.focus();
   };
   const keys = (event: KeyboardEvent) => {
-    if (event.isComposing) return;
     const list = choices();
     const step = event.key === "ArrowDown" ? 1 : event.key === "ArrowUp" ? -1 : 0;
     if (step && list.length) setChosen((Math.max(chosen(), step < 0 ? 0 : -1) + step + list.length) % list.length);

@@ -142,7 +142,6 @@ function List(props: Choosing & { id: string; name: string; button: HTMLElement;
     const typing = event.target === search;
     const count = Math.max(1, rows().length);
     const to: Record<string, number> = { ArrowDown: at() + 1, ArrowUp: at() - 1 + count, ...(typing ? {} : { Home: 0, End: count - 1 }) };
-    if (event.isComposing) return;
     if (event.key === "Escape") close();
     else if (event.key === "Tab" && onDone && event.shiftKey) (search ?? list).focus();
     else if (event.key === "Tab" && most() > 1 && !onDone && !event.shiftKey && enough()) popup.querySelector("button")?.focus();

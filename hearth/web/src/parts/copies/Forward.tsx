@@ -2,17 +2,20 @@
 import { createSignal, type JSX, Show } from "solid-js";
 import { forward } from "../../actions/copies.ts";
 import { send } from "../../actions/send.ts";
+import { MAX_MESSAGE_LENGTH, parseMessage } from "../../core/editor/shorthand.ts";
 import { reasonOf } from "../../core/refusal.ts";
 import { makeNonce } from "../../core/snowflake.ts";
 import type { Channel, Id, Message } from "../../core/types.ts";
 import { copies } from "../../i18n/copies.ts";
 import { language } from "../../i18n/index.ts";
 import { channelName, channels, isPrivate } from "../../store/channels.ts";
+import { emoticons } from "../../store/prefs.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
-import { TextField } from "../../ui/Field.tsx";
 import { sending } from "../../ui/sending.ts";
 import { say } from "../../ui/toast.tsx";
+import { EditorField } from "../editor/EditorField.tsx";
+import type { EditorModel } from "../editor/model.ts";
 import { MessagePreview } from "../Markdown.tsx";
 import { Places } from "../share/Places.tsx";
 import styles from "../share/Share.module.css";
@@ -32,13 +35,17 @@ export default function Forward(props: { message: Message; onClose: () => void }
   const ids = (): Id[] => chosen().map((one) => one.id);
   const without = (channel: Channel) => setChosen(chosen().filter((one) => one.id !== channel.id));
   const toggle = (channel: Channel) => (ids().includes(channel.id) ? without(channel) : chosen().length < MOST ? setChosen([...chosen(), channel]) : say(text.intro({ most: MOST }), true));
+  // With destinations in several communities, typed names are resolved for each one on sending.
+  const commentChannel = () => (new Set(chosen().map((channel) => channel.guild_id)).size > 1 ? undefined : chosen()[0]);
+  let editor!: EditorModel;
   const form = sending(async () => {
     const all = chosen();
+    const written = parseMessage(comment(), emoticons());
     for (const channel of all) {
       await forward(message, channel.id, nonce).catch((failure: unknown) => {
         throw new Error(text.failed({ place: nameOf(channel), reason: reasonOf(failure) }));
       });
-      if (comment().trim()) send(channel.id, { content: comment().trim() });
+      if (written.content) send(channel.id, written);
       // After a failure, only the rest is sent again.
       without(channel);
     }
@@ -68,7 +75,17 @@ export default function Forward(props: { message: Message; onClose: () => void }
         </p>
       </div>
       <Places files={(message.message_snapshots?.[0]?.message ?? message).attachments.length > 0} chosen={ids()} onChoose={toggle} />
-      <TextField label={text.comment} maxlength="2000" dir="auto" autocomplete="off" value={comment()} onInput={(event) => setComment(event.currentTarget.value)} />
+      <EditorField
+        ref={(model) => (editor = model)}
+        label={text.comment}
+        channel={commentChannel()}
+        rows={1}
+        maxLength={MAX_MESSAGE_LENGTH}
+        allowSilent
+        value={comment()}
+        onChange={setComment}
+        onSubmit={() => form.busy() || editor.textarea().form?.requestSubmit()}
+      />
       <Show when={form.error()}>
         <p class="bad" role="alert">
           {form.error()}

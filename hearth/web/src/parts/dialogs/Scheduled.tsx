@@ -4,6 +4,7 @@ import { meetThread } from "../../actions/meeting.ts";
 import { refreshScheduled, reschedule, schedule, unschedule } from "../../actions/scheduled.ts";
 import { hereUrl } from "../../core/cdn.ts";
 import { bytes } from "../../core/duration.ts";
+import { MAX_MESSAGE_LENGTH } from "../../core/editor/shorthand.ts";
 import { fileName } from "../../core/files.ts";
 import { stamp } from "../../core/time.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
@@ -17,10 +18,12 @@ import { reasonOf, type ScheduledMessage, scheduled } from "../../store/schedule
 import { today } from "../../store/time/clock.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
-import { TextArea, TextField } from "../../ui/Field.tsx";
+import { TextField } from "../../ui/Field.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { attempt } from "../../ui/toast.tsx";
 import { confirm } from "../dialogs.ts";
+import { EditorField } from "../editor/EditorField.tsx";
+import type { EditorModel } from "../editor/model.ts";
 import { Markdown } from "../Markdown.tsx";
 import { Stickers } from "../Stickers.tsx";
 import styles from "./Scheduled.module.css";
@@ -125,14 +128,24 @@ function Edit(props: { one: ScheduledMessage; onDone: () => void }): JSX.Element
   const [time, setTime] = createSignal(fieldTime(Date.parse(props.one.scheduled_at)));
   const [wrong, setWrong] = createSignal("");
   const empty = () => !content().trim() && !props.one.attachments.length && !props.one.sticker_items.length;
+  let editor!: EditorModel;
   const save = async () => {
     const atMs = new Date(time()).getTime();
     if (!(atMs > Date.now())) return setWrong(later.remind.past);
+    if (!editor.textarea().reportValidity() || !(await attempt(editor.loadMembers))) return;
     if (await attempt(() => reschedule(props.one, { content: content().trim(), atMs }))) props.onDone();
   };
   return (
     <div class={styles.edit}>
-      <TextArea label={text.text} maxlength="2000" dir="auto" value={content()} onInput={(event) => setContent(event.currentTarget.value)} />
+      <EditorField
+        ref={(model) => (editor = model)}
+        label={text.text}
+        channel={channels[props.one.channel_id]}
+        maxLength={MAX_MESSAGE_LENGTH}
+        allowSilent
+        value={content()}
+        onChange={setContent}
+      />
       <TextField
         label={later.remind.own}
         type="datetime-local"

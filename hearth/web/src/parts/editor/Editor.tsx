@@ -59,7 +59,11 @@ export function Editor(props: EditorProps): JSX.Element {
     value: () => props.value,
     onChange: (value) => props.onChange(value),
     onInput(event) {
-      if (event.inputType === "insertText" && !composing()) convertAtCaret(model);
+      if (event.inputType === "insertText") {
+        // Taking a suggestion can end a composition without an event.
+        setComposing(false);
+        convertAtCaret(model);
+      }
       // Nobody expects Enter to complete the last word of a paste, or to redo what they have just undone.
       if (/^(?:history|insertFrom(?:Paste|Drop))/.test(event.inputType)) autocomplete.close();
       else autocomplete.open();

@@ -12,7 +12,8 @@ import { locale } from "../../i18n/index.ts";
 import { channelTree } from "../../store/channels.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
-import { Choice, SelectField, TextArea, TextField } from "../../ui/Field.tsx";
+import { Choice, SelectField, TextField } from "../../ui/Field.tsx";
+import { EditorField } from "../editor/EditorField.tsx";
 import { ImagePicker } from "../media/ImagePicker.tsx";
 import pair from "../dialogs/Pair.module.css";
 import styles from "./Events.module.css";
@@ -131,7 +132,13 @@ export function EventForm(props: { guildId: Id; event?: Planned; onSaved: () => 
       <Show when={event?.recurrence_rule}>
         <p class="soft small">{text.series}</p>
       </Show>
-      <TextArea label={text.description} maxlength="1000" value={form.description} onInput={(input) => set("description", input.currentTarget.value)} />
+      <EditorField
+        label={text.description}
+        guildId={guildId}
+        maxLength={1000}
+        value={form.description}
+        onChange={(value) => set("description", value)}
+      />
       <Show when={shownCover()}>{(url) => <img class={styles.thumb} src={url()} alt="" />}</Show>
       <ImagePicker aspect={3} label={text.cover} longestPx={COVER_PX} present={!!shownCover()} onChoose={setCover}>
         {null}

@@ -38,7 +38,7 @@ export default function NewPoll(props: { channelId: Id; onClose: () => void }): 
   };
   // A poll cannot be edited, so Enter in a field must not post it too early.
   const next = (event: KeyboardEvent, index: number) => {
-    if (event.key !== "Enter" || event.isComposing || event.ctrlKey || event.metaKey) return;
+    if (event.key !== "Enter" || event.ctrlKey || event.metaKey) return;
     event.preventDefault();
     if (index + 1 < form.answers.length) focus(index + 1);
     else if (form.answers[index]?.text && form.answers.length < MOST_ANSWERS) add();

@@ -36,7 +36,7 @@ export function Places(props: { files: boolean; chosen?: Id[]; onChoose: (channe
       .map((each) => each.one),
   );
   const first = (event: KeyboardEvent) => {
-    if (event.key !== "Enter" || event.isComposing) return;
+    if (event.key !== "Enter") return;
     event.preventDefault();
     if (found()[0]) props.onChoose(found()[0] as Channel);
   };

@@ -7,11 +7,12 @@ import { applications } from "../../i18n/applications.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
 import { settings } from "../../i18n/settings.ts";
 import { draftOf } from "../../parts/drafts.ts";
+import { EditorField } from "../../parts/editor/EditorField.tsx";
 import { ProofDialog } from "../../parts/Proof.tsx";
 import { userName } from "../../store/users.ts";
 import { Avatar } from "../../ui/Avatar.tsx";
 import { Button } from "../../ui/Button.tsx";
-import { Switch, TextArea, TextField } from "../../ui/Field.tsx";
+import { Switch, TextField } from "../../ui/Field.tsx";
 import { ImagePicker } from "../../parts/media/ImagePicker.tsx";
 import { navigate } from "../../ui/router.ts";
 import { say } from "../../ui/toast.tsx";
@@ -33,7 +34,14 @@ export function General({ application }: Page): JSX.Element {
         {(errors) => (
           <>
             <TextField label={text.name} required maxlength="32" error={errors().name} value={name()} onInput={(event) => name.set(event.currentTarget.value)} />
-            <TextArea label={text.description} hint={text.descriptionHint} maxlength="400" error={errors().description} value={description()} onInput={(event) => description.set(event.currentTarget.value)} />
+            <EditorField
+              label={text.description}
+              hint={text.descriptionHint}
+              maxLength={400}
+              error={errors().description}
+              value={description()}
+              onChange={description.set}
+            />
           </>
         )}
       </SavedForm>

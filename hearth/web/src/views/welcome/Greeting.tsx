@@ -6,10 +6,11 @@ import { addFieldWords } from "../../core/refusals.ts";
 import type { Id } from "../../core/types.ts";
 import type { Signpost, Welcome } from "../../core/welcome.ts";
 import { welcoming } from "../../i18n/welcoming.ts";
+import { EditorField } from "../../parts/editor/EditorField.tsx";
 import { GuideDialog, headerUrl } from "../../parts/welcome/GuideDialog.tsx";
 import { channels } from "../../store/channels.ts";
 import { guilds } from "../../store/guilds.ts";
-import { SelectField, Switch, TextArea, TextField } from "../../ui/Field.tsx";
+import { SelectField, Switch, TextField } from "../../ui/Field.tsx";
 import { ImagePicker } from "../../parts/media/ImagePicker.tsx";
 import { attempt } from "../../ui/toast.tsx";
 import settings from "../Settings.module.css";
@@ -36,7 +37,13 @@ export default function Greeting(props: { guildId: Id }): JSX.Element {
         <>
           <div class={settings.part}>
             <Switch label={text.screen} hint={text.screenHint} checked={draft.screenOn} onChange={(on) => (draft.screenOn = on)} />
-            <TextArea label={text.description} maxlength="140" value={draft.description} onInput={(event) => (draft.description = event.currentTarget.value)} />
+            <EditorField
+              label={text.description}
+              guildId={props.guildId}
+              maxLength={140}
+              value={draft.description}
+              onChange={(value) => (draft.description = value)}
+            />
             <Signs guildId={props.guildId} title={text.channels} list={draft.channels} most={5} />
           </div>
           <div class={settings.part}>
@@ -44,7 +51,13 @@ export default function Greeting(props: { guildId: Id }): JSX.Element {
             <ImagePicker aspect={4} label={text.picture} longestPx={1600} present={header() !== undefined} onChoose={(home_header) => void attempt(() => changeGuild(props.guildId, { home_header }))}>
               <Show when={header()}>{(url) => <img class={styles.header} src={url()} alt="" />}</Show>
             </ImagePicker>
-            <TextArea label={text.greeting} maxlength="300" value={draft.greeting} onInput={(event) => (draft.greeting = event.currentTarget.value)} />
+            <EditorField
+              label={text.greeting}
+              guildId={props.guildId}
+              maxLength={300}
+              value={draft.greeting}
+              onChange={(value) => (draft.greeting = value)}
+            />
             <Signs guildId={props.guildId} title={text.steps} list={draft.steps} most={5} />
             <Signs guildId={props.guildId} title={text.resources} list={draft.resources} most={7} />
           </div>

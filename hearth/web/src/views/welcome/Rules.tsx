@@ -4,6 +4,7 @@ import { getForm, saveForm } from "../../actions/welcome.ts";
 import type { Id } from "../../core/types.ts";
 import { type Form, type FormField, linesOf } from "../../core/welcome.ts";
 import { welcoming } from "../../i18n/welcoming.ts";
+import { EditorField } from "../../parts/editor/EditorField.tsx";
 import { FormDialog } from "../../parts/welcome/FormDialog.tsx";
 import { guilds } from "../../store/guilds.ts";
 import { SelectField, Switch, TextArea, TextField } from "../../ui/Field.tsx";
@@ -34,7 +35,7 @@ function toForm(draft: Draft): Form {
 }
 
 /** The first rule of an empty form turns the form on. Afterwards only the switch does. */
-function RulesField(props: { draft: Draft }): JSX.Element {
+function RulesField(props: { guildId: Id; draft: Draft }): JSX.Element {
   let isEmpty = !props.draft.rules && !props.draft.questions.length;
   const write = (rules: string) => {
     props.draft.rules = rules;
@@ -42,7 +43,7 @@ function RulesField(props: { draft: Draft }): JSX.Element {
     isEmpty = false;
   };
   const hint = () => (props.draft.rules && !props.draft.enabled ? `${text.rulesHint} ${text.off}` : text.rulesHint);
-  return <TextArea label={text.title} hint={hint()} value={props.draft.rules} onInput={(event) => write(event.currentTarget.value)} />;
+  return <EditorField label={text.title} hint={hint()} guildId={props.guildId} value={props.draft.rules} onChange={write} />;
 }
 
 export default function Rules(props: { guildId: Id }): JSX.Element {
@@ -67,7 +68,7 @@ export default function Rules(props: { guildId: Id }): JSX.Element {
         <>
           <Switch label={text.enabled} hint={draft.questions.length ? text.withQuestions : text.withoutQuestions} checked={draft.enabled} onChange={(on) => (draft.enabled = on)} />
           <TextField label={text.description} maxlength="300" value={draft.description} onInput={(event) => (draft.description = event.currentTarget.value)} />
-          <RulesField draft={draft} />
+          <RulesField guildId={props.guildId} draft={draft} />
           <div>
             <h2>{text.questions}</h2>
             <p class="soft small">{text.questionsHint}</p>
