@@ -235,7 +235,7 @@ async def _unfold(page: Page) -> None:
 async def _choose_emoji(page: Page) -> None:
     """Choose a picture for a new emoji."""
     picture = FilePayload(name="spark.png", mimeType="image/png", buffer=drawn("#e9b44c"))
-    await page.get_by_label("Pictures for emoji").set_input_files(files=[picture])
+    await page.get_by_label("Emoji files").set_input_files(files=[picture])
     await page.get_by_role("button", name="Add 1 emoji").wait_for()
 
 

@@ -49,20 +49,20 @@ async def test_a_person_sets_up_a_bot(browser: Browser, server: Server) -> None:
 
         await go(page, "Add to a community")
         await page.get_by_label("Kick members").check()
-        link = await value_of(page, "Link that adds the bot")
+        link = await value_of(page, "Install link")
         await button(page, "Save as default").click()
 
         await go(page, "OAuth2")
-        await page.get_by_label("Redirect addresses").fill("https://example.org/back\nnowhere")
+        await page.get_by_label("Redirect URLs").fill("https://example.org/back\nnowhere")
         await button(page, "Save").click()
-        await expect(page.get_by_text("nowhere: Enter a whole address")).to_be_visible()
-        await page.get_by_label("Redirect addresses").fill("https://example.org/back")
+        await expect(page.get_by_text("nowhere: Enter a full URL")).to_be_visible()
+        await page.get_by_label("Redirect URLs").fill("https://example.org/back")
         await button(page, "Save").click()
-        await expect(page.get_by_text("One on each line.")).to_be_visible()
+        await expect(page.get_by_text("One per line.")).to_be_visible()
 
         await go(page, "Emoji")
         picture = {"name": "tick.png", "mimeType": "image/png", "buffer": still()}
-        await page.get_by_label("Pictures for emoji").set_input_files(picture)
+        await page.get_by_label("Emoji files").set_input_files(picture)
         await button(page, "Add 1 emoji").click()
         await expect(page.get_by_text(":tick:")).to_be_visible()
 
@@ -77,7 +77,7 @@ async def test_a_person_sets_up_a_bot(browser: Browser, server: Server) -> None:
         assert await value_of(page, "Public key") == shown["verify_key"]
 
         await go(page, "Request log")
-        await expect(page.get_by_text("Nothing was refused.")).to_be_visible()
+        await expect(page.get_by_text("No failed requests.")).to_be_visible()
         await bot.post(commands, {"name": "pong", "description": "x" * 101})
         await expect(page.get_by_text(re.compile("^description: "))).to_be_visible()
         await page.set_viewport_size({"width": 390, "height": 844})

@@ -84,7 +84,7 @@ async def test_one_key_goes_through_the_unread_channels(
     await expect(cards.first).to_be_focused()
     await expect(cards.first).to_contain_text("#clay · Den")
     await page.keyboard.press("d")
-    await expect(inbox.get_by_text("You've read everything.")).to_be_visible()
+    await expect(inbox.get_by_text("You're all caught up.")).to_be_visible()
     assert ann.faults == []
 
 

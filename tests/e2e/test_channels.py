@@ -62,7 +62,7 @@ async def test_channels_are_put_in_order(
     await expect(link).to_be_focused()
     assert (await client.get(f"/channels/{made['glazes']}")).body["parent_id"] == made["Elsewhere"]
     # A category moves with its channels.
-    await page.get_by_role("button", name="More about Elsewhere").click()
+    await page.get_by_role("button", name="More options for Elsewhere").click()
     await page.get_by_role("menuitem", name="Move up").click()
     await stand("general", "Elsewhere", "notes", "glazes", "Workshop", "kiln")
     # Drag a channel below another one, then onto a category.
@@ -76,11 +76,11 @@ async def test_channels_are_put_in_order(
     # Bob has no permission, so his keys and menus move nothing.
     await trees[1].get_by_role("link", name="kiln").focus()
     await bob.page.keyboard.press("Control+Shift+ArrowUp")
-    await trees[1].get_by_role("button", name="More about Workshop").click()
+    await trees[1].get_by_role("button", name="More options for Workshop").click()
     await expect(bob.page.get_by_role("menuitem", name="Mute")).to_be_visible()
     await expect(bob.page.get_by_role("menuitem", name="Move up")).to_have_count(0)
     await bob.page.keyboard.press("Escape")
-    await bob.page.get_by_role("button", name="More about kiln").click()
+    await bob.page.get_by_role("button", name="More options for kiln").click()
     await expect(bob.page.get_by_role("menuitem", name="Notifications")).to_be_visible()
     await expect(bob.page.get_by_role("menuitem", name="Move up")).to_have_count(0)
     # If the server refuses, the old order comes back.

@@ -79,7 +79,7 @@ async def test_no_message_is_lost_if_the_server_crashes(server: Server, browser:
     assert down is not None
     await down
     for reader in (ann, bob):
-        await expect(reader.page.get_by_text("The server doesn't answer")).to_be_visible()
+        await expect(reader.page.get_by_text("Can't reach the server")).to_be_visible()
         await expect(reader.page.locator("[data-pending]").first).to_be_visible()
     acknowledged = {text for reader in (ann, bob) for text in await reader.shown()}
     await asyncio.to_thread(server.start)
@@ -115,7 +115,7 @@ async def test_sessions_resume_after_a_normal_restart(server: Server, browser: B
     await ann.say("before")
     await bob.reads(["before"])
     assert await asyncio.to_thread(server.stop) == 0
-    await expect(ann.page.get_by_text("The server doesn't answer")).to_be_visible()
+    await expect(ann.page.get_by_text("Can't reach the server")).to_be_visible()
     await ann.say("meanwhile")
     await asyncio.to_thread(server.start)
     for reader in (ann, bob):
@@ -142,7 +142,7 @@ async def test_closing_the_window_keeps_drafts_and_unsent_messages(
     await ann.connected()
     await ann.go("Den")
     await asyncio.to_thread(server.kill)
-    await expect(ann.page.get_by_text("The server doesn't answer")).to_be_visible()
+    await expect(ann.page.get_by_text("Can't reach the server")).to_be_visible()
     await ann.say("written while nobody listened")
     await ann.page.locator("[data-composer]").fill("half a thou")
     await ann.page.close()
@@ -254,7 +254,7 @@ async def test_friends_and_direct_messages(server: Server, browser: Browser) -> 
     bob = await Reader.open(browser, server, "bob")
     await ann.page.get_by_label("Add a friend by username").fill("bob")
     await ann.page.keyboard.press("Enter")
-    await bob.page.get_by_role("radio", name="Requests (1)").check()
+    await bob.page.get_by_role("radio", name="Pending (1)").check()
     await bob.page.get_by_role("button", name="Accept").click()
     await ann.page.get_by_role("button", name="Message bob").click()
     await expect(ann.page.get_by_role("heading", name="bob", exact=True).first).to_be_visible()
@@ -284,7 +284,7 @@ async def test_members_change_the_name_and_picture_of_a_group(
     await page.get_by_role("button", name="Group settings").click()
     dialog = page.get_by_role("dialog", name="Group settings")
     await expect(dialog.get_by_label("Name")).to_be_focused()
-    await dialog.get_by_label("Change picture").set_input_files(
+    await dialog.get_by_label("Change icon").set_input_files(
         files=[{"name": "a.png", "mimeType": "image/png", "buffer": PNG}]
     )
     await expect(dialog.locator("img")).to_have_js_property("naturalWidth", 1)
@@ -299,7 +299,7 @@ async def test_members_change_the_name_and_picture_of_a_group(
     for place in await other.get_by_role("main").locator("header img").all():
         await expect(place).to_have_attribute("src", icon)
     await expect(other.get_by_role("main").locator("header img")).to_have_count(2)
-    await expect(other.get_by_text("ann changed the group's picture.")).to_be_visible()
+    await expect(other.get_by_text("ann changed the group icon.")).to_be_visible()
     await expect(other.get_by_text("ann renamed the group to “The den”.")).to_be_visible()
     # Bob removes the picture, and leaves.
     await other.get_by_role("button", name="Group settings").click()
@@ -333,48 +333,48 @@ async def test_an_owner_manages_a_community(server: Server, browser: Browser) ->
     ann, bob = await _both(browser, server)
     page = ann.page
     await page.get_by_role("banner").get_by_role("button", name="Den").click()
-    await page.get_by_role("menuitem", name="New channel").click()
+    await page.get_by_role("menuitem", name="Create channel").click()
     await page.get_by_role("dialog").get_by_label("Name").fill("Staff room")
     await page.keyboard.press("Enter")
     await expect(page.get_by_role("heading", name="staff-room", exact=True)).to_be_visible()
     await expect(bob.page.get_by_role("link", name="staff-room")).to_be_visible()
     # A private channel disappears for bob at once, and the editor says why.
-    await page.get_by_role("button", name="More about staff-room").click()
+    await page.get_by_role("button", name="More options for staff-room").click()
     await page.get_by_role("menuitem", name="Edit channel").click()
     await page.get_by_role("radio", name="Permissions").check()
     see = page.get_by_role("group", name="View channels")
     await see.get_by_role("button", name="Deny").click()
-    await expect(page.get_by_text("1 member loses #staff-room")).to_be_visible()
+    await expect(page.get_by_text("1 member will lose access to #staff-room")).to_be_visible()
     await page.get_by_role("button", name="Apply change").click()
     await expect(bob.page.get_by_role("link", name="staff-room")).to_have_count(0)
-    await page.get_by_label("Check result for").fill("bo")
+    await page.get_by_label("Check access for").fill("bo")
     await expect(page.get_by_role("option", name="bob")).to_be_visible()
     await page.keyboard.press("Enter")
     await page.get_by_role("button", name="View channels: Denied · Why?").click()
-    await expect(page.get_by_text("In this channel, @everyone is not allowed to.")).to_be_visible()
+    await expect(page.get_by_text("This channel denies it for @everyone.")).to_be_visible()
     await expect(page.get_by_text("Result: bob doesn't have “View channels”.")).to_be_visible()
     await page.keyboard.press("Escape")
     # Bob sees the new picture of the guild.
     await page.get_by_role("banner").get_by_role("button", name="Den").click()
     await page.get_by_role("menuitem", name="Community settings").click()
     picture = {"name": "a.png", "mimeType": "image/png", "buffer": PNG}
-    await page.get_by_label("Change picture").set_input_files(files=[picture])  # type: ignore[list-item]
+    await page.get_by_label("Change icon").set_input_files(files=[picture])  # type: ignore[list-item]
     icon = bob.page.get_by_role("link", name="Den").locator("img")
     await expect(icon).to_have_attribute("src", re.compile(r"^/cdn/icons/\d+/\w+\.webp"))
     await expect(icon).to_have_js_property("naturalWidth", 1)
     # A role with a colour.
     await page.get_by_role("link", name="Roles").click()
-    await page.get_by_role("button", name="New role").click()
+    await page.get_by_role("button", name="Create role").click()
     await page.get_by_role("textbox", name="Name").fill("Wardens")
-    await page.get_by_label("Show members separately").check()
+    await page.get_by_label("Display role members separately").check()
     await page.get_by_role("button", name="Save", exact=True).click()
     await expect(page.get_by_role("button", name="Wardens")).to_be_visible()
     await page.keyboard.press("Escape")
     await page.get_by_role("link", name="general", exact=True).click()
     members = page.get_by_role("complementary", name="Members")
     await members.get_by_role("button", name="bob").click()
-    profile = page.get_by_role("dialog", name="Profile of bob")
-    await profile.get_by_role("button", name="Give or remove roles").click()
+    profile = page.get_by_role("dialog", name="bob's profile")
+    await profile.get_by_role("button", name="Add or remove roles").click()
     await page.get_by_role("menuitemradio", name="Wardens").click()
     await expect(members.get_by_role("heading", name="Wardens 1")).to_be_visible()
     # The page tells bob why he can't post, and then that he was removed.

@@ -59,7 +59,9 @@ async def fill_in(page: Page, bot: Client, inspector: Inspector) -> None:
     await keys.type("5")
     await keys.press("Enter")
     await expect(page.get_by_label("heat")).to_have_accessible_description("Enter 600 or more.")
-    await expect(page.get_by_label("potter")).to_have_accessible_description("Fill in this field.")
+    await expect(page.get_by_label("potter")).to_have_accessible_description(
+        "This field is required."
+    )
     await keys.press("ControlOrMeta+a")
     await press(page, *"900", "Tab", "a")
     await expect(page.get_by_role("option", name="ann")).to_be_visible()
@@ -85,24 +87,24 @@ async def limit(ann: Reader, server: Server, guild: str, inspector: Inspector) -
     """Give `/purge` to Bob, and keep `/note` for another channel."""
     page = ann.page
     await page.goto(f"{server.url}/settings/guild/{guild}/bots")
-    await page.get_by_role("button", name="Limit commands").click()
-    await page.get_by_label("Limits for").select_option(label="/note")
+    await page.get_by_role("button", name="Command permissions").click()
+    await page.get_by_label("Permissions for").select_option(label="/note")
     await page.get_by_role("button", name="Add channel").click()
     await page.get_by_role("menuitem", name="#General", exact=True).click()
     await expect(page.get_by_text("can use /note. This applies only in #General.")).to_be_visible()
-    await page.get_by_label("Limits for").select_option(label="/purge")
+    await page.get_by_label("Permissions for").select_option(label="/purge")
     await page.get_by_role("combobox", name="Add member").fill("bo")
     await page.get_by_role("option", name="bob").click()
     # The changes outlive the page.
     await page.get_by_role("link", name="Bans").click()
     await page.get_by_role("link", name="Bots").click()
     await expect(page.get_by_text("Only bob and administrators can use /purge.")).to_be_visible()
-    await expect(page.get_by_role("button", name="Save limits")).to_be_in_viewport()
+    await expect(page.get_by_role("button", name="Save permissions")).to_be_in_viewport()
     await inspector.look(page, "limits")
-    await page.get_by_role("button", name="Save limits").click()
-    await expect(page.get_by_text("Limits saved.")).to_be_visible()
+    await page.get_by_role("button", name="Save permissions").click()
+    await expect(page.get_by_text("Permissions saved.")).to_be_visible()
     await page.goto(f"{server.url}/settings/guild/{guild}/audit")
-    await expect(page.get_by_text("changed the command limits of helper")).to_have_count(2)
+    await expect(page.get_by_text("changed helper's command permissions")).to_have_count(2)
     assert ann.faults == []
 
 

@@ -51,11 +51,11 @@ async def test_a_channel_that_disappears_keeps_its_draft(
         await expect(page.get_by_role("heading", name=heading)).to_be_focused()
         await keys.type("sentence")
         await keys.press("Enter")
-        await expect(page.get_by_label("Unsent text")).to_have_value(f"half a {name} ")
+        await expect(page.get_by_label("Unsent draft")).to_have_value(f"half a {name} ")
         await expect(page.locator("[data-composer]")).to_have_count(0)
     assert (await ann.get(f"/channels/{general}/messages")).body == []
     # The way on leads to a place that exists.
-    await page.get_by_role("button", name="Go to your friends and messages").click()
+    await page.get_by_role("button", name="Go to direct messages").click()
     await expect(page.get_by_role("heading", name="Friends")).to_be_visible()
     assert reader.faults == []
 
@@ -195,21 +195,23 @@ async def test_the_composer_says_why_a_message_waits(
     page = reader.page
     await page.clock.install()
     await page.goto(f"{server.url}/channels/{guild}/{channel}")
-    await expect(page.get_by_text("Slow mode: one message every 55 seconds.")).to_be_visible()
+    await expect(page.get_by_text("Slowmode: one message every 55 seconds.")).to_be_visible()
     await reader.say("one")
-    await expect(page.get_by_text("Slow mode: you can post again in 0:")).to_be_visible()
+    await expect(page.get_by_text("Slowmode: you can post again in 0:")).to_be_visible()
     await reader.say("two")
-    await expect(page.get_by_text("Slow mode. This message is sent in 0:")).to_be_visible()
+    await expect(page.get_by_text("This message will be sent in 0:")).to_be_visible()
     await ann.patch(f"/channels/{channel}", {"rate_limit_per_user": 0})
     await page.clock.fast_forward("01:00")
     await reader.reads(["one", "two"])
-    await expect(page.get_by_text("Slow mode")).to_have_count(0)
+    await expect(page.get_by_text("Slowmode")).to_have_count(0)
     # Bob may no longer post: his draft stays for copying.
     await page.locator("[data-composer]").fill("half a thought")
     rule = {"type": 0, "allow": "0", "deny": SEND_MESSAGES}
     await ann.put(f"/channels/{channel}/permissions/{guild}", rule)
-    await expect(page.get_by_text("Only some roles can post in #general.")).to_be_visible()
-    await expect(page.get_by_label("Unsent text")).to_have_value("half a thought")
+    await expect(
+        page.get_by_text("You don't have permission to send messages in #general.")
+    ).to_be_visible()
+    await expect(page.get_by_label("Unsent draft")).to_have_value("half a thought")
     await ann.delete(f"/channels/{channel}/permissions/{guild}")
     await expect(page.locator("[data-composer]")).to_have_value("half a thought")
     assert (await bob.get(f"/channels/{channel}/messages")).body[0]["content"] == "two"

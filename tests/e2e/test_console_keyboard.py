@@ -176,7 +176,7 @@ async def import_as_bob(browser: Browser, server: Server, folder: Path) -> None:
     await prove(page)
     await page.get_by_role("radio", name="All members").check()
     await page.get_by_role("button", name="Start import").click()
-    await expect(page.get_by_role("heading", name="The import is done")).to_be_visible()
+    await expect(page.get_by_role("heading", name="Import complete")).to_be_visible()
     await page.close()
 
 

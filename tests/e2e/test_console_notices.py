@@ -60,12 +60,12 @@ async def test_the_counts_of_an_import_say_whom_they_count(
     await prove(page)
     await page.get_by_role("radio", name="All members").check()
     await owner.press("Start import")
-    await owner.sees("The import is done")
+    await owner.sees("Import complete")
     counted = page.locator("dl > div", has_text="Members and bots")
     await expect(counted.locator("dd")).to_have_text("2")
     await owner.look("counts")
     await owner.press("Manage authors")
-    await owner.sees("0 of 3 claimed. The list has the old members, including bots. It also has")
+    await owner.sees("0 of 3 claimed. Includes former members, bots and anyone else")
     await owner.look("authors")
     assert owner.inspector.faults == []
 
@@ -98,14 +98,18 @@ async def test_each_take_over_has_a_button_and_no_command(
     for path in ("/", "/console/backups", "/console/overview"):
         await page.goto(server.url + path)
         is_paused = doubt == "other_copy" and path != "/"
-        await owner.sees("Check their place, keys and periods" if is_paused else words)
+        await owner.sees("Check their destination, keys and retention" if is_paused else words)
         await expect(page.get_by_text("--take-over")).to_have_count(0)
         if path != "/":
-            await expect(page.get_by_role("button", name="Use this place anyway")).to_be_visible()
+            await expect(
+                page.get_by_role("button", name="Use this destination anyway")
+            ).to_be_visible()
             await owner.look(f"{doubt}-{path.rpartition('/')[2]}")
-    await owner.press("Use this place anyway")
+    await owner.press("Use this destination anyway")
     await owner.sees("First check how long this server keeps backups")
-    await page.get_by_role("dialog").get_by_role("button", name="Use this place anyway").click()
+    await (
+        page.get_by_role("dialog").get_by_role("button", name="Use this destination anyway").click()
+    )
     await page.get_by_role("dialog").get_by_label("Password").fill(PASSWORD)
     await page.keyboard.press("Enter")
     await state_with(server, lambda state: not state["alerts"])

@@ -58,11 +58,11 @@ async def test_a_failed_check_shows_its_steps(browser: Browser, den: Path, tmp_p
         ann = await typist_at(browser, server, "checks")
         owner, failed = Owner(ann.page), ann.page.get_by_role("listitem").filter(has_text="[sso.")
         local = ann.page.get_by_role("listitem").filter(has_text="only this machine can reach")
-        await local.get_by_role("button", name="Show the steps").click(timeout=TASK_MS)
+        await local.get_by_role("button", name="Show steps").click(timeout=TASK_MS)
         await owner.sees("--listen 0.0.0.0:8080")
         await owner.look("listen")
         await ann.page.keyboard.press("Escape")
-        await ann.reach(failed.get_by_role("button", name="Show the steps"))
+        await ann.reach(failed.get_by_role("button", name="Show steps"))
         first = server.operate("show_server")["tasks"]["doctor"]["started_at"]
         await owner.look("failed-check")
         await ann.press("Enter")
@@ -95,7 +95,7 @@ async def test_the_keyboard_restores_a_backup(browser: Browser, den: Path, tmp_p
         await ann.reach(page.get_by_role("dialog").get_by_role("switch"))
         await ann.press("Space")
         await ann.choose("Replace all data")
-        await expect(page.get_by_text("The restore is done.")).to_be_visible(timeout=TASK_MS)
+        await expect(page.get_by_text("Restore complete.")).to_be_visible(timeout=TASK_MS)
         assert ann.faults == []
     finally:
         assert await asyncio.to_thread(server.stop) == 0

@@ -37,8 +37,8 @@ async def prove(page: Page) -> None:
 
 async def test_a_setting_is_changed_by_keyboard(server: Server, browser: Browser) -> None:
     page = await console(browser, server, "settings")
-    await expect(page.get_by_label("Factor for rate limits")).to_be_disabled(timeout=WITHIN_MS)
-    field = page.get_by_label("Applications per person")
+    await expect(page.get_by_label("Rate limit multiplier")).to_be_disabled(timeout=WITHIN_MS)
+    field = page.get_by_label("Applications per user")
     await field.fill("0")
     await page.keyboard.press("Enter")
     await prove(page)
@@ -107,12 +107,12 @@ async def test_an_owner_sets_up_backups_and_restarts(
     await page.get_by_role("switch", name="I have stored the key safely").check()
     await look("backups-key")
     await press("Use this key")
-    await page.get_by_label("Address", exact=True).fill(str(tmp_path / "place"))
+    await page.get_by_label("Path or URL", exact=True).fill(str(tmp_path / "place"))
     await page.keyboard.press("Enter")
     await shows("Passed")
     await look("backups")
 
-    for name, text in (("Settings", "Link previews"), ("Mail and push", "Outgoing mail"),
+    for name, text in (("Settings", "Link previews"), ("Email and push", "Outgoing email"),
                        ("Certificate", "No HTTPS"), ("Updates", "New versions")):  # fmt: skip
         await page.get_by_role("link", name=name, exact=True).click()
         await shows(text)
@@ -123,14 +123,14 @@ async def test_an_owner_sets_up_backups_and_restarts(
     await shows("checks passed")
     await look("checks")
     await page.get_by_role("link", name="Voice", exact=True).click()
-    await page.get_by_label("Video to one person").fill("2000")
+    await page.get_by_label("Video bandwidth per viewer").fill("2000")
     await page.keyboard.press("Enter")
-    await shows("Some settings count only after a restart.")
+    await shows("Some settings only take effect after a restart.")
     await look("voice")
     await press("Restart server")
     await page.locator("dialog").get_by_role("button", name="Restart server").click()
     await shows("The server has restarted.")
-    await expect(page.get_by_text("Some settings count")).to_be_hidden()
+    await expect(page.get_by_text("Some settings only take effect")).to_be_hidden()
     await expect(page.get_by_text("The server has restarted.")).to_be_hidden(timeout=TASK_MS)
     await page.get_by_role("link", name="Checks", exact=True).click()
     await shows("The server last started")

@@ -41,10 +41,10 @@ async def test_a_moderator_finds_people_and_checks_permissions(
 
     # From a name in a message to its permissions, and into that person's view.
     await page.locator("[data-timeline]").get_by_role("button", name="bob").last.click()
-    await button("What can bob do?").click()
+    await button("View bob's permissions").click()
     await page.get_by_label("Channel", exact=True).select_option(label="#plans")
     await button("View channels: Denied · Why?").click()
-    await expect(page.get_by_text("In this channel, @everyone is not allowed to.")).to_be_visible()
+    await expect(page.get_by_text("This channel denies it for @everyone.")).to_be_visible()
     await button("View as bob").click()
     plans = page.get_by_role("link", name="plans")
     await expect(page.get_by_text("You're viewing this community as bob.")).to_be_visible()
@@ -79,18 +79,18 @@ async def test_a_moderator_finds_people_and_checks_permissions(
     await expect(page.get_by_text("3 members", exact=True)).to_be_visible()
     await page.get_by_label("Select all shown").check()
     await button("More").click()
-    await page.get_by_role("menuitem", name="Give a role").click()
+    await page.get_by_role("menuitem", name="Add role").click()
     await page.get_by_role("menuitem", name="Crew").click()
-    await expect(page.get_by_text("2 members gain Staff and #plans")).to_be_visible()
+    await expect(page.get_by_text("2 members will gain access to Staff and #plans")).to_be_visible()
     assert (await ann.get(f"{at}/members/{cat.id}")).body["roles"] == []
     await button("Apply change").click()
-    await expect(page.get_by_text("2 members were changed.")).to_be_visible()
+    await expect(page.get_by_text("2 members updated.")).to_be_visible()
     await inspector.look(page, "members")
     await button("Kick").click()
     await page.get_by_role("dialog", name="Kick 2 members?").get_by_label("Reason").press("Enter")
     await expect(page.get_by_text("Not a member")).to_have_count(2)
-    await button("Remove inactive members").click()
-    await expect(page.get_by_text("Nobody will be removed.")).to_be_visible()
+    await button("Prune members").click()
+    await expect(page.get_by_text("No one will be removed.")).to_be_visible()
     await expect(button("Remove 0 members")).to_be_disabled()
     assert reader.faults == inspector.faults == []
 
@@ -117,9 +117,9 @@ async def test_each_change_of_permissions_has_a_dry_run(
     await page.locator(f"[data-place='{kiln}']").drag_to(
         page.locator(f"[data-place='{staff}']"), target_position={"x": 60, "y": 10}
     )
-    await expect(page.get_by_text("1 member loses #kiln")).to_be_visible()
+    await expect(page.get_by_text("1 member will lose access to #kiln")).to_be_visible()
     assert (await bob.get(f"/channels/{kiln}")).status == 200
-    await button("Use the category's").click()
+    await button("Sync permissions").click()
     await expect(page.get_by_role("dialog")).to_have_count(0)
     assert (await bob.get(f"/channels/{kiln}")).status == 403
 
@@ -138,10 +138,10 @@ async def test_each_change_of_permissions_has_a_dry_run(
     await page.goto(f"{server.url}/settings/guild/{guild}/roles#{role}")
     await page.get_by_role("switch", name="Administrator").check()
     await button("Save").click()
-    await expect(page.get_by_text("1 member gains Staff")).to_be_visible()
+    await expect(page.get_by_text("1 member will gain access to Staff")).to_be_visible()
     await button("Cancel").click()
     await button("Delete").click()
-    await expect(page.get_by_text("1 member loses #kiln")).to_be_visible()
+    await expect(page.get_by_text("1 member will lose access to #kiln")).to_be_visible()
     await button("Cancel").click()
     await button("View as this role").click()
     await expect(page.get_by_text("You're viewing this community as @Crew.")).to_be_visible()
@@ -176,7 +176,7 @@ async def test_actions_of_the_desk_can_be_undone(
     await button("Bo").first.click()
     said = page.get_by_role("dialog").get_by_text("Cheap pots")
     await expect(said).to_be_visible()
-    await button("Delete the last hour").click()
+    await button("Delete messages from the last hour").click()
     await button("Delete messages").click()
     await expect(said).to_have_count(0)
     await button("Undo").click()
@@ -195,7 +195,7 @@ async def test_actions_of_the_desk_can_be_undone(
 
     await page.goto(f"{server.url}/settings/guild/{guild}/members")
     await page.get_by_label("Select cat").check()
-    await button("Remove inactive members").click()
+    await button("Prune members").click()
     await expect(page.get_by_role("dialog").get_by_role("listitem")).to_contain_text(["cat"])
     await button("Remove 1 member").click()
     await expect(page.get_by_text("1 member", exact=True)).to_be_visible()

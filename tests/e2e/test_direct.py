@@ -87,7 +87,7 @@ SENT = """() => Promise.all(connections.map(async (connection) => {
 
 SEEN = """async () => {
   const found = [];
-  for (const video of document.querySelectorAll('section[aria-label^="Voice of"] video')) {
+  for (const video of document.querySelectorAll('section[aria-label^="Call in"] video')) {
     const track = video.srcObject?.getVideoTracks()[0];
     const by = connections.findIndex((one) =>
       one.connectionState !== "closed" && one.getReceivers().some((each) => each.track === track));
@@ -150,7 +150,7 @@ async def choose(who: Speaker, on: bool) -> None:
     """Turn the setting for direct calls on or off."""
     await who.page.get_by_role("button", name="Settings", exact=True).click()
     await who.page.get_by_role("link", name="Voice").click()
-    await who.page.get_by_role("switch", name="Direct connection in private calls").set_checked(on)
+    await who.page.get_by_role("switch", name="Peer-to-peer calls").set_checked(on)
     await who.page.get_by_role("button", name="Close settings").click()
 
 
@@ -256,11 +256,11 @@ async def test_a_direct_call_switches_to_the_server_without_gaps(
     await is_direct(ann, bob)
     found["begun"] = await silence(ann, bob)
     state = ann.page.locator("[data-voice]")
-    await expect(state).to_have_text("In voice, direct connection")
+    await expect(state).to_have_text("Voice connected (peer-to-peer)")
     panel = ann.page.get_by_role("region", name="Voice", exact=True)
     await panel.get_by_role("button", name="show details").click()
     figures = ann.page.get_by_role("dialog", name="Voice connection")
-    await expect(figures).to_contain_text("Direct connection between the two of you")
+    await expect(figures).to_contain_text("Peer-to-peer")
     await ann.page.keyboard.press("Escape")
 
     # Share a camera and a screen with audio. The server gets them until the direct connection

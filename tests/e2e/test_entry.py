@@ -28,10 +28,10 @@ async def test_a_wrong_password_shows_one_message(server: Server, browser: Brows
     page = reader.page
     await page.goto(server.url)
     await reader.log_in("ann", "not the password")
-    await expect(page.get_by_text("Wrong name or password.")).to_have_count(1)
+    await expect(page.get_by_text("Wrong username or password.")).to_have_count(1)
     await expect(page.get_by_label("Password")).to_have_attribute("aria-invalid", "true")
     # This server needs an invite, so the page offers no form that it would refuse.
-    await expect(page.get_by_text("You need an invite link from a member.")).to_be_visible()
+    await expect(page.get_by_text("Ask a member for an invite link.")).to_be_visible()
     await expect(page.get_by_role("link", name="Create one")).to_have_count(0)
     await page.goto(f"{server.url}/invite/NOTHERE1")
     await expect(page.get_by_role("heading", name="This invite has expired")).to_be_visible()
@@ -63,7 +63,7 @@ async def test_new_accounts_are_offered_only_where_they_are_accepted(
             await link.click()
             await expect(page.get_by_role("heading", name="Create an account")).to_be_visible()
     await page.goto(f"{server.url}/invite/{invite}")
-    await expect(page.get_by_text("This server doesn't accept new accounts.")).to_be_visible()
+    await expect(page.get_by_text("This server isn't accepting new accounts.")).to_be_visible()
     await expect(page.get_by_role("button", name="Log in and join")).to_be_visible()
     await expect(page.get_by_role("button", name="I don't have an account")).to_have_count(0)
 

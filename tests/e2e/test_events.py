@@ -48,25 +48,25 @@ async def test_a_series_is_planned_attended_and_started(
     await form.get_by_role("button", name="Create", exact=True).click()
 
     events = page.get_by_role("dialog", name="Events")
-    await events.get_by_role("button", name="Attend", exact=True).click()
-    await expect(events).to_contain_text("1 attends")
+    await events.get_by_role("button", name="Interested", exact=True).click()
+    await expect(events).to_contain_text("1 interested")
     await events.get_by_role("button", name="Details").click()
     dates = events.get_by_role("listitem").filter(has_text="2070")
     await expect(dates.nth(1)).to_contain_text(re.compile("30 Mar 2070.*19:00"))
-    await choose(page, "23 Mar", "Call off this date")
+    await choose(page, "23 Mar", "Cancel this date")
     await expect(events.get_by_role("article")).to_contain_text("30 Mar")
-    await choose(page, "6 Apr", "Move this date")
+    await choose(page, "6 Apr", "Reschedule this date")
     await page.get_by_label("Start").fill("2070-04-07T20:00")
     await page.keyboard.press("Enter")
-    await expect(dates.nth(2)).to_contain_text(re.compile("7 Apr 2070.*20:00 Moved"))
+    await expect(dates.nth(2)).to_contain_text(re.compile("7 Apr 2070.*20:00 Rescheduled"))
     await inspect(page)
     (event,) = (await clients("ann").get(f"/guilds/{guild}/scheduled-events")).body
     assert event["scheduled_start_time"].startswith("2070-03-30T17:00")
-    await choose(page, "More for Game night", "Start now")
+    await choose(page, "More options for Game night", "Start now")
     await expect(events.get_by_role("button", name="Join")).to_be_visible()
 
     await page.goto(f"{server.url}/events/{guild}/{event['id']}")
-    await expect(events).to_contain_text("Planned by ann")
+    await expect(events).to_contain_text("Created by ann")
     await page.keyboard.press("Escape")
     await expect(page.get_by_role("button", name="Game night Live")).to_be_visible()
     assert [each for each in ann.faults if "status of 400" not in each] == []
@@ -90,7 +90,7 @@ async def test_a_community_is_listed_copied_and_shown_elsewhere(
     await inspect(page)
     await page.get_by_role("link", name="Widget").click()
     await page.get_by_role("switch", name="Show this community").check()
-    await page.get_by_label("Invite to").select_option(label="#general")
+    await page.get_by_label("Invite channel").select_option(label="#general")
     await expect(page.get_by_label("HTML")).to_have_value(re.compile('^<a href=".*/invite/'))
     await expect(page.get_by_role("img", name="Den")).to_have_js_property("naturalHeight", 76)
     await inspect(page)
@@ -107,7 +107,7 @@ async def test_a_community_is_listed_copied_and_shown_elsewhere(
     picnic = {"name": "Picnic", "entity_type": 3, "entity_metadata": {"location": "Park"}, **times}
     event = (await clients("ann").post(f"/guilds/{guild}/scheduled-events", picnic)).body["id"]
     await page.goto(f"{invite}?event={event}")
-    await expect(page.get_by_text("Park · 0 attend")).to_be_visible()
+    await expect(page.get_by_text("Park · 0 interested")).to_be_visible()
     await inspect(page)
     await page.get_by_role("button", name="Cancel").click()
     await page.get_by_role("link", name="Discover").click()
@@ -119,8 +119,8 @@ async def test_a_community_is_listed_copied_and_shown_elsewhere(
     await page.get_by_role("button", name="Join Den").click()
     await expect(page.locator("[data-composer]")).to_be_visible()
     await page.get_by_role("button", name="Events").click()
-    await page.get_by_role("button", name="Attend", exact=True).click()
-    await expect(page.get_by_text("1 attends")).to_be_visible()
+    await page.get_by_role("button", name="Interested", exact=True).click()
+    await expect(page.get_by_text("1 interested")).to_be_visible()
     await clients("ann").call(
         "PATCH", f"/guilds/{guild}/scheduled-events/{event}", json={"status": 2}
     )
@@ -129,7 +129,7 @@ async def test_a_community_is_listed_copied_and_shown_elsewhere(
     await page.goto(link)
     await expect(page.get_by_role("region", name="Channels")).to_contain_text("Hall")
     await inspect(page)
-    await page.get_by_label("Name of your community").fill("Cave")
+    await page.get_by_label("Community name").fill("Cave")
     await page.keyboard.press("Enter")
     await expect(page.get_by_role("link", name="Hall")).to_be_visible()
     assert ann.faults == cat.faults == []

@@ -127,7 +127,7 @@ async def hears(tab: Tab, *wanted: float) -> None:
 
 
 PICTURE = """async () => {
-  const room = document.querySelector('[aria-label="Voice of General"]');
+  const room = document.querySelector('[aria-label="Call in General"]');
   const video = room?.querySelector('video:not([data-mirrored])');
   const found = { decoded: 0, width: 0, shown: video?.videoWidth ?? 0 };
   for (const one of window.connections) {
@@ -164,7 +164,7 @@ async def test_people_in_firefox_and_chromium_hear_and_see_each_other(
     """Each video has the size that it is shown in. The call survives a disconnect."""
     guest = await firefox.tab()
     await guest.go(f"{server.url}/voice-check")
-    ways = "() => document.querySelector('main').innerText.match(/Answers in/g)?.length"
+    ways = "() => document.querySelector('main').innerText.match(/Responded in/g)?.length"
     await guest.until_so(lambda count: count == 2, ways)
     assert guest.faults == []
     await guest.close()
@@ -352,7 +352,7 @@ async def test_a_direct_call_works_between_firefox_and_chromium(
     await hears(ann, 880)
     await bob.hears(440)
     await ann.click("button", "Turn on camera")
-    await bob.until("document.querySelector('section[aria-label^=\"Voice of\"] video')?.videoWidth")
+    await bob.until("document.querySelector('section[aria-label^=\"Call in\"] video')?.videoWidth")
     await choose(bob, on=False)
     await ann.until("() => connections.slice(1).every((one) => one.connectionState === 'closed')")
     await hears(ann, 880)

@@ -25,7 +25,7 @@ async def test_a_starter_set_becomes_a_community_with_a_checklist(
     await page.get_by_label("Name", exact=True).fill("Raiders")
     await page.get_by_role("radio", name="Gaming").check()
     await page.get_by_text("Edit channels and roles").click()
-    await page.get_by_label("Name of channel 4").fill("Best Moments")
+    await page.get_by_label("Channel 4 name").fill("Best Moments")
     await page.get_by_role("button", name="Remove channel 3").click()
     await expect(page.get_by_role("region", name="Preview")).to_contain_text("best-moments")
     await page.get_by_role("button", name="Create community").click()
@@ -47,7 +47,7 @@ async def test_a_starter_set_becomes_a_community_with_a_checklist(
     await other.go("Den")
     await expect(elsewhere).to_have_count(0)
     await other.go("Raiders")
-    await elsewhere.get_by_role("button", name="Remove the checklist").click()
+    await elsewhere.get_by_role("button", name="Dismiss checklist").click()
     await expect(steps).to_have_count(0)
 
     # Members read the news, and moderators also post there and see their own channel.
@@ -67,7 +67,10 @@ async def test_a_starter_set_becomes_a_community_with_a_checklist(
     assert await posts() == [200, 200]
 
     await page.goto(f"{server.url}/settings/guild/{guild}")
-    for label, choice in (("Welcome channel", "#news"), ("Default notifications", "Only mentions")):
+    for label, choice in (
+        ("Welcome channel", "#news"),
+        ("Default notifications", "Only @mentions"),
+    ):
         async with page.expect_response(re.compile(rf"/guilds/{guild}$")):
             await page.get_by_label(label).select_option(label=choice)
     saved = (await api.get(f"/guilds/{guild}")).body
@@ -91,7 +94,7 @@ async def test_the_invite_and_the_welcome_channel_show_what_holds(
     await expect(dialog.get_by_role("button", name="Share")).to_be_enabled()
     held: asyncio.Queue[Route] = asyncio.Queue()
     await page.route("**/channels/*/invites", held.put)
-    await dialog.get_by_label("Maximum uses").select_option("1")
+    await dialog.get_by_label("Max uses").select_option("1")
     for name in ("Share", "Copy link"):
         await expect(dialog.get_by_role("button", name=name)).to_be_disabled()
     await expect(dialog.locator("img[src^='/qr/']")).to_have_count(0)

@@ -42,7 +42,7 @@ async def test_a_custom_status_is_shown_until_its_end(
     await page.get_by_label("Search emoji").fill("bread")
     await page.get_by_role("button", name=":bread:").click()
     await page.get_by_label("What's happening?").fill("Baking")
-    await page.get_by_label("Remove after").select_option("30 minutes")
+    await page.get_by_label("Clear after").select_option("30 minutes")
     await eye.look(page, "custom status")
     await page.get_by_role("button", name="Save").click()
     await bob.go("Den")
@@ -58,8 +58,8 @@ async def test_a_custom_status_is_shown_until_its_end(
     await expect(own).to_contain_text("Baking")
     # The dialog offers the present end first.
     await own.click()
-    await page.get_by_role("menuitem", name="Change custom status").click()
-    await expect(page.get_by_label("Remove after")).to_have_value(re.compile(r"^\d{4}-.*T"))
+    await page.get_by_role("menuitem", name="Edit custom status").click()
+    await expect(page.get_by_label("Clear after")).to_have_value(re.compile(r"^\d{4}-.*T"))
     await page.get_by_role("button", name="Cancel").click()
     await page.clock.fast_forward("31:00")
     await expect(own).not_to_contain_text("Baking")
@@ -88,7 +88,7 @@ async def test_friends_have_notes_and_nicknames_and_join_groups(
     eye, page = Inspector(), ann.page
     friends = page.get_by_role("main").get_by_role("listitem")
     await friends.filter(has_text="bob").get_by_role("button").first.click()
-    profile = page.get_by_role("dialog", name="Profile of bob")
+    profile = page.get_by_role("dialog", name="bob's profile")
     await profile.get_by_role("textbox", name="Note").fill("owes me a book")
     await eye.look(page, "profile")
     await profile.get_by_role("button", name="More").click()
@@ -96,7 +96,7 @@ async def test_friends_have_notes_and_nicknames_and_join_groups(
     await page.get_by_role("dialog").get_by_label("Nickname").fill("Bobby")
     await page.get_by_role("button", name="Save").click()
     await friends.filter(has_text="Bobby").get_by_role("button").first.click()
-    profile = page.get_by_role("dialog", name="Profile of Bobby")
+    profile = page.get_by_role("dialog", name="Bobby's profile")
     await expect(profile.get_by_role("textbox", name="Note")).to_have_value("owes me a book")
     # A direct message becomes a group of three, and the group grows and shrinks.
     await profile.get_by_role("button", name="Message").click()
@@ -105,7 +105,7 @@ async def test_friends_have_notes_and_nicknames_and_join_groups(
     # The answer is lost. The second attempt finds the group that the first one created.
     await page.route("**/users/@me/channels", _without_answer, times=1)
     await page.get_by_role("dialog").get_by_role("button", name="Add people").click()
-    await expect(page.get_by_text("The server doesn't answer")).to_be_visible()
+    await expect(page.get_by_text("Can't reach the server")).to_be_visible()
     await page.get_by_role("dialog").get_by_role("button", name="Add people").click()
     await expect(page.get_by_role("heading", level=1)).to_have_text("Bobby, cat")
     private = (await clients("ann").get("/users/@me/channels")).body
@@ -143,4 +143,4 @@ async def test_a_deleted_account_shows_as_deleted_in_an_open_conversation(
     await expect(main).to_contain_text("This account was deleted.")
     await expect(main).to_contain_text("Deleted user")
     await expect(main).not_to_contain_text("gone")
-    await expect(main).not_to_contain_text("Only the two of you")
+    await expect(main).not_to_contain_text("This is the start of your conversation")

@@ -28,13 +28,13 @@ async def test_custom_emojis_are_created_used_and_deleted(
     await page.get_by_role("menuitem", name="Community settings").click()
     await page.get_by_role("link", name="Emoji").click()
     await expect(page.get_by_text("No emoji yet.")).to_be_visible()
-    await page.get_by_label("Pictures for emoji").set_input_files(
+    await page.get_by_label("Emoji files").set_input_files(
         files=[
             {"name": "hot kiln!.png", "mimeType": "image/png", "buffer": BIG},
             {"name": "x.png", "mimeType": "image/png", "buffer": still()},
         ]
     )
-    first, second = (page.get_by_label(f"Name of emoji {number}") for number in (1, 2))
+    first, second = (page.get_by_label(f"Emoji {number} name") for number in (1, 2))
     await expect(first).to_have_value("hot_kiln")
     await expect(second).to_have_value("emoji_x")
     await second.fill("wrong name")
@@ -118,7 +118,7 @@ async def test_stickers_are_created_sent_and_deleted(
             ("wave.gif", "gif", moving(), ""),
         )
     ):
-        await page.get_by_label("Picture for a sticker").set_input_files(
+        await page.get_by_label("Sticker file").set_input_files(
             files=[{"name": file, "mimeType": f"image/{kind}", "buffer": picture}]
         )
         await expect(page.get_by_label("Name", exact=True)).to_be_focused()
@@ -127,10 +127,10 @@ async def test_stickers_are_created_sent_and_deleted(
         await expect(page.get_by_label("Description")).to_have_count(0)
         await expect(rows.get_by_text("by ann")).to_have_count(at + 1)
     await expect(rows.first).to_contain_text("hot kilnA kiln that smokes · by ann")
-    await page.get_by_label("Picture for a sticker").set_input_files(
+    await page.get_by_label("Sticker file").set_input_files(
         files=[{"name": "big.gif", "mimeType": "image/gif", "buffer": moving(width=400)}]
     )
-    await expect(page.get_by_text("Use one of at most 512 KB")).to_be_visible()
+    await expect(page.get_by_text("The limit is 512 KB")).to_be_visible()
     # A word of the description finds the sticker. Sending it keeps the draft.
     await keys.press("Escape")
     await bob.say("how is it going?")
@@ -212,22 +212,22 @@ async def test_the_audit_log_bans_and_invites_can_be_searched(
     await page.goto(f"{server.url}/settings/guild/{guild}/audit")
     entries = page.get_by_role("main").get_by_role("listitem")
     await expect(entries.filter(has_text="ann banned robot1")).to_contain_text("more spam")
-    await expect(entries.filter(has_text="ann changed the roles of bob")).to_be_visible()
+    await expect(entries.filter(has_text="ann changed bob's roles")).to_be_visible()
     changed = entries.filter(has_text="bob changed #kiln")
     await changed.get_by_role("button", name="Details").press("Enter")
-    await expect(changed.get_by_role("term")).to_have_text(["Name", "Slow mode"])
+    await expect(changed.get_by_role("term")).to_have_text(["Name", "Slowmode"])
     await expect(changed.get_by_role("definition").first).to_have_text("general changed to kiln")
     taken = entries.filter(has_text="ann changed the role Wardens")
     await taken.get_by_role("button", name="Details").press("Enter")
     await expect(taken.get_by_role("definition")).to_have_text("Ban members")
-    await page.get_by_label("Person").select_option("bob")
+    await page.get_by_label("User", exact=True).select_option("bob")
     await expect(entries).to_have_count(1)
     await page.get_by_label("Action").select_option("Member banned")
     await expect(page.get_by_text("No entries match.")).to_be_visible()
-    await page.get_by_label("Person").select_option("Everyone")
+    await page.get_by_label("User", exact=True).select_option("Everyone")
     await expect(entries).to_have_text([re.compile(f"banned robot{at}") for at in (2, 1, 0)])
     # New entries appear on top if they match the filter.
-    await page.get_by_label("Action").select_option("Channel changed")
+    await page.get_by_label("Action").select_option("Channel updated")
     await expect(entries).to_have_count(1)
     await ann.patch(f"/channels/{channel}", {"topic": "Ash and embers"})
     await expect(entries.first).to_contain_text("ann changed #kiln")
@@ -240,11 +240,11 @@ async def test_the_audit_log_bans_and_invites_can_be_searched(
     await page.get_by_role("link", name="Bans").click()
     bans = page.get_by_role("main").get_by_role("listitem")
     await expect(bans).to_have_count(3)
-    await page.get_by_label("Find by name, ID or reason").fill("SPAM")
+    await page.get_by_label("Search by name, ID or reason").fill("SPAM")
     await expect(bans).to_have_count(2)
-    await page.get_by_label("Find by name, ID or reason").fill("robot1")
+    await page.get_by_label("Search by name, ID or reason").fill("robot1")
     await bans.get_by_role("button", name="Unban").click()
-    await expect(page.get_by_text("No banned person matches.")).to_be_visible()
+    await expect(page.get_by_text("No bans found.")).to_be_visible()
     # A long list renders more rows while it is scrolled, and finds invites by code.
     for _ in range(130):
         made = await ann.post(f"/channels/{channel}/invites", {"unique": True})
@@ -252,9 +252,9 @@ async def test_the_audit_log_bans_and_invites_can_be_searched(
     await page.get_by_role("link", name="Invites").click()
     invites = page.get_by_role("main").get_by_role("listitem")
     await expect(invites).to_have_count(100)
-    await page.get_by_label("Find by code, channel or creator").fill(made.body["code"])
+    await page.get_by_label("Search by code, channel or creator").fill(made.body["code"])
     await expect(invites).to_have_count(1)
-    await page.get_by_label("Find by code, channel or creator").fill("#kiln")
+    await page.get_by_label("Search by code, channel or creator").fill("#kiln")
     await expect(invites).to_have_count(100)
     await invites.last.get_by_role("button", name="Revoke").focus()
     await expect(invites).to_have_count(130)
@@ -263,6 +263,6 @@ async def test_the_audit_log_bans_and_invites_can_be_searched(
     await other.page.goto(f"{server.url}/settings/guild/{guild}/overview")
     tabs = other.page.get_by_role("navigation", name="Settings").get_by_role("link")
     await expect(tabs).to_have_text(
-        ["Overview", "Roles", "Undo", "Emoji", "Stickers", "Soundboard"]
+        ["Overview", "Roles", "Recovery", "Emoji", "Stickers", "Soundboard"]
     )
     assert reader.faults == other.faults == []

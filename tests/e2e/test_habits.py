@@ -134,19 +134,17 @@ async def test_a_person_changes_the_keys(server: Server, browser: Browser) -> No
     ann = await Reader.open(browser, server, "ann")
     page, keys = ann.page, ann.page.keyboard
     await page.goto(f"{server.url}/settings/keys")
-    row = page.get_by_role("listitem").filter(has_text="Go to a channel")
+    row = page.get_by_role("listitem").filter(has_text="Quick switcher")
     await row.get_by_role("button").click()
     await keys.press("g")
-    await expect(row.get_by_role("alert")).to_have_text(
-        "G is a key that you type with. Add Ctrl or Alt."
-    )
+    await expect(row.get_by_role("alert")).to_have_text("G is used for typing. Add Ctrl or Alt.")
     await keys.press("Control+f")
-    await expect(row.get_by_role("alert")).to_contain_text("stands for “Search messages”.")
-    await row.get_by_role("button", name="Use it here instead").click()
+    await expect(row.get_by_role("alert")).to_contain_text("assigned to “Search messages”.")
+    await row.get_by_role("button", name="Reassign").click()
     await expect(row.locator("kbd")).to_have_text(["Ctrl", "F"])
     search = page.get_by_role("listitem").filter(has_text="Search messages")
-    await expect(search).to_contain_text("No keys")
-    edit = page.get_by_role("button", name="Change the keys of “Reply”")
+    await expect(search).to_contain_text("Not set")
+    edit = page.get_by_role("button", name="Change shortcut for “Reply”")
     await edit.click()
     await keys.press("a")
     await expect(edit).to_be_visible()
@@ -204,6 +202,6 @@ async def test_a_notice_says_when_requests_must_wait(
         for number in range(11):
             await field.fill(f"nobody{number}")
             await field.press("Enter")
-        await expect(ann.page.get_by_text("That was a lot at once.")).to_be_visible()
+        await expect(ann.page.get_by_text("You're being rate limited.")).to_be_visible()
     finally:
         strict.stop()

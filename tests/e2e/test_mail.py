@@ -67,14 +67,14 @@ async def test_a_forgotten_password_is_reset_by_mail(
     ann = await Reader.open(browser, server, "ann")
     page = ann.page
     await page.goto(f"{server.url}/settings/account")
-    await page.get_by_label("E-mail address").fill(ADDRESS)
+    await page.get_by_label("Email address").fill(ADDRESS)
     await page.get_by_label("Current password").fill("not the password")
-    await page.get_by_role("button", name="Save address").click()
+    await page.get_by_role("button", name="Save email").click()
     await expect(page.get_by_text("Wrong password.")).to_be_visible()
     await page.get_by_label("Current password").fill(PASSWORD)
-    await page.get_by_role("button", name="Save address").click()
-    await expect(page.get_by_text("Not confirmed yet.")).to_be_visible()
-    await page.get_by_role("button", name="Send the e-mail again").scroll_into_view_if_needed()
+    await page.get_by_role("button", name="Save email").click()
+    await expect(page.get_by_text("Not verified yet.")).to_be_visible()
+    await page.get_by_role("button", name="Resend verification email").scroll_into_view_if_needed()
     await _look(inspector, page, "address")
 
     # The link may be opened in another browser, where nobody is logged in.
@@ -82,15 +82,15 @@ async def test_a_forgotten_password_is_reset_by_mail(
     other = visitor.page
     confirm = link_in(await box.next("Confirm"))
     await other.goto(confirm)
-    await expect(other.get_by_role("heading", name="Your address is confirmed")).to_be_visible()
+    await expect(other.get_by_role("heading", name="Email verified")).to_be_visible()
     await _look(inspector, other, "confirmed")
-    await expect(page.get_by_text("Confirmed.", exact=True)).to_be_visible()
+    await expect(page.get_by_text("Verified.", exact=True)).to_be_visible()
 
     await other.get_by_role("button", name="Continue").click()
     await other.get_by_role("link", name="Forgot your password?").click()
-    await expect(other.get_by_label("Username or e-mail address")).to_be_focused()
+    await expect(other.get_by_label("Username or email address")).to_be_focused()
     await other.reload()  # Mails lead to this page too.
-    await expect(other.get_by_label("Username or e-mail address")).to_be_focused()
+    await expect(other.get_by_label("Username or email address")).to_be_focused()
     await _look(inspector, other, "forgot")
     await other.keyboard.type(ADDRESS)
     await other.keyboard.press("Enter")
@@ -107,7 +107,7 @@ async def test_a_forgotten_password_is_reset_by_mail(
     # A link in a mail does not replace the second factor.
     backup = await _second_factor(clients("ann"), "another horse")
     await other.goto(f"{server.url}/forgot")
-    await other.get_by_label("Username or e-mail address").fill("ann")
+    await other.get_by_label("Username or email address").fill("ann")
     await other.get_by_role("button", name="Send link").click()
     await other.goto(link_in(await box.next("Set a new password")))
     await other.get_by_label("New password").fill("third horse")

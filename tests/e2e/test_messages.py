@@ -159,18 +159,18 @@ async def test_files_and_pictures(server: Server, browser: Browser, clients: Cli
     assert max(tops) - min(tops) < 1
     address = page.url
     await grid.nth(1).click()
-    viewer = page.get_by_role("dialog", name="Pictures")
+    viewer = page.get_by_role("dialog", name="Images")
     await expect(viewer.get_by_role("img", name="kiln1.png")).to_be_visible()
     await keys.press("ArrowRight")
     await expect(viewer.get_by_role("img", name="kiln2.png")).to_be_visible()
     await expect(viewer.get_by_text("3 of 3")).to_be_visible()
-    await expect(viewer.get_by_role("button", name="Next picture")).to_have_count(0)
+    await expect(viewer.get_by_role("button", name="Next image")).to_have_count(0)
     width = "image => image.getBoundingClientRect().width"
     before = await viewer.locator("img").evaluate(width)
     await keys.press("+")
     assert await viewer.locator("img").evaluate(width) > before * 1.5
     await keys.press("-")
-    await expect(viewer.get_by_role("link", name="Save picture")).to_have_attribute(
+    await expect(viewer.get_by_role("link", name="Save image")).to_have_attribute(
         "download", "kiln2.png"
     )
     # Back and Escape close it, and leave the conversation where it is.

@@ -1,5 +1,6 @@
 """Rights in the web client: no slip deletes, opens or overwrites anything."""
 
+import re
 from collections.abc import Callable
 
 import pytest
@@ -64,7 +65,7 @@ async def test_a_double_click_deletes_nothing(
     await expect(page.locator("[data-composer]")).to_be_visible()
     if width < 1000:
         await page.locator("main header button[aria-expanded]").first.click()
-    await page.get_by_role("button", name="More about kiln").click()
+    await page.get_by_role("button", name="More options for kiln").click()
     await page.get_by_role("menuitem", name="Edit channel").click()
     settings = page.get_by_role("dialog", name="#kiln", exact=True)
     delete = settings.get_by_role("button", name="Delete", exact=True)
@@ -123,7 +124,7 @@ async def test_a_category_dialog_lists_the_affected_channels(
     for each in (reader, bob):
         await each.go("Den")
     page = reader.page
-    await page.get_by_role("button", name="More about Staff").click()
+    await page.get_by_role("button", name="More options for Staff").click()
     await page.get_by_role("menuitem", name="Edit category").click()
     dialog = page.get_by_role("dialog", name="Staff", exact=True)
     await dialog.get_by_role("radio", name="Permissions").check()
@@ -131,7 +132,7 @@ async def test_a_category_dialog_lists_the_affected_channels(
     await expect(follows).to_contain_text("#plans")
     await expect(follows).to_contain_text("#money")
     await expect(
-        dialog.get_by_text("#lobby has its own permissions and doesn't change.")
+        dialog.get_by_text("#lobby has its own permissions and won't change.")
     ).to_be_visible()
     view = dialog.get_by_role("group", name="View channels")
     await view.get_by_role("button", name="Deny").click()
@@ -143,13 +144,13 @@ async def test_a_category_dialog_lists_the_affected_channels(
     await expect(follows).to_be_visible()
     await page.keyboard.press("Escape")
     # The other direction: a channel takes the permissions of its category.
-    await page.get_by_role("button", name="More about lobby").click()
+    await page.get_by_role("button", name="More options for lobby").click()
     await page.get_by_role("menuitem", name="Edit channel").click()
     dialog = page.get_by_role("dialog", name="#lobby", exact=True)
     await dialog.get_by_role("radio", name="Permissions").check()
-    await dialog.get_by_role("button", name="Use the category's permissions").click()
+    await dialog.get_by_role("button", name="Sync now").click()
     await page.get_by_role("button", name="Apply change").click()
-    await expect(dialog.get_by_text("Has the same permissions as the category")).to_be_visible()
+    await expect(dialog.get_by_text(re.compile("^Synced with category"))).to_be_visible()
     await expect(tree.get_by_role("link", name="lobby")).to_have_count(0)
     assert reader.faults == bob.faults == []
 
@@ -172,7 +173,7 @@ async def test_unsaved_role_changes_are_kept(
     wardens = page.get_by_role("button", name="Wardens")
     await wardens.click()
     # A role without a colour says so, and is not black.
-    await expect(page.get_by_role("switch", name="Show names in a colour")).not_to_be_checked()
+    await expect(page.get_by_role("switch", name="Role color")).not_to_be_checked()
     await page.get_by_role("switch", name="Ban members").check()
     await page.get_by_role("button", name="Keepers").click()
     await expect(page.get_by_role("switch", name="Ban members")).not_to_be_checked()

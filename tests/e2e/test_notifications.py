@@ -207,10 +207,10 @@ async def test_a_person_chooses_what_notifies(server: Server, browser: Browser) 
     switch = page.get_by_role("switch", name="Notifications on this device")
     await expect(switch).not_to_be_checked()
     await switch.click()
-    await expect(page.get_by_text("They arrive only while Hearth is open")).to_be_visible()
+    await expect(page.get_by_text("only arrive while Hearth is open")).to_be_visible()
     await page.evaluate("navigator.serviceWorker.ready.then(() => true)")
     await page.get_by_role("button", name="Send a test").click()
-    test = ["Notifications", "You get them here, even while Hearth is closed.", "test"]
+    test = ["Notifications", "You'll get notifications here, even when Hearth is closed.", "test"]
     await _shows(page, [[*test, "/settings/notifications"]])
     await page.get_by_label("Keywords").fill("kiln, , wood fire")
     await page.get_by_role("button", name="Save").click()

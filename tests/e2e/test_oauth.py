@@ -53,7 +53,7 @@ async def test_a_person_authorizes_limits_and_removes_a_bot(
         "code_challenge_method": "S256",
     }
     await page.goto(f"{server.url}/api/oauth2/authorize?{urlencode(query)}")
-    await expect(page.get_by_text("An application asks for access")).to_be_visible(
+    await expect(page.get_by_text("An application is requesting access")).to_be_visible(
         timeout=WITHIN_MS
     )
     await page.reload()  # As after single sign-on, the request must outlast the page.
@@ -89,18 +89,18 @@ async def test_a_person_authorizes_limits_and_removes_a_bot(
     await profile.get_by_role("button", name="Limit").click()
 
     async with page.expect_response(lambda response: response.request.method == "PATCH"):
-        await page.get_by_role("switch", name="A bot never has more rights").check()
+        await page.get_by_role("switch", name="Limit bots to the permissions").check()
     assert (await owner.get(f"/guilds/{guild}/bots")).body["capped"]
-    await page.get_by_role("button", name="Limit commands").click()
+    await page.get_by_role("button", name="Command permissions").click()
     await page.get_by_text("This bot has no commands").wait_for()
     await look("bots")
-    await page.get_by_role("button", name="Limit commands").click()
+    await page.get_by_role("button", name="Command permissions").click()
     await page.get_by_role("button", name="Remove", exact=True).click()
     await page.get_by_role("dialog").get_by_role("button", name="Remove").click()
     await page.get_by_text("No bots yet").wait_for()
 
     await page.goto(f"{server.url}/settings/authorized")
-    await page.get_by_text("See your name, picture").wait_for()
+    await page.get_by_text("See your name, avatar").wait_for()
     await look("authorized")
     await page.get_by_role("button", name="Revoke").click()
     await page.get_by_role("dialog").get_by_role("button", name="Revoke").click()

@@ -112,7 +112,7 @@ async def test_the_last_channels_are_readable_without_a_server(
     # A list that needs the server is loaded once the server is back.
     await page.get_by_role("button", name="Inbox").click()
     inbox = page.get_by_role("complementary", name="Inbox")
-    await expect(inbox).to_contain_text("The server doesn't answer")
+    await expect(inbox).to_contain_text("Can't reach the server")
     await page.get_by_role("link", name=re.compile("^general")).click()
     await reader.reads(["welcome", "a secret"])
     await asyncio.to_thread(server.start)

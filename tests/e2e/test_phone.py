@@ -123,7 +123,7 @@ async def test_the_browser_installs_the_app(server: Server, browser: Browser) ->
     await expect(page.locator("body")).to_have_attribute("data-asked", "yes")
     # The settings bring it back when the browser offers it again.
     await page.goto(f"{server.url}/settings/appearance")
-    await expect(page.get_by_text("Your browser's menu")).to_be_visible()
+    await expect(page.get_by_text("your browser's menu")).to_be_visible()
     await page.evaluate(OFFER)
     await page.get_by_role("button", name="Install").tap()
     await expect(page.locator("body")).to_have_attribute("data-asked", "yes")

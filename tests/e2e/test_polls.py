@@ -114,8 +114,8 @@ async def spread_news(ann: Speaker, eye: Inspector) -> None:
     await name.click()
     await expect(page.get_by_text("Follows #news in Den")).to_be_visible()
     await eye.look(page, "following")
-    await button(page, "Stop following").click()
-    await button(page.get_by_role("dialog", name="Stop following"), "Stop following").click()
+    await button(page, "Unfollow").click()
+    await button(page.get_by_role("dialog", name="Unfollow"), "Unfollow").click()
     await expect(page.get_by_role("dialog")).to_have_count(0)
 
 
@@ -128,7 +128,7 @@ async def play_a_sound(ann: Speaker, eye: Inspector) -> None:
     await button(page, "Add sounds").click()
     form = page.get_by_role("dialog", name="Add sound")
     for seconds in (6, 1):
-        await page.get_by_label("File for a sound").set_input_files(
+        await page.get_by_label("Sound file").set_input_files(
             {"name": "big_horn.wav", "mimeType": "audio/wav", "buffer": wav(seconds)}
         )
         await form.get_by_role("slider").fill("50")

@@ -123,10 +123,10 @@ async def test_pop_ups_open_beside_their_button(
     members = page.get_by_role("complementary", name="Members")
     for name in ("ann", "bob"):
         await opener.open(f"member {name}", members.get_by_role("button", name=name), keep=True)
-        profile = page.get_by_role("dialog", name=f"Profile of {name}")
+        profile = page.get_by_role("dialog", name=f"{name}'s profile")
         if name == "bob":
             await opener.open("profile, More", profile.get_by_role("button", name="More"))
-        roles = profile.get_by_role("button", name="Give or remove roles")
+        roles = profile.get_by_role("button", name="Add or remove roles")
         await opener.open("profile, roles", roles)
         await profile.get_by_role("button", name="Close").click()
     if width < 1000:
@@ -135,11 +135,13 @@ async def test_pop_ups_open_beside_their_button(
     await opener.open("community", page.get_by_role("banner").get_by_role("button", name="Den"))
     tree = page.get_by_role("navigation", name="Channels")
     await tree.get_by_role("link", name="general", exact=True).hover()
-    await opener.open("channel", tree.get_by_role("button", name="More about general", exact=True))
+    await opener.open(
+        "channel", tree.get_by_role("button", name="More options for general", exact=True)
+    )
     await opener.open(
         "channel, right click", tree.get_by_role("link", name="general", exact=True), "right"
     )
-    await opener.open("category", tree.get_by_role("button", name="More about Workshop"))
+    await opener.open("category", tree.get_by_role("button", name="More options for Workshop"))
     await opener.open("category, right click", tree.get_by_text("Workshop"), "right")
     own = page.get_by_role("region", name="You")
     await opener.open("own status", own.get_by_role("button").first)

@@ -106,7 +106,7 @@ async def test_previews_and_cards(
 
     link = f"{server.url}/channels/{den}/{channel}"
     await bob.post(messages, {"content": f"{link}/{first} <{link}>"})
-    jump = page.get_by_role("link", name="Jump to the message of bob")
+    jump = page.get_by_role("link", name="Jump to bob's message")
     await expect(jump).to_be_in_viewport()
     assert await violations(page, AXE.read_text()) == []
     # Long addresses are cut on the screen, but not in the tip and in a copy.
@@ -123,7 +123,7 @@ async def test_previews_and_cards(
     # The picture must not be on its way when its preview is removed.
     await expect(embed.get_by_role("img")).not_to_have_js_property("naturalWidth", 0)
     await embed.get_by_text("**Not** bold").click(button="right")
-    await page.get_by_role("menuitem", name="Remove previews").click()
+    await page.get_by_role("menuitem", name="Remove embeds").click()
     await expect(embed).to_have_count(0)
 
     # A moderator turns them off for a channel, and on again.

@@ -31,7 +31,7 @@ async def test_the_verification_level_is_set_and_explained(
     await skipped.last.scroll_into_view_if_needed()
     await eye.look(ann.page, "level")
     await expect(bob.page.get_by_text("member of this community for 10 minutes")).to_be_visible()
-    await expect(bob.page.get_by_text("You can only read for now.")).to_be_visible()
+    await expect(bob.page.get_by_text("You can't send messages here yet.")).to_be_visible()
     await eye.look(bob.page, "unverified")
     bob_id = (await member.get("/users/@me")).body["id"]
     await owner.patch(f"/guilds/{guild}/members/{bob_id}", {"flags": 4})
@@ -62,6 +62,6 @@ async def test_a_manager_removes_a_follower(
     await eye.look(page, "followers")
     await button(row, "Remove").click()
     await button(page.get_by_role("dialog", name="Remove Chess Club"), "Remove").click()
-    await expect(page.get_by_text("No community follows this channel.")).to_be_visible()
+    await expect(page.get_by_text("No communities follow this channel.")).to_be_visible()
     assert (await member.get(f"/channels/{inbox}/webhooks")).body == []
     assert ann.faults == eye.faults == []

@@ -49,7 +49,7 @@ async def bots(server: Server, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator
 
 
 def _profile_of(page: Page, name: str) -> Locator:
-    return page.get_by_role("dialog", name=f"Profile of {name}")
+    return page.get_by_role("dialog", name=f"{name}'s profile")
 
 
 async def _moderate(page: Page, name: str, deed: str, reason: str) -> None:
@@ -140,7 +140,7 @@ async def test_a_new_server_becomes_a_community_with_a_bot(
     # After a kill and a restart, nothing is lost or doubled.
     back = asyncio.create_task(bot.wait_for("ready", timeout=45))
     await asyncio.to_thread(server.kill)
-    await expect(owner.page.get_by_text("The server doesn't answer")).to_be_visible()
+    await expect(owner.page.get_by_text("Can't reach the server")).to_be_visible()
     await owner.say("are you there?")
     await asyncio.to_thread(server.start)
     for reader in (owner, guest):

@@ -181,7 +181,7 @@ async def test_screens_without_an_account_are_accessible(visit: Visit) -> None:
     # The voice check needs no account.
     await page.goto(f"{visit.server.url}/voice-check")
     await expect(page.get_by_role("heading", name="Voice works on this network.")).to_be_visible()
-    await expect(page.get_by_text("Answers in")).to_have_count(2)
+    await expect(page.get_by_text("Responded in")).to_have_count(2)
     await eye.look(page, "voice check")
     await page.get_by_role("button", name="Test microphone").click()
     await expect(page.get_by_text("Your microphone works.")).to_be_visible()
@@ -213,7 +213,7 @@ async def test_a_channel_and_its_panels_are_accessible(visit: Visit) -> None:
     for name, opened in (
         ("Inbox", page.get_by_role("complementary", name="Inbox")),
         ("Pinned messages", page.get_by_role("complementary", name="Pinned messages")),
-        ("Go to… (Ctrl K)", page.get_by_role("combobox")),
+        ("Quick switcher (Ctrl K)", page.get_by_role("combobox")),
         ("Emoji", page.get_by_label("Search emoji")),
     ):
         await page.get_by_role("button", name=name, exact=True).first.click()
@@ -247,7 +247,7 @@ async def test_dialogs_of_a_community_are_accessible(visit: Visit) -> None:
     for item, opened in (
         ("Invite people", "Invite people to Den"),
         ("Notifications", "Notifications for Den"),
-        ("New channel", "New channel"),
+        ("Create channel", "Create channel"),
         ("Delete community", "Delete Den?"),
     ):
         await menu.click()
@@ -263,7 +263,7 @@ async def test_dialogs_of_a_community_are_accessible(visit: Visit) -> None:
 async def test_conversations_and_own_settings_are_accessible(visit: Visit) -> None:
     """Check friends, a group, the list of keys, and the settings of the account."""
     page, eye = await visit.open("/channels/@me"), visit.eye
-    await expect(page.get_by_text("Friends you add show up here")).to_be_visible()
+    await expect(page.get_by_text("No friends yet")).to_be_visible()
     await eye.look(page, "friends")
     if visit.narrow:
         await page.get_by_role("button", name="Channels and communities").click()
@@ -279,7 +279,7 @@ async def test_conversations_and_own_settings_are_accessible(visit: Visit) -> No
     await page.keyboard.press("Escape")
     await eye.look(page, "group")
     await page.keyboard.press("Control+/")
-    await expect(page.get_by_role("dialog", name="Keyboard")).to_be_visible()
+    await expect(page.get_by_role("dialog", name="Keybinds")).to_be_visible()
     await eye.look(page, "keys")
     tabs = ("account", "security", "sessions", "appearance", "keys", "notifications", "voice")
     for tab in tabs:
@@ -297,10 +297,10 @@ async def test_settings_of_a_community_are_accessible(visit: Visit) -> None:
     await entry.get_by_role("button", name="Details").click()
     await eye.look(page, "changes")
     await page.goto(f"{visit.server.url}{settings}/emoji")
-    await page.get_by_label("Pictures for emoji").set_input_files(
+    await page.get_by_label("Emoji files").set_input_files(
         files=[{"name": "kiln.gif", "mimeType": "image/gif", "buffer": moving()}]
     )
-    await expect(page.get_by_label("Name of emoji 1")).to_have_value("kiln")
+    await expect(page.get_by_label("Emoji 1 name")).to_have_value("kiln")
     await eye.look(page, "new emoji")
     await page.get_by_role("button", name="Add 1 emoji").click()
     await expect(page.get_by_text(":kiln:", exact=True)).to_be_visible()
@@ -315,7 +315,7 @@ async def test_stickers_are_accessible(visit: Visit) -> None:
     await settled(page)
     await page.goto(f"{visit.server.url}/settings/guild/{visit.path.split('/')[2]}/stickers")
     await expect(page.get_by_text("No stickers yet.")).to_be_visible()
-    await page.get_by_label("Picture for a sticker").set_input_files(
+    await page.get_by_label("Sticker file").set_input_files(
         files=[{"name": "kiln.gif", "mimeType": "image/gif", "buffer": moving()}]
     )
     await expect(page.get_by_label("Name", exact=True)).to_be_visible()
@@ -340,10 +340,10 @@ async def test_stickers_are_accessible(visit: Visit) -> None:
 async def _people(eye: Inspector, page: Page) -> None:
     """Check a profile, and each dialog for moderators."""
     article = page.locator("article", has_text="hello from bob")
-    profile = page.get_by_role("dialog", name="Profile of bob")
+    profile = page.get_by_role("dialog", name="bob's profile")
     for item, title in (
         (None, None),
-        ("Change nickname", "Nickname of bob"),
+        ("Change nickname", "bob's nickname"),
         ("Time out", "Time out bob?"),
         ("Kick", "Kick bob?"),
         ("Ban", "Ban bob?"),
@@ -372,7 +372,7 @@ async def _channel(eye: Inspector, page: Page) -> None:
     await dialog.get_by_role("radio", name="Permissions").check()
     await expect(dialog.get_by_role("group", name="View channels")).to_be_visible()
     await eye.look(page, "channel permissions")
-    await dialog.get_by_label("Check result for").fill("b")
+    await dialog.get_by_label("Check access for").fill("b")
     await expect(page.get_by_role("option", name="bob")).to_be_visible()
     await eye.look(page, "finding a member")
     await page.keyboard.press("Enter")

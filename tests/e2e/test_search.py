@@ -201,7 +201,7 @@ async def test_a_search_waits_for_the_index(
     panel = page.get_by_role("complementary", name="Search")
     await panel.get_by_role("combobox").fill("us")
     await panel.get_by_role("combobox").press("Enter")
-    await expect(panel.get_by_text("1,234 messages are done")).to_be_visible()
+    await expect(panel.get_by_text("1,234 so far")).to_be_visible()
     await expect(panel.locator("article")).to_contain_text("just us two")
     assert len(asked) == 2, asked
     assert reader.faults == []

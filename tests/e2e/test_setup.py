@@ -54,9 +54,9 @@ async def test_a_taken_port_leads_to_the_lines_for_a_proxy(
         page = (await visit(browser, server.link[:-1])).page
         await expect(page.get_by_role("heading", name="This link no longer works")).to_be_visible()
         await page.goto(server.link)
-        await expect(page.get_by_role("note")).to_contain_text(f"{PROGRAM} uses port")
+        await expect(page.get_by_role("note")).to_contain_text(f"{PROGRAM} is using port")
         await expect(page.get_by_role("radio", name="Behind a proxy")).to_be_checked()
-        await page.get_by_role("button", name="Show the settings").click()
+        await page.get_by_role("button", name="Show configuration").click()
         await expect(page.get_by_text("Enter a domain such as")).to_be_visible()
         await page.get_by_role("textbox", name="Domain").fill("chat.example.org")
         await page.keyboard.press("Enter")

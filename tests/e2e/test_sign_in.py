@@ -141,7 +141,7 @@ async def test_a_person_without_a_password_comes_and_goes(
     await page.get_by_role("dialog").get_by_label("dan").fill("dan")
     await press(page, "Confirm with Club")
     await log_in_at_the_club(page, "d-1")
-    await page.get_by_role("button", name="Delete for good").click()
+    await page.get_by_role("button", name="Delete permanently").click()
     await expect(page.get_by_role("heading", name="Welcome back")).to_be_visible()
     await press(page, "Continue with Club")
     await log_in_at_the_club(page, "d-1")
@@ -153,7 +153,7 @@ async def test_a_person_without_a_password_comes_and_goes(
 async def test_an_account_is_linked_and_unlinked(browser: Browser, server: Server) -> None:
     page = (await Reader.open(browser, server, "bob")).page
     await page.goto(f"{server.url}/login/sso/club?code=a&state=b")
-    await expect(page.get_by_text("began in another browser")).to_be_visible()
+    await expect(page.get_by_text("was started in another browser")).to_be_visible()
     await page.goto(f"{server.url}/settings/security")
     for agreed in (False, True):
         await press(page, "Link")
@@ -163,7 +163,7 @@ async def test_an_account_is_linked_and_unlinked(browser: Browser, server: Serve
             await log_in_at_the_club(page, "b-1")
         else:
             await page.get_by_role("button", name="Deny").click()
-            await expect(page.get_by_text("was cancelled or refused")).to_be_visible()
+            await expect(page.get_by_text("was canceled or denied")).to_be_visible()
             await press(page, "Back")
     await press(page, "Unlink")
     await page.get_by_role("dialog").get_by_label("Current password").fill(PASSWORD)

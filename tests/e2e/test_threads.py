@@ -25,7 +25,7 @@ async def use_threads(ann: Reader, bob: Client, channel: str, look: Look) -> Non
     tree = page.get_by_role("navigation", name="Channels")
     await bob.post(f"/channels/{channel}/messages", {"content": "Glaze day"})
     await page.get_by_role("article").filter(has_text="Glaze day").click(button="right")
-    await page.get_by_role("menuitem", name="Start a thread").click()
+    await page.get_by_role("menuitem", name="Create thread").click()
     await expect(page.get_by_label("Thread name")).to_have_value("Glaze day")
     await page.keyboard.press("Enter")
     await expect(page.get_by_role("link", name="Show in #general")).to_be_visible()
@@ -100,7 +100,7 @@ async def use_a_forum(page: Page, bob: Client, forum: str, look: Look) -> None:
     await page.get_by_role("textbox", name="Message").fill("After the second firing")
     picture = {"name": "a.png", "mimeType": "image/png", "buffer": still()}
     await page.locator("input[type=file]").set_input_files(picture)  # pyright: ignore[reportArgumentType]
-    await expect(page.get_by_placeholder("Describe this image")).to_be_visible()
+    await expect(page.get_by_placeholder("Add alt text")).to_be_visible()
     await page.get_by_role("button", name="Post", exact=True).click()
     await expect(page.get_by_role("alert")).to_have_text("Choose at least one tag.")
     await page.get_by_role("button", name="kiln").click()

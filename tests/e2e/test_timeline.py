@@ -95,7 +95,7 @@ async def test_loading_older_messages_does_not_move_the_visible_ones(
     # Return to the newest messages, page by page or at once.
     await timeline.evaluate("log => { log.scrollTop = log.scrollHeight }")
     await expect(page.locator(f'[data-key="{ids[240]}"]')).to_be_attached()
-    await page.get_by_role("button", name="Jump to latest").click()
+    await page.get_by_role("button", name="Jump to present").click()
     await expect(rows.last).to_have_attribute("data-key", latest)
     await expect(page.locator(f'[data-key="{latest}"]')).to_be_in_viewport()
     await bob.close()
@@ -116,7 +116,7 @@ async def test_replies_and_links_jump_to_their_message(server: Server, browser: 
     await expect(first.locator("article")).to_be_focused()
     await page.goto(f"{server.url}{path}/{ids[200]}")
     await expect(page.locator(f'[data-key="{ids[200]}"]')).to_be_in_viewport()
-    await page.get_by_role("button", name="Jump to latest").click()
+    await page.get_by_role("button", name="Jump to present").click()
     await expect(page.locator(f'[data-key="{ids[-1]}"]')).to_be_in_viewport()
     # At the end of the channel, the timeline follows new messages.
     channel = path.rpartition("/")[2]

@@ -122,7 +122,7 @@ async def test_a_long_press_opens_the_menu(
     box = await name.bounding_box()
     assert box is not None
     await page.touchscreen.tap(box["x"] + 10, box["y"] - 14)
-    await expect(page.get_by_role("dialog", name="Profile of ann")).to_be_visible()
+    await expect(page.get_by_role("dialog", name="ann's profile")).to_be_visible()
     await page.keyboard.press("Escape")
     # Wide pictures fit the screen.
     form = aiohttp.FormData()

@@ -33,7 +33,7 @@ async def test_one_failed_request_costs_one_part_of_the_page(
     inbox = page.get_by_role("complementary", name="Inbox")
     await inbox.get_by_role("radio", name="Unread").click()
     cards = inbox.get_by_role("article")
-    await expect(cards.first).to_contain_text("The server doesn't answer.")
+    await expect(cards.first).to_contain_text("Can't reach the server.")
     await expect(cards.nth(1)).to_contain_text("hello 10")
     # Previews load as they come into view, and the list keeps the focus and its position.
     await cards.first.focus()
@@ -67,12 +67,12 @@ async def test_nothing_typed_or_chosen_is_lost(
     # A note that could not be saved is there again, and is saved then.
     await ann.go("Den")
     member = page.get_by_role("complementary", name="Members").get_by_role("button", name="bob")
-    note = page.get_by_role("dialog", name="Profile of bob").get_by_role("textbox", name="Note")
+    note = page.get_by_role("dialog", name="bob's profile").get_by_role("textbox", name="Note")
     await page.route("**/users/@me/notes/*", _lose)
     await member.click()
     await note.fill("owes me a book")
     await page.keyboard.press("Escape")
-    await expect(page.get_by_text("The server doesn't answer.")).to_be_visible()
+    await expect(page.get_by_text("Can't reach the server.")).to_be_visible()
     await page.unroute("**/users/@me/notes/*")
     await member.click()
     await expect(note).to_have_value("owes me a book")

@@ -60,7 +60,7 @@ async def test_the_relay_is_used_if_no_other_route_works(
     guest = await (await browser.new_context()).new_page()
     await guest.goto(f"{server.url}/voice-check")
     row = guest.get_by_role("listitem").filter(has_text="Relay (TURN)")
-    await expect(row).to_contain_text("Answers in")
+    await expect(row).to_contain_text("Responded in")
     ann = await Speaker.come(browser, server, "ann", 440)
     bob = await Speaker.come(browser, server, "bob", 880)
     await ann.page.add_init_script(ONLY_RELAYS)

@@ -128,7 +128,7 @@ async def test_an_update_keeps_everything_typed(
 
     await everything()
     place = await page.evaluate(SCROLL)
-    await expect(page.get_by_role("button", name="Jump to latest")).to_be_visible()
+    await expect(page.get_by_role("button", name="Jump to present")).to_be_visible()
     await asyncio.to_thread(server.stop)
     server.prefix = ()
     await page.evaluate(HIDE)

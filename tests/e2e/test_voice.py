@@ -241,7 +241,7 @@ async def test_two_people_talk_and_a_moderator_mutes_and_moves_them(
     await bob.hears(440)
     # A person muted by a moderator is not heard, either.
     await ann.voice("Kitchen", "bob").click()
-    profile = ann.page.get_by_role("dialog", name="Profile of bob")
+    profile = ann.page.get_by_role("dialog", name="bob's profile")
     await profile.get_by_role("switch", name="Mute for everyone").check()
     await ann.hears()
     await profile.get_by_role("switch", name="Mute for everyone").uncheck()
@@ -270,7 +270,7 @@ async def test_people_without_a_microphone_can_listen(
     ann = await Speaker.come(browser, server, "ann", 440)
     bob = await Speaker.come(browser, server, "bob", 0)
     await bob.join("Kitchen")
-    await expect(bob.page.get_by_text("The microphone is blocked.")).to_be_visible()
+    await expect(bob.page.get_by_text("Microphone access is blocked.")).to_be_visible()
     await ann.join("Kitchen")
     await bob.hears(440)
     await ann.hears()
@@ -310,10 +310,10 @@ async def test_push_to_talk_and_volume_per_person(
         await bob.hears()
     await ann.page.keyboard.up("F8")
     await bob.voice("Kitchen", "ann").click()
-    profile = bob.page.get_by_role("dialog", name="Profile of ann")
-    await profile.get_by_role("slider", name="Volume of ann").fill("40")
+    profile = bob.page.get_by_role("dialog", name="ann's profile")
+    await profile.get_by_role("slider", name="User volume for ann").fill("40")
     await bob.plays(0.4)
-    await profile.get_by_role("switch", name="Mute for you").check()
+    await profile.get_by_role("switch", name="Mute").check()
     await bob.plays(0)
     # In this channel, everybody but the owner must use push-to-talk.
     await bob.page.keyboard.press("Escape")
@@ -341,7 +341,7 @@ async def test_a_camera_is_sent_only_to_viewers(
     await bob.join("Kitchen")
     await ann.hears(880)
     await ann.page.get_by_role("button", name="Turn on camera").click()
-    picture = bob.page.get_by_role("region", name="Voice of Kitchen").locator("video")
+    picture = bob.page.get_by_role("region", name="Call in Kitchen").locator("video")
     await expect(picture).to_have_count(1, timeout=WITHIN_MS)
     await bob.sees(picture)
     await expect(bob.voice("Kitchen", "ann")).to_have_accessible_name(
@@ -354,7 +354,7 @@ async def test_a_camera_is_sent_only_to_viewers(
     await bob.join("Kitchen")
     await ann.until(f"{LAYERS_SENT} > 0")
     await bob.until(
-        "document.querySelector('section[aria-label=\"Voice of Kitchen\"] video')"
+        "document.querySelector('section[aria-label=\"Call in Kitchen\"] video')"
         "?.getVideoPlaybackQuality().totalVideoFrames > 0"
     )
     await ann.page.get_by_role("button", name="Turn off camera").click()
@@ -388,7 +388,7 @@ async def test_a_shared_screen_is_sent_only_to_people_who_watch(
         await bob.page.get_by_role("button", name="Channels and communities").click()
     tree = bob.page.get_by_role("navigation", name="Channels")
     await tree.get_by_role("link", name="Kitchen, voice").click()
-    room = bob.page.get_by_role("region", name="Voice of Kitchen")
+    room = bob.page.get_by_role("region", name="Call in Kitchen")
     watch = room.get_by_role("button", name="Watch")
     await expect(watch).to_be_visible()
     eye = Inspector()
@@ -399,21 +399,21 @@ async def test_a_shared_screen_is_sent_only_to_people_who_watch(
         await bob.page.keyboard.press("F6")
     await bob.page.keyboard.press("Enter")
     await bob.sees(room.locator("video"))
-    await expect(room.get_by_role("button", name="ann's screen. Enlarge")).to_be_focused()
+    await expect(room.get_by_role("button", name="ann's screen. Focus")).to_be_focused()
     await bob.page.keyboard.press("Enter")
-    await expect(room.get_by_role("button", name="ann's screen. Show everyone")).to_be_visible()
+    await expect(room.get_by_role("button", name="ann's screen. Show grid")).to_be_visible()
     await eye.look(bob.page, "screen")
     await ann.until(f"{LAYERS_SENT} > 0")
     # The presenter sees who watches, and everyone sees what is shared.
-    shown = ann.page.get_by_role("region", name="Voice of Kitchen")
+    shown = ann.page.get_by_role("region", name="Call in Kitchen")
     await expect(shown.get_by_role("button", name="viewer: bob")).to_be_visible()
     for place in (room, shown):
         await expect(place.get_by_text(re.compile(r"\d+ × \d+, \d+ fps, \w+ "))).to_have_count(1)
     # A separate window shows the screen on every page.
-    apart = room.get_by_role("button", name="Open in a separate window")
+    apart = room.get_by_role("button", name="Pop out")
     await room.locator("video").hover(force=True)
     await apart.click()
-    back = room.get_by_role("button", name="Move back into the page")
+    back = room.get_by_role("button", name="Pop back in")
     await expect(back).to_be_visible()
     await bob.until("document.pictureInPictureElement?.videoWidth > 0")
     await back.click()
@@ -424,7 +424,7 @@ async def test_a_shared_screen_is_sent_only_to_people_who_watch(
     if width < 768:
         await bob.page.get_by_role("button", name="Channels and communities").click()
     await bob.voice("Kitchen", "ann").click()
-    await expect(bob.page.get_by_role("slider", name="Volume of ann")).to_be_visible()
+    await expect(bob.page.get_by_role("slider", name="User volume for ann")).to_be_visible()
     await eye.look(bob.page, "profile")
     await ann.page.get_by_role("button", name="Stop sharing").click()
     await expect(room.locator("video")).to_have_count(0, timeout=WITHIN_MS)
@@ -444,20 +444,20 @@ async def test_listeners_ask_to_speak_on_a_stage(
         browser, server, "bob", 880, color_scheme="dark", reduced_motion="reduce", bypass_csp=True
     )
     await ann.join("Hall")
-    await ann.page.get_by_role("button", name="Open the stage").click()
-    form = ann.page.get_by_role("dialog", name="Open the stage")
+    await ann.page.get_by_role("button", name="Start the stage").click()
+    form = ann.page.get_by_role("dialog", name="Start the stage")
     await form.get_by_label("Topic").fill("How bread rises")
-    await form.get_by_role("button", name="Open stage").click()
-    hall = ann.page.get_by_role("region", name="Voice of Hall")
+    await form.get_by_role("button", name="Start stage").click()
+    hall = ann.page.get_by_role("region", name="Call in Hall")
     await expect(hall.get_by_role("heading", name="How bread rises")).to_be_visible()
-    await hall.get_by_role("button", name="Join the speakers").click()
+    await hall.get_by_role("button", name="Become a speaker").click()
     await bob.page.get_by_role("link", name="Hall, live stage").click()
     await bob.is_in()
     await bob.hears(440)
     await ann.hears()
     await bob.page.set_viewport_size({"width": 390, "height": 800})
-    stage = bob.page.get_by_role("region", name="Voice of Hall")
-    await stage.get_by_role("button", name="Ask to speak").click()
+    stage = bob.page.get_by_role("region", name="Call in Hall")
+    await stage.get_by_role("button", name="Request to speak").click()
     eye = Inspector()
     await eye.look(bob.page, "stage")
     await hall.get_by_role("button", name="Allow bob to speak").click()
@@ -466,15 +466,15 @@ async def test_listeners_ask_to_speak_on_a_stage(
     await ann.hears(880)
     await eye.look(bob.page, "speaking")
     await ann.voice("Hall", "bob").click()
-    profile = ann.page.get_by_role("dialog", name="Profile of bob")
-    await profile.get_by_role("button", name="Move to the audience").click()
+    profile = ann.page.get_by_role("dialog", name="bob's profile")
+    await profile.get_by_role("button", name="Move to audience").click()
     await ann.hears()
     await ann.page.keyboard.press("Escape")
     await expect(hall.get_by_role("region", name="Audience").get_by_text("bob")).to_be_visible()
-    await hall.get_by_role("button", name="End the stage").click()
+    await hall.get_by_role("button", name="End stage").click()
     await expect(stage.get_by_role("heading", name="How bread rises")).to_have_count(0)
     # The stage's chat reports these events.
-    await ann.page.get_by_role("button", name="Show the chat").click()
+    await ann.page.get_by_role("button", name="Show chat").click()
     await expect(ann.page.locator("[data-timeline] article")).to_contain_text(
         [
             "ann started the stage “How bread rises”.",
@@ -550,12 +550,12 @@ async def test_voice_reconnects_after_disconnects_and_restarts(
     assert await ann.connections() == 1
     await ann.page.get_by_role("button", name="Turn on camera").click()
     await bob.page.get_by_role("button", name="Share your screen").click()
-    seen = ann.page.get_by_role("region", name="Voice of Kitchen")
+    seen = ann.page.get_by_role("region", name="Call in Kitchen")
     await seen.get_by_role("button", name="Watch").click()
     for each in (ann, bob):
         await each.sees_again(0)
     await seen.locator("video").last.hover(force=True)
-    await seen.get_by_role("button", name="Open in a separate window").click()
+    await seen.get_by_role("button", name="Pop out").click()
     await ann.until(f"({APART})()")
     for each in (ann, bob):
         await each.page.evaluate(NOTE_WORDS)
@@ -608,7 +608,7 @@ async def test_calls_continue_after_a_crash_of_the_voice_process(
     await bob.join("Kitchen")
     await ann.hears(880)
     await ann.page.get_by_role("button", name="Turn on camera").click()
-    room = bob.page.get_by_role("region", name="Voice of Kitchen")
+    room = bob.page.get_by_role("region", name="Call in Kitchen")
     await expect(room.locator("video")).to_have_count(1, timeout=WITHIN_MS)
     await expect(bob.voice("Kitchen", "ann")).to_have_accessible_name(
         re.compile("camera on$"), timeout=WITHIN_MS

@@ -124,7 +124,7 @@ async def test_noise_suppression_keeps_the_voice(
     await ann.page.goto(server.url)
     await ann.connected()
     await ann.join("Kitchen")
-    await expect(ann.page.get_by_text("its own is used")).to_be_visible()
+    await expect(ann.page.get_by_text("Using standard instead")).to_be_visible()
     assert await ann.page.evaluate("asked") == [True]
     assert ann.faults == bob.faults == []
 
@@ -162,18 +162,18 @@ async def test_an_unavailable_microphone_is_explained(
     await ann.join("Kitchen")
     await bob.join("Kitchen")
     await bob.page.set_viewport_size({"width": 390, "height": 800})
-    room = bob.page.get_by_role("region", name="Voice of Kitchen")
+    room = bob.page.get_by_role("region", name="Call in Kitchen")
     eye = Inspector()
-    await expect(room.get_by_text("The microphone is blocked.")).to_be_visible()
+    await expect(room.get_by_text("Microphone access is blocked.")).to_be_visible()
     told = bob.page.get_by_role("status").filter(
-        has_text=re.compile("^(In voice|Uneven|Some|Much|Slight|Long)")
+        has_text=re.compile("^(Voice connected|Unstable|Some|High|Moderate)")
     )
     await expect(told).to_have_count(1)
     await eye.look(bob.page, "refused")
     await bob.hears(440)
-    again = room.get_by_role("button", name="Try the microphone again")
+    again = room.get_by_role("button", name="Retry microphone")
     for refusal, words in (
-        ("NotReadableError", "Another program is using the microphone."),
+        ("NotReadableError", "Another app is using your microphone."),
         ("NotFoundError", "No microphone found."),
     ):
         await bob.page.evaluate("name => { refusal = name }", refusal)
@@ -186,13 +186,13 @@ async def test_an_unavailable_microphone_is_explained(
     # On other pages, the voice panel is still visible.
     await room.get_by_role("button", name="show details").click()
     figures = bob.page.get_by_role("dialog", name="Voice connection")
-    await expect(figures).to_contain_text("UDP, the fastest way")
+    await expect(figures).to_contain_text("UDP (fastest)")
     await eye.look(bob.page, "figures")
     await bob.page.keyboard.press("Escape")
     await expect(figures).to_be_hidden()
     await bob.page.get_by_role("button", name="Channels and communities").click()
     await bob.page.get_by_role("link", name="general", exact=True).click()
-    strip = bob.page.get_by_role("region", name="In voice")
+    strip = bob.page.get_by_role("region", name="Voice connected")
     await eye.look(bob.page, "in voice elsewhere")
     await strip.get_by_role("button", name="Mute").click()
     await ann.hears()
@@ -245,7 +245,7 @@ async def test_blocked_routes_are_avoided_or_explained(
     await panel.get_by_role("button", name="show details").press("Enter")
     figures = bob.page.get_by_role("dialog", name="Voice connection")
     await expect(figures).to_contain_text("your network blocks UDP", timeout=WITHIN_MS)
-    await expect(figures).to_contain_text("Round trip")
+    await expect(figures).to_contain_text("Ping")
     eye = Inspector()
     await eye.look(bob.page, "around")
     await bob.page.keyboard.press("Escape")
@@ -253,10 +253,10 @@ async def test_blocked_routes_are_avoided_or_explained(
     await bob.page.evaluate("shut = 'udp|tcp'")
     tree = bob.page.get_by_role("navigation", name="Channels")
     await tree.get_by_role("link", name="Kitchen, voice").click()
-    room = bob.page.get_by_role("region", name="Voice of Kitchen")
+    room = bob.page.get_by_role("region", name="Call in Kitchen")
     await expect(room.get_by_text("Voice is blocked by your network.")).to_be_visible()
-    await expect(room.get_by_role("link", name="Test the connection")).to_be_visible()
-    await expect(bob.page.locator("[data-voice]")).to_have_text("Not in voice")
+    await expect(room.get_by_role("link", name="Test connection")).to_be_visible()
+    await expect(bob.page.locator("[data-voice]")).to_have_text("Voice disconnected")
     await eye.look(bob.page, "no way")
     # The message also appears on other pages.
     await tree.get_by_role("link", name="general", exact=True).click()
@@ -284,14 +284,14 @@ async def test_people_without_https_can_only_listen(
     await ann.join("Kitchen")
     await bob.join("Kitchen")
     await bob.hears(440)
-    room = bob.page.get_by_role("region", name="Voice of Kitchen")
-    await expect(room.get_by_text("Speaking needs https.")).to_be_visible()
+    room = bob.page.get_by_role("region", name="Call in Kitchen")
+    await expect(room.get_by_text("Speaking requires HTTPS.")).to_be_visible()
     # Settings without an effect on this device are hidden. Muting still works.
     await bob.voice("Kitchen", "ann").click()
-    profile = bob.page.get_by_role("dialog", name="Profile of ann")
-    await expect(profile.get_by_role("switch", name="Mute for you")).to_be_visible()
+    profile = bob.page.get_by_role("dialog", name="ann's profile")
+    await expect(profile.get_by_role("switch", name="Mute")).to_be_visible()
     await expect(profile.get_by_role("slider")).to_have_count(0)
-    await profile.get_by_role("switch", name="Mute for you").check()
+    await profile.get_by_role("switch", name="Mute").check()
     await bob.until("players.some((one) => one.muted)")
     await bob.page.goto(f"http://hearth.test:{server.port}/voice-check")
     verdict = bob.page.locator("[data-verdict]")
@@ -348,7 +348,7 @@ async def test_the_audio_of_a_shared_screen_is_stereo(
     await bob.hears(440)
     # Muting the microphone does not mute the screen.
     await ann.page.keyboard.press("Control+Shift+M")
-    room = ann.page.get_by_role("region", name="Voice of Kitchen")
+    room = ann.page.get_by_role("region", name="Call in Kitchen")
     await room.get_by_role("button", name="Share your screen").click()
     await bob.hears(660)
     await bob.until(f"({SIDES})()")

@@ -135,7 +135,7 @@ async def test_a_lost_answer_schedules_nothing_twice(server: Server, browser: Br
     await page.get_by_role("button", name="Send later").click()
     dialog = page.get_by_role("dialog", name="Send later")
     await dialog.get_by_role("button", name="Tomorrow morning").click()
-    await expect(page.get_by_text("The server doesn't answer")).to_be_visible()
+    await expect(page.get_by_text("Can't reach the server")).to_be_visible()
     await dialog.get_by_role("button", name="Tomorrow morning").click()
     await expect(dialog).to_have_count(0)
     await expect(page.get_by_role("button", name="1 scheduled message")).to_be_visible()
@@ -169,7 +169,7 @@ async def test_messages_are_sent_later(server: Server, browser: Browser) -> None
     await expect(dialog.get_by_role("listitem")).to_contain_text("the kiln is hot")
     await reader.reads([])
     await dialog.get_by_role("button", name="Send now").click()
-    await expect(dialog).to_contain_text("No message is waiting.")
+    await expect(dialog).to_contain_text("No scheduled messages.")
     await reader.reads(["the kiln is hot"])
     await expect(waiting).to_have_count(0)
     assert reader.faults + eye.faults == []

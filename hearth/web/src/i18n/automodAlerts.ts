@@ -2,8 +2,8 @@
 import { texts } from "./index.ts";
 
 export const automodAlerts = texts("automodAlerts", {
-  message: { blocked: "Automod blocked a message by {name}", flagged: "Automod flagged a message by {name}" },
-  name: { blocked: "Automod blocked {name} because of their name", flagged: "Automod flagged the name of {name}" },
+  message: { blocked: "AutoMod blocked a message by {name}", flagged: "AutoMod flagged a message by {name}" },
+  name: { blocked: "AutoMod blocked {name} because of their name", flagged: "AutoMod flagged {name}'s name" },
   rule: "Rule: {name}",
   score: "Spam score: {score}",
   timedOut: "Timeout: {time}",

@@ -2,8 +2,8 @@
 import { texts } from "./index.ts";
 
 export const blocked = texts("blocked", {
-  word: "Automod doesn't allow “{word}” here.",
-  3: "Automod takes this for spam.",
-  5: "Automod doesn't allow that many mentions.",
-  any: "Automod doesn't allow this text.",
+  word: "AutoMod doesn't allow “{word}” here.",
+  3: "AutoMod flagged this as spam.",
+  5: "AutoMod doesn't allow that many mentions.",
+  any: "AutoMod doesn't allow this text.",
 });

@@ -9,8 +9,8 @@ export const caseNotices = texts("caseNotices", {
   review: "Review",
   hide: "Hide until the next one",
   reportDecided: "The moderators have reviewed your report.",
-  appealDecided: "Your appeal has been decided.",
+  appealDecided: "Your appeal has been reviewed.",
   read: "See the outcome",
-  blockedName: "Your name isn't allowed in this community. You can only read until you change it.",
+  blockedName: "Your name isn't allowed in this community. You can't chat until you change it.",
   rename: "Change name",
 });

@@ -4,10 +4,10 @@ import { texts } from "./index.ts";
 export const common = texts("common", {
   copy: "Copy",
   copied: "Copied.",
-  notCopied: "This browser doesn't let the page copy. Select the text and press Ctrl C.",
+  notCopied: "Couldn't copy to the clipboard. Select the text and copy it manually.",
   tryAgain: "Try again",
   loading: "Loading",
-  waiting: "The server doesn't answer yet. Trying again…",
+  waiting: "Can't reach the server. Retrying…",
   close: "Close",
   cancel: "Cancel",
   brand: "Hearth",

@@ -3,14 +3,14 @@ import { texts } from "./index.ts";
 
 export const components = texts("components", {
   purchase: "Purchases aren't available here",
-  spoiler: "Spoiler. Show the content.",
+  spoiler: "Spoiler. Reveal content.",
   waiting: "Waiting for the bot…",
   dismiss: "Dismiss",
   select: {
     option: "Choose an option",
-    person: "Choose a person",
+    person: "Choose a user",
     role: "Choose a role",
-    mentionable: "Choose a person or role",
+    mentionable: "Choose a user or role",
     channel: "Choose a channel",
     search: "Search",
     nothing: "No results.",
@@ -21,8 +21,8 @@ export const components = texts("components", {
     exactly: "Choose {most}.",
   },
   modal: {
-    warning: "This form goes to the bot {name}. Never enter passwords or other secrets.",
-    restored: "Your earlier answers are filled in.",
+    warning: "This form will be submitted to {name}. Never share passwords or other sensitive information.",
+    restored: "Your previous answers were restored.",
     startOver: "Start over",
     optional: "optional",
     submit: "Submit",

@@ -3,8 +3,8 @@ import { texts } from "./index.ts";
 
 export const consoleFrame = texts("consoleFrame", {
   title: "Server console",
-  close: "Close the console",
-  skip: "Skip to the page",
+  close: "Close console",
+  skip: "Skip to content",
   pages: "Pages",
   groups: { start: "Start", people: "People", communities: "Communities", server: "Server" },
   names: {
@@ -17,7 +17,7 @@ export const consoleFrame = texts("consoleFrame", {
     invites: "Invites",
     overview: "Overview",
     settings: "Settings",
-    mail: "Mail and push",
+    mail: "Email and push",
     backups: "Backups",
     certificate: "Certificate",
     updates: "Updates",
@@ -34,7 +34,7 @@ export const consoleFrame = texts("consoleFrame", {
     action: "Confirm",
     cancelled: "Nothing was changed.",
   },
-  lastOperator: "The server would have no operator left. Make another person an operator first.",
+  lastOperator: "The server needs at least one operator. Make someone else an operator first.",
   more: "Show more",
   actions: "Actions",
   noResults: "No results. Try fewer words or filters.",

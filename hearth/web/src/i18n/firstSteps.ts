@@ -7,8 +7,8 @@ export const firstSteps = texts("firstSteps", {
   done: "Done:",
   icon: "Add an icon",
   message: "Say hello",
-  invite: "Get someone to join",
+  invite: "Invite your friends",
   rules: "Set the rules",
-  dismiss: "Remove the checklist",
+  dismiss: "Dismiss checklist",
   finished: "{community} is all set.",
 });

@@ -5,7 +5,7 @@ export const interactions = texts("interactions", {
   used: "{name} used {command}",
   sending: "Sending {command}…",
   thinking: "{name} is thinking…",
-  gaveUp: "The bot didn't finish its answer.",
+  gaveUp: "The bot didn't finish responding.",
   noAnswer: "The bot didn't respond.",
   offline: "The bot is offline.",
   said: "{name}: {text}",

@@ -4,7 +4,7 @@ import { texts } from "./index.ts";
 export const pickers = texts("pickers", {
   thisCommunity: "This community",
   found: "Search results",
-  groups: "Groups",
+  groups: "Categories",
   emoji: {
     label: "Emoji",
     find: "Search emoji",
@@ -13,7 +13,7 @@ export const pickers = texts("pickers", {
     recent: "Recently used",
     tone: "Skin tone",
     tones: {
-      default: "No skin tone",
+      default: "Default",
       light: "Light",
       mediumLight: "Medium-light",
       medium: "Medium",

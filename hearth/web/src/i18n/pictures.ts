@@ -3,9 +3,9 @@ import { texts } from "./index.ts";
 
 export const pictures = texts("pictures", {
   remove: "Remove",
-  unknown: "The browser can't open this picture. Try PNG, JPEG, WebP or GIF.",
-  unreadable: "The browser can't read this file.",
-  animatedSize: "This animated picture is too large. Use one of at most {size} KB.",
-  animatedSide: "This animated picture is too large. Use one of at most {size} KB and {side} pixels on each side.",
-  size: "This picture is too large. Use one of at most {size} KB.",
+  unknown: "Your browser can't open this image. Try PNG, JPEG, WebP or GIF.",
+  unreadable: "Your browser can't read this file.",
+  animatedSize: "This animated image is too large. The limit is {size} KB.",
+  animatedSide: "This animated image is too large. The limit is {size} KB and {side} pixels per side.",
+  size: "This image is too large. The limit is {size} KB.",
 });

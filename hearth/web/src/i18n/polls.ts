@@ -2,8 +2,8 @@
 import { texts } from "./index.ts";
 
 export const polls = texts("polls", {
-  one: "Choose one answer",
-  several: "Choose one or more answers",
+  one: "Select one answer",
+  several: "Select one or more answers",
   ended: "Poll ended",
   ends: "Ends {time}",
   votes: { one: "{count} vote", other: "{count} votes" },
@@ -18,7 +18,7 @@ export const polls = texts("polls", {
     empty: "No one voted",
     view: "View poll",
   },
-  end: { title: "End this poll now?", text: "No one can vote any more, and the result is announced.", action: "End poll" },
+  end: { title: "End this poll now?", text: "Voting will close and the results will be announced.", action: "End poll" },
   form: {
     title: "Create poll",
     intro: "Everyone in this channel can see who voted for what.",
@@ -26,9 +26,9 @@ export const polls = texts("polls", {
     answer: "Answer {number}",
     remove: "Remove answer {number}",
     add: "Add answer",
-    duration: "Ends after",
-    multiple: "Allow several answers",
+    duration: "Duration",
+    multiple: "Allow multiple answers",
     post: "Post poll",
   },
-  emoji: { choose: "Choose an emoji for {name}", remove: "Remove the emoji of {name}" },
+  emoji: { choose: "Choose an emoji for {name}", remove: "Remove emoji from {name}" },
 });

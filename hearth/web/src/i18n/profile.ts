@@ -2,7 +2,7 @@
 import { texts } from "./index.ts";
 
 export const profile = texts("profile", {
-  label: "Profile of {name}",
+  label: "{name}'s profile",
   more: "More",
   remove: "Remove friend",
   accept: "Accept friend request",
@@ -17,11 +17,11 @@ export const profile = texts("profile", {
   timedOut: "Timed out until {date}",
   roles: "Roles",
   moderate: "Moderate",
-  access: "What can {name} do?",
-  giveRoles: "Give or remove roles",
+  access: "View {name}'s permissions",
+  giveRoles: "Add or remove roles",
   since: "Member since",
   onServer: "{date} {place}",
-  thisServer: "on this server",
+  thisServer: "(account created)",
   inCommunity: "in {name}",
   message: "Message",
   edit: "Edit profile",

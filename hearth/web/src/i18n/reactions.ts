@@ -7,7 +7,7 @@ export const reactions = texts("reactions", {
   you: "You",
   others: { one: "{count} other", other: "{count} others" },
   loading: "Loading…",
-  none: "Nobody reacts with this any more.",
+  none: "No reactions with this emoji.",
   more: "Show more",
   with: { one: "{emoji}, {count} person", other: "{emoji}, {count} people" },
 });

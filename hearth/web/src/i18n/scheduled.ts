@@ -2,14 +2,14 @@
 import { texts } from "./index.ts";
 
 export const scheduled = texts("scheduled", {
-  intro: "The server sends your message at this time, even if you're offline.",
+  intro: "Your message will be sent at this time, even if you're offline.",
   action: "Schedule",
   set: "Scheduled: {time}",
   waiting: { one: "{count} scheduled message", other: "{count} scheduled messages" },
   failed: { one: "{count} scheduled message wasn't sent", other: "{count} scheduled messages weren't sent" },
   notSent: "A scheduled message wasn't sent. {reason}",
   title: "Scheduled messages",
-  none: "No message is waiting.",
+  none: "No scheduled messages.",
   where: "{channel} · {time}",
   elsewhere: "Unknown channel",
   now: "Send now",
@@ -20,6 +20,6 @@ export const scheduled = texts("scheduled", {
   replyElsewhere: "Reply to an earlier message",
   ask: {
     title: "Delete this scheduled message?",
-    text: "Its files are deleted too. This can't be undone.",
+    text: "Its attachments will be deleted too. This can't be undone.",
   },
 });

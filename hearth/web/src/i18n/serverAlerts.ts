@@ -8,16 +8,16 @@ export const serverAlerts = texts("serverAlerts", {
   open: "Fix it in the console",
   takeOver: {
     title: "Backups are waiting for your decision.",
-    restored: "The restore is done. One step is left: continue the backups here.",
-    text: "The place of the backups still belongs to another copy of this server. That is expected after a restore. If that copy no longer runs, check how long this server keeps backups. Then choose “Use this place anyway”.",
+    restored: "Restore complete. One last step: resume backups from this server.",
+    text: "The backup destination still belongs to another copy of this server. That is expected after a restore. If that copy is no longer running, check how long this server keeps backups. Then choose “Use this destination anyway”.",
   },
   ownerMissing: {
-    title: "Backups have stopped: the owner of their place is unknown.",
-    text: "The file that names the owner is damaged or missing. If the backups there are those of this server, choose “Use this place anyway”.",
+    title: "Backups have stopped: the destination's owner is unknown.",
+    text: "The file that names the owner is damaged or missing. If the backups there belong to this server, choose “Use this destination anyway”.",
   },
   backupsMissing: {
-    title: "Backups have stopped: the earlier ones are gone from their place.",
-    text: "Check that the disk is mounted, then back up again. To start anew at the empty place, choose “Use this place anyway”.",
+    title: "Backups have stopped: earlier backups are missing from the destination.",
+    text: "Check that the disk is mounted, then back up again. To start over at the empty destination, choose “Use this destination anyway”.",
   },
   next: "Next alert",
   hide: "Hide until this changes",

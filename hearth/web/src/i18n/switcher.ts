@@ -2,10 +2,10 @@
 import { texts } from "./index.ts";
 
 export const switcher = texts("switcher", {
-  label: "Go to",
+  label: "Quick switcher",
   field: "Where do you want to go?",
-  places: "Places",
-  nothing: "No results. Try fewer letters.",
+  places: "Results",
+  nothing: "No results. Try a shorter search.",
   group: "Group",
   direct: "Direct message",
   community: "Community",

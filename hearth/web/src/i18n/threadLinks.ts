@@ -4,7 +4,7 @@ import { texts } from "./index.ts";
 export const threadLinks = texts("threadLinks", {
   list: "Threads",
   back: "Back to {channel}",
-  start: "Start a thread",
+  start: "Create thread",
   started: "{name} started a thread.",
   system: {
     added: "{name} added {other} to the thread.",
@@ -12,6 +12,6 @@ export const threadLinks = texts("threadLinks", {
     renamed: "{name} renamed the thread to “{text}”.",
   },
   locked: "This thread is locked. Only moderators can post.",
-  closed: "Only some roles can post in the threads of this channel.",
+  closed: "You don't have permission to send messages in this channel's threads.",
   forum: "{name}, forum",
 });

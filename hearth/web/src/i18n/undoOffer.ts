@@ -4,5 +4,5 @@ import { texts } from "./index.ts";
 export const undoOffer = texts("undoOffer", {
   undo: "Undo",
   undone: "Undone.",
-  partly: "Not everything could be undone. The page “Undo” in the community's settings says why.",
+  partly: "Some changes couldn't be undone. See Community settings → Recovery for details.",
 });

@@ -3,7 +3,7 @@ import { texts } from "./index.ts";
 
 export const verification = texts("verification", {
   label: "Verification level",
-  hint: "Members can only read until they meet this level and the ones below it. Bots and members who were given a role are exempt.",
+  hint: "Members can't chat until they meet this level and the ones below it. Bots and members who were given a role are exempt.",
   levels: {
     none: "None",
     low: "Low: verified email",
@@ -12,13 +12,13 @@ export const verification = texts("verification", {
     highest: "Highest: works like High",
   },
   unmet: {
-    email: "Verify your email address to take part in this community.",
-    account_age: "You can take part in this community once your account is 5 minutes old.",
-    membership: "You can take part once you've been a member of this community for 10 minutes.",
+    email: "Verify your email address to chat in this community.",
+    account_age: "You can chat in this community once your account is 5 minutes old.",
+    membership: "You can chat once you've been a member of this community for 10 minutes.",
   },
   skipped: {
     email: "This server can't send email, so the verification level doesn't require a verified address.",
-    phone: "This server can't verify phone numbers, so the verification level Highest works like High.",
+    phone: "This server can't verify phone numbers, so the Highest verification level works like High.",
   },
   verify: "Verify email",
   dismiss: "Dismiss",

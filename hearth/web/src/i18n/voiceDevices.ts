@@ -3,16 +3,16 @@ import { texts } from "./index.ts";
 
 export const voiceDevices = texts("voiceDevices", {
   blocked: {
-    microphone: "The microphone is blocked.",
-    camera: "The camera is blocked.",
+    microphone: "Microphone access is blocked.",
+    camera: "Camera access is blocked.",
     screen: "Screen sharing is blocked.",
-    way: "Click the icon next to the address, allow access, and try again.",
+    way: "Click the icon in the address bar, allow access, and try again.",
   },
   busy: {
-    microphone: "Another program is using the microphone.",
-    camera: "Another program is using the camera.",
+    microphone: "Another app is using your microphone.",
+    camera: "Another app is using your camera.",
     screen: "This screen can't be shared right now.",
-    way: "Close the other program, or choose another device in the voice settings.",
+    way: "Close the other app, or choose another device in the voice settings.",
   },
   missing: {
     microphone: "No microphone found.",
@@ -21,9 +21,9 @@ export const voiceDevices = texts("voiceDevices", {
     way: "Connect one, or choose another device in the voice settings.",
   },
   failed: {
-    microphone: "The microphone couldn't be opened: {reason}.",
-    camera: "The camera couldn't be opened: {reason}.",
-    screen: "The screen couldn't be shared: {reason}.",
+    microphone: "Couldn't access your microphone: {reason}.",
+    camera: "Couldn't access your camera: {reason}.",
+    screen: "Couldn't share your screen: {reason}.",
     way: "Try again, or use another browser.",
   },
   unknown: "unknown error",

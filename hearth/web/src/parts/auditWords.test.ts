@@ -5,14 +5,14 @@ import { ACTIONS, deedOf, linesOf } from "./auditWords.ts";
 const entry = (action_type: number, more: Partial<AuditEntry> = {}): AuditEntry => ({ id: "1", action_type, user_id: "2", target_id: null, ...more });
 
 test("each action of the filter has a sentence", () => {
-  for (const [type] of ACTIONS) expect(deedOf(entry(Number(type)), "9", "ann")).toMatch(/^ann (?!did something)/);
-  expect(deedOf(entry(9999), "9", "ann")).toContain("(action 9999)");
+  for (const [type] of ACTIONS) expect(deedOf(entry(Number(type)), "9", "ann")).toMatch(/^ann (?!performed an unknown)/);
+  expect(deedOf(entry(9999), "9", "ann")).toContain("(type 9999)");
 });
 
 test("a ban names the period whose messages were deleted", () => {
   expect(deedOf(entry(22), "9", "ann")).not.toContain("messages");
   const options = { delete_message_seconds: "604800" };
-  expect(deedOf(entry(22, { options }), "9", "ann")).toContain("deleted their messages of the last 7 days");
+  expect(deedOf(entry(22, { options }), "9", "ann")).toContain("deleted their messages from the last 7 days");
 });
 
 test("changed permissions are named, and the others are not", () => {

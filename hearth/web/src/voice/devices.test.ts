@@ -2,8 +2,8 @@ import { expect, test } from "vitest";
 import { screenOptions, why } from "./devices.ts";
 
 test("each failure has a name and a way out", () => {
-  expect(why("NotAllowedError", "microphone")).toMatchObject({ text: "The microphone is blocked.", again: true });
-  expect(why("NotReadableError", "camera").text).toBe("Another program is using the camera.");
+  expect(why("NotAllowedError", "microphone")).toMatchObject({ text: "Microphone access is blocked.", again: true });
+  expect(why("NotReadableError", "camera").text).toBe("Another app is using your camera.");
   expect(why("NotFoundError", "microphone").text).toBe("No microphone found.");
   expect(why("OddError", "screen").text).toContain("OddError");
 });

@@ -15,8 +15,8 @@ test("a whole browser can do everything", () => {
 });
 
 test.each<[missing: string, browser: Features, stopped: Partial<Record<Task, string>>]>([
-  ["https", INSECURE, { speak: "https", record: "https", camera: "https", screen: "https" }],
-  ["https and WebRTC", { ...INSECURE, RTCPeerConnection: undefined }, { listen: "WebRTC", speak: "https", record: "https", camera: "https", screen: "https" }],
+  ["https", INSECURE, { speak: "HTTPS", record: "HTTPS", camera: "HTTPS", screen: "HTTPS" }],
+  ["https and WebRTC", { ...INSECURE, RTCPeerConnection: undefined }, { listen: "WebRTC", speak: "HTTPS", record: "HTTPS", camera: "HTTPS", screen: "HTTPS" }],
   ["WebRTC", { ...ALL, RTCPeerConnection: undefined }, { listen: "WebRTC" }],
   ["devices", { ...ALL, navigator: {} }, { speak: "getUserMedia", record: "getUserMedia", camera: "getUserMedia", screen: "getDisplayMedia" }],
   ["screens, as on phones", { ...ALL, navigator: { mediaDevices: { getUserMedia: 1 } } }, { screen: "getDisplayMedia" }],
