@@ -24,6 +24,7 @@ PLACE = _names(
     "place public_keys s3_endpoint s3_region s3_key_id s3_secret sftp_password sftp_host_keys",
 )
 RELAYS = _names("voice", "turn turn_secret")
+GIF_ACCOUNT = _names("gifs", "provider api_key")
 
 AT_START = (
     *_names("voice", "addresses stun p2p viewer_kbps upload_kbps"),
@@ -42,6 +43,8 @@ ADJUSTABLE = (
     *_names("media", "file_bytes user_bytes_per_hour user_bytes guild_bytes"),
     *_names("media", "allowed_types denied_types sticker_packs"),
     *_names("previews", "enabled refused_domains"),
+    *GIF_ACCOUNT,
+    "gifs.rating",
     "interactions.answer_seconds",
     "moderation.keep_deleted_hours",
     *MAIL,
@@ -58,10 +61,11 @@ SECRETS: Mapping[str, tuple[str, ...]] = {
     "backups.s3_secret": _names("backups", "s3_endpoint s3_key_id"),
     "backups.sftp_password": _names("backups", "place sftp_host_keys"),
     "voice.turn_secret": (),
+    "gifs.api_key": ("gifs.provider",),
 }
 """Settings that nobody can read again, each with the settings that say who gets the secret."""
 
-_TOGETHER = MAIL, (*PLACE, "backups.sftp_key"), RELAYS
+_TOGETHER = MAIL, (*PLACE, "backups.sftp_key"), RELAYS, GIF_ACCOUNT
 """If the file sets one setting of a group, all are fixed: its secrets must not go elsewhere."""
 
 _NEEDS = (

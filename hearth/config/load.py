@@ -225,6 +225,7 @@ def typed(kind: Any, value: Any, *, strict: bool) -> Any:
 SECRET = {
     ("metrics", "token"),
     ("voice", "turn_secret"),
+    ("gifs", "api_key"),
     ("mail", "password"),
     ("imports", "discord_client_secret"),
     ("storage", "s3_secret"),

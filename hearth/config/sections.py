@@ -360,6 +360,23 @@ class Previews(Struct, frozen=True, kw_only=True):
     """Domains whose pages are never read. `example.org` includes all its subdomains."""
 
 
+class Gifs(Struct, frozen=True, kw_only=True):
+    """[GIF search](operate.md#gif-search). Favorites and recent GIFs work without it."""
+
+    provider: Literal["klipy", "giphy"] = "klipy"
+    """The service that issued `api_key`."""
+
+    api_key: Password | None = None
+    """Your API key, which turns on search and trending GIFs. Link previews must be on too. The
+    environment variable keeps the key out of the settings file."""
+
+    rating: Literal["g", "pg", "pg-13", "r"] = "pg-13"
+    """The most mature content that results may have."""
+
+    api_url: Origin | None = None
+    """A compatible server that gets the requests and the key instead of the provider."""
+
+
 class Mail(Struct, frozen=True, kw_only=True):
     """[E-mail](accounts.md#e-mail): digests of missed messages, password resets and warnings.
 
@@ -499,6 +516,7 @@ class Config(Struct, frozen=True, kw_only=True):
     push: Push = field(default_factory=Push)
     outside: Outside = field(default_factory=Outside)
     previews: Previews = field(default_factory=Previews)
+    gifs: Gifs = field(default_factory=Gifs)
     interactions: Interactions = field(default_factory=Interactions)
     moderation: Moderation = field(default_factory=Moderation)
     imports: Imports = field(default_factory=Imports)
@@ -529,6 +547,7 @@ SECTIONS: dict[str, type[Struct]] = {
     "push": Push,
     "outside": Outside,
     "previews": Previews,
+    "gifs": Gifs,
     "interactions": Interactions,
     "moderation": Moderation,
     "imports": Imports,

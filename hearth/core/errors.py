@@ -6,7 +6,7 @@ act on the codes and show the texts. `remedy` says in `docs/errors.md` what to d
 
 from collections.abc import Mapping
 
-from hearth.core import account_errors, console_errors, import_errors
+from hearth.core import account_errors, console_errors, gif_errors, import_errors
 from hearth.core.refused import Error as Error
 from hearth.core.refused import Refused as Refused
 from hearth.core.refused import form_errors as form_errors
@@ -551,7 +551,13 @@ NOT_A_POLL = Error(520006, 400, "This message is not a poll", "Check the ID of t
 
 ROWS: dict[str, Error] = {
     name: value
-    for rows in (globals(), vars(account_errors), vars(import_errors), vars(console_errors))
+    for rows in (
+        globals(),
+        vars(account_errors),
+        vars(import_errors),
+        vars(console_errors),
+        vars(gif_errors),
+    )
     for name, value in rows.items()
     if isinstance(value, Error)
 }

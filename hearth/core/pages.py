@@ -33,6 +33,10 @@ class Page(Struct, frozen=True, gc=False, kw_only=True):
     picture_text: str = ""
     large: bool = False
     color: int | None = None
+    video: str = ""
+    """The complete URL of a video file."""
+    is_clip: bool = False
+    """Whether the page presents a single GIF or video, and needs no player of its own."""
 
 
 def read_page(data: bytes, content_type: str, url: str) -> Page:
@@ -50,6 +54,10 @@ def read_page(data: bytes, content_type: str, url: str) -> Page:
     picture = first(
         "og:image:secure_url", "og:image", "og:image:url", "twitter:image", "twitter:image:src"
     )
+    video = first("og:video:secure_url", "og:video", "og:video:url")
+    has_player = bool(video) and not (first("og:video:type") or "video/").startswith("video/")
+    if has_player or not video:
+        video = first("twitter:player:stream")
     return Page(
         title=_line(first("og:title", "twitter:title") or "".join(head.title), MAX_TITLE),
         description=_line(
@@ -58,8 +66,10 @@ def read_page(data: bytes, content_type: str, url: str) -> Page:
         site=_line(first("og:site_name", "application-name"), MAX_SITE),
         picture=_joined(_joined(url, head.base), picture) if picture else "",
         picture_text=_line(first("og:image:alt", "twitter:image:alt"), MAX_DESCRIPTION),
-        large=first("twitter:card") == "summary_large_image",
+        large=first("twitter:card") in ("summary_large_image", "player") or has_player,
         color=_color(first("theme-color")),
+        video=_joined(_joined(url, head.base), video) if video else "",
+        is_clip=bool(video) or (first("og:type").startswith("video") and not has_player),
     )
 
 

@@ -22,15 +22,19 @@ from hearth.core.models.embeds import (
 from hearth.core.models.messages import Message, MessageFlag
 from hearth.core.wire import encode
 
-TYPES = frozenset({"link", "article", "image"})
-"""Types of previews: a page with a small or a large picture, and a picture alone."""
+TYPES = frozenset({"link", "article", "image", "video", "gifv"})
+"""Types of previews: a page with a small or a large picture, a picture, a video, a silent loop."""
+
+MAX_IMAGE_BYTES, MAX_VIDEO_BYTES = 8 << 20, 16 << 20
+"""Maximum size of a preview's files. Larger ones are left out."""
 
 
 class Preview(Struct, frozen=True, gc=False):
-    """The preview of one link. `picture` is a file that no message has yet."""
+    """The preview of one link. `picture` and `video` are files that no message has yet."""
 
     embed: EmbedObject
     picture: Attachment | None = None
+    video: Attachment | None = None
 
 
 def own_files(message: Message) -> Sequence[Attachment]:
@@ -65,6 +69,9 @@ def with_previews(message: Message, previews: Sequence[Preview]) -> Message:
             embed = replace(
                 embed, thumbnail=EmbedMediaObject(url=f"{ATTACHMENT}{preview.picture.id}")
             )
+        if preview.video is not None:
+            files.append(preview.video)
+            embed = replace(embed, video=EmbedMediaObject(url=f"{ATTACHMENT}{preview.video.id}"))
         embeds.append(embed)
     return _with(message, embeds, files)
 

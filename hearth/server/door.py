@@ -25,6 +25,7 @@ from hearth.net.workers.moves import Moves
 from hearth.net.workers.relay import VOICE_SOCKET, OwnerRelay, head_of
 from hearth.server.crew import Worker
 from hearth.server.files import open_copy
+from hearth.server.gifs import start_gifs
 from hearth.server.jobs import every, start_sweeps
 from hearth.server.media_streams import MEDIA_SOCKET, hand_over
 from hearth.server.metrics import count_worker
@@ -189,6 +190,7 @@ async def open_world(stack: AsyncExitStack, config: Config, line: Line, log: Mes
     files.connect(world, config.storage)
     world.read_marks = _Marks(world, line)
     world.server_settings = await LiveSettings.open(config, world)
+    start_gifs(world)
     return world
 
 

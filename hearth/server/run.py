@@ -39,6 +39,7 @@ from hearth.server.compaction import run_schedule
 from hearth.server.crew import OWNER, Worker
 from hearth.server.endpoints import open_endpoints
 from hearth.server.files import start_move
+from hearth.server.gifs import start_gifs
 from hearth.server.https import Https, trust_of
 from hearth.server.jobs import DAY_S, every, start_consumers, start_jobs
 from hearth.server.machine import ThisMachine
@@ -195,6 +196,7 @@ async def serve(
         start_move(config, world)  # Before backups, which wait for it.
         start_backups(live, world, metrics)
         keep_previews(live, world)
+        start_gifs(world)
         open_endpoints(config, world, stack)
         certificate = certificate_of(config, world.tasks)
         # An owner leaves clients to the other workers. Before they start, it shows the setup page,

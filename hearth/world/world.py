@@ -36,6 +36,7 @@ from hearth.core.ports.directory import Directory
 from hearth.core.ports.discord import Discord, no_discord
 from hearth.core.ports.exports import Exports
 from hearth.core.ports.failures import StorageFull, Unavailable
+from hearth.core.ports.gifs import GifProxy, GifSearch
 from hearth.core.ports.helpers import Helpers
 from hearth.core.ports.maintenance import Machine, ServerSettings
 from hearth.core.ports.message_log import (
@@ -199,6 +200,8 @@ class World:
         """The nodes that carry voice, in the owner of a cluster."""
         self.preview_links: Callable[[Home, Message], None] = lambda home, message: None
         """Add link previews to a message in the background, unless the operator turned them off."""
+        self.gif_search: GifSearch | None = None
+        self.gif_proxy: GifProxy | None = None
         self.helpers = Helpers()
         self.ways: dict[str, Way] = {}
         """The ways to notify people who are away, by the name that devices are registered with."""

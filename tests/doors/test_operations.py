@@ -344,6 +344,13 @@ async def a_ticket(house: House) -> dict[str, Any]:
     return {"ticket": "forged"}
 
 
+GIF = {"src": "", "url": "http://localhost/a.gif", "width": 4, "height": 3}
+
+
+async def a_gif_key(house: House) -> dict[str, Any]:
+    return {"key": "0"}
+
+
 async def a_kind(house: House) -> dict[str, Any]:
     return {"settings_type": 1}
 
@@ -847,6 +854,13 @@ REST: dict[str, Row] = {
     "deprecated_delete_pin": Row(in_channel(204), P.PIN_MESSAGES, prepare=a_message),
     "list_recent_mentions": Row(people(200)),
     "delete_recent_mention": Row(people(10008), prepare=a_message),
+    "search_gifs": Row(people(990201)),
+    "list_my_gifs": Row(people(200)),
+    "add_favorite_gif": Row(people(204), body=GIF),
+    "delete_favorite_gif": Row(people(204), prepare=a_gif_key),
+    "add_recent_gif": Row(people(204), body=GIF),
+    "clear_recent_gifs": Row(people(204)),
+    "create_gif_upload": Row(in_channel(990206), SEND | P.ATTACH_FILES, {"src": ""}, a_channel),
     "list_saved_messages": Row(people(200)),
     "save_message": Row(in_channel(200) | {"bot": 20001}, READ, {}, a_message),
     "list_scheduled_messages": Row(people(200)),

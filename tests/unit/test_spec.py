@@ -16,6 +16,13 @@ FACTS = json.loads((Path(__file__).parents[1] / "conformance" / "facts.json").re
 ]
 
 BEYOND = {
+    "search_gifs": "the GIF picker",
+    "list_my_gifs": "the GIF picker",
+    "add_favorite_gif": "the GIF picker",
+    "delete_favorite_gif": "the GIF picker",
+    "add_recent_gif": "the GIF picker",
+    "clear_recent_gifs": "the GIF picker",
+    "create_gif_upload": "the GIF picker",
     "list_saved_messages": "people save messages for later",
     "save_message": "and are reminded of them",
     "delete_saved_message": "until they have dealt with them",

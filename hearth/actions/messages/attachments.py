@@ -49,7 +49,7 @@ from hearth.core.ports.blobs import TooLarge
 from hearth.core.ports.failures import StorageFull
 from hearth.core.ports.pictures import BadPicture
 from hearth.world.gate import Check, Reader, Sent, call
-from hearth.world.scopes import InChannel, InMessages, OfUser, Open, SignedIn
+from hearth.world.scopes import InChannel, InMessages, OfUser, Open, Scope, SignedIn
 from hearth.world.world import World
 
 _TYPE = re.compile(r"[a-z]+/[a-z0-9.+-]{1,100}")
@@ -421,7 +421,8 @@ async def refresh_attachment_urls(here: SignedIn, body: RefreshUrls) -> Refreshe
     )
 
 
-async def _refreshed(here: SignedIn, url: str) -> str | None:
+async def visible_file(here: Scope, url: str) -> StoredFile | None:
+    """Return the file at an attachment URL, even an expired one, if the caller may see it."""
     try:
         path = unquote(urlsplit(url).path)
     except ValueError:
@@ -431,14 +432,22 @@ async def _refreshed(here: SignedIn, url: str) -> str | None:
         return None
     world = here.world
     file = await world.directory.file(int(found[2]))
-    if file is None or file.channel_id != int(found[1]) or not await _may_see(here, file):
+    if file is None or file.channel_id != int(found[1]) or not await may_see_file(here, file):
+        return None
+    return file
+
+
+async def _refreshed(here: SignedIn, url: str) -> str | None:
+    world, file = here.world, await visible_file(here, url)
+    if file is None:
         return None
     wall_s = int(world.clock.wall())
     place = signed(world.settings.key, wall_s, file.channel_id, file.id, file.filename)
     return f"{world.settings.origin}/cdn/{place}"
 
 
-async def _may_see(here: SignedIn, file: StoredFile) -> bool:
+async def may_see_file(here: Scope, file: StoredFile) -> bool:
+    """Return whether the caller may read the message that has this file."""
     world, me = here.world, here.who.user_id
     if file.reader_id not in (None, me):
         return False

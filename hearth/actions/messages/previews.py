@@ -106,7 +106,7 @@ class LinkPreviews:
         """Add previews to a message, unless it has changed or gone meanwhile."""
         world = self._world
         previews = [self._with_file(preview) for preview in previews]
-        files = [each.picture for each in previews if each.picture is not None]
+        files = [file for each in previews for file in (each.picture, each.video) if file]
         try:
             if files:
                 rows = rows_of_message(None, message.channel_id, message.author_id, files)
@@ -134,10 +134,12 @@ class LinkPreviews:
         return after
 
     def _with_file(self, preview: Preview) -> Preview:
-        """Return a preview whose picture is a new file. Each message has its own."""
-        if preview.picture is None:
-            return preview
-        return Preview(preview.embed, replace(preview.picture, id=self._world.make_id()))
+        """Return a preview whose picture and video are new files. Each message has its own."""
+        picture, video = (
+            file and replace(file, id=self._world.make_id())
+            for file in (preview.picture, preview.video)
+        )
+        return Preview(preview.embed, picture, video)
 
     async def _preview(self, link: str, author_id: int) -> Preview | None:
         """Return the preview of a link, from memory if its page was read a short time ago."""
@@ -146,7 +148,7 @@ class LinkPreviews:
         except ValueError:
             return None  # The text only looks like a link.
         preview = await self._page(url, author_id)
-        return preview and Preview(replace(preview.embed, url=link), preview.picture)
+        return preview and replace(preview, embed=replace(preview.embed, url=link))
 
     async def _page(self, url: str, author_id: int) -> Preview | None:
         now = self._world.clock.now()

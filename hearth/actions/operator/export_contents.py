@@ -30,6 +30,7 @@ from hearth.core.models.authors import Claim
 from hearth.core.models.commands import command_object
 from hearth.core.models.devices import device_object
 from hearth.core.models.event_objects import attendance_object
+from hearth.core.models.gifs import GIF_LIBRARY
 from hearth.core.models.join_requests import join_request_object
 from hearth.core.models.messages import MessageType, message_object
 from hearth.core.models.notifying import PREFERENCES, decision_object
@@ -60,7 +61,7 @@ relationships.json  friends, requests, and blocked people
 authorizations.json the applications that you have authorized
 notes.json          your notes about others
 moderation.json     your former names, invites and last visit, and your notes as a moderator
-settings.json       your client's settings; clients' own forms are in base64
+settings.json       your client's settings and GIFs; clients' own forms are in base64
 notifications.json  your notification settings, by community
 decisions.json      why you were or were not notified of the last messages
 read_states.json    how far you have read, by channel
@@ -109,7 +110,7 @@ async def _kept(world: World, user_id: int) -> dict[str, Any]:
     sent = await directory.device_uses(user_id)
     settings = {
         str(each.kind): msgspec.Raw(each.data)
-        if each.kind in (LEGACY, PREFERENCES, NONCES)
+        if each.kind in (LEGACY, PREFERENCES, NONCES, GIF_LIBRARY)
         else each.data
         for each in own.settings
     }

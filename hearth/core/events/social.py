@@ -100,6 +100,14 @@ class UserNoteUpdate(ToUser):
         return {"id": str(self.other), "note": self.note}
 
 
+@event("USER_GIFS_UPDATE", intent=PEOPLE, to="user")
+class UserGifsUpdate(ToUser):
+    """The user's favorite or recent GIFs changed. Clients fetch them again."""
+
+    def data(self, at: Context) -> Any:
+        return {}
+
+
 @event("USER_SETTINGS_UPDATE", intent=PEOPLE, to="user")
 class UserSettingsUpdate(ToUser):
     """Settings that clients share changed. `d` has the changed settings."""

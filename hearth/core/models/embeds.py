@@ -14,7 +14,7 @@ import msgspec
 from msgspec import UNSET, Meta, Raw, Struct, UnsetType
 
 from hearth.core.file_names import address_name, written_name
-from hearth.core.models.attachments import Attachment, AttachmentObject
+from hearth.core.models.attachments import IS_ANIMATED, Attachment, AttachmentObject
 from hearth.core.models.roles import Color
 from hearth.core.wire import Problem, encode, parse_timestamp, timestamp
 
@@ -40,6 +40,7 @@ class EmbedMediaObject(Struct, gc=False, kw_only=True):
     placeholder: str | UnsetType = UNSET
     placeholder_version: int | UnsetType = UNSET
     description: str | UnsetType = UNSET
+    flags: int | UnsetType = UNSET
 
 
 class EmbedAuthorObject(Struct, gc=False, kw_only=True):
@@ -401,4 +402,5 @@ def _shown_media(
         placeholder=file.placeholder,
         placeholder_version=file.placeholder_version,
         description=file.description,
+        flags=(file.flags or 0) & IS_ANIMATED or UNSET,
     )

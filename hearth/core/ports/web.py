@@ -1,6 +1,6 @@
 """The port that reads pages and pictures of other servers, for link previews."""
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractAsyncContextManager
 from typing import Protocol
 
@@ -15,6 +15,14 @@ class NotConnected(Unreachable):
     """The request got no answer at all. The reason can be the network of this machine."""
 
 
+class BadStatus(Unreachable):
+    """The server responded with a status other than 200."""
+
+    def __init__(self, status: int) -> None:
+        super().__init__(f"The server answers with status {status}.")
+        self.status = status
+
+
 class Answer(Struct, gc=False, kw_only=True):
     """The answer of another server. `url` is the address after all redirects.
 
@@ -24,11 +32,13 @@ class Answer(Struct, gc=False, kw_only=True):
     url: str
     content_type: str
     chunks: AsyncIterator[bytes]
+    is_truncated: Callable[[], bool]
+    """Tells, after the last chunk, whether the content ended early."""
 
 
 class Web(Protocol):
     """Sends requests to addresses that people chose, and never to internal hosts."""
 
-    def get(self, url: str) -> AbstractAsyncContextManager[Answer]:
+    def get(self, url: str, timeout_s: float | None = None) -> AbstractAsyncContextManager[Answer]:
         """Request an address. Raises `Unreachable`."""
         ...

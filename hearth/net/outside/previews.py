@@ -5,7 +5,7 @@ from contextlib import aclosing, asynccontextmanager
 
 from aiohttp import ClientConnectorError, ClientError, ClientResponse, ClientTimeout
 
-from hearth.core.ports.web import Answer, NotConnected, Unreachable
+from hearth.core.ports.web import Answer, BadStatus, NotConnected, Unreachable
 from hearth.net.outside.addresses import Outside
 
 WAIT_S = 5.0
@@ -31,11 +31,11 @@ class WebClient:
         self._outside = outside
 
     @asynccontextmanager
-    async def get(self, url: str) -> AsyncGenerator[Answer]:
+    async def get(self, url: str, timeout_s: float | None = None) -> AsyncGenerator[Answer]:
         """See the port."""
         # A session of its own costs little, and nothing of it stays for the next request.
         async with self._outside.session(
-            headers=HEADERS, auto_decompress=False, timeout=ClientTimeout(total=WAIT_S)
+            headers=HEADERS, auto_decompress=False, timeout=ClientTimeout(total=timeout_s or WAIT_S)
         ) as session:
             try:
                 # aiohttp's limit includes the last answer.
@@ -45,12 +45,13 @@ class WebClient:
                 raise kind(str(error) or type(error).__name__) from error
             try:
                 if response.status != 200:
-                    raise Unreachable(f"The server answers with status {response.status}.")
+                    raise BadStatus(response.status)
                 async with aclosing(_chunks(response)) as chunks:
                     yield Answer(
                         url=str(response.url),
                         content_type=response.headers.get("Content-Type", ""),
                         chunks=chunks,
+                        is_truncated=lambda: not response.content.at_eof(),
                     )
             finally:
                 response.close()

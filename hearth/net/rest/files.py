@@ -12,6 +12,7 @@ from hearth.core.default_avatars import default_avatar
 from hearth.core.default_sounds import DEFAULT_SOUNDS, default_sound
 from hearth.core.errors import ROUTE_NOT_FOUND, Refused
 from hearth.core.file_names import content_disposition
+from hearth.core.gif_urls import proxy_target
 from hearth.core.ids import MAX_ID
 from hearth.core.images import MIME, ImageType
 from hearth.core.models.assets import Asset
@@ -107,6 +108,8 @@ class Files:
         attachment = _ATTACHMENT.match(path)
         if attachment is not None:
             return await self._attachment(request, int(attachment[1]), int(attachment[2]))
+        if path.startswith("gifs/"):
+            return await self._gif(request, path.removeprefix("gifs/"))
         sound = _SOUND.match(path)
         if sound is not None:
             return await self._sound(request, int(sound[1]))
@@ -135,6 +138,25 @@ class Files:
             return await self._send(request, size, f'"{id}"', partial(exports.read, id), headers)
         except StorageFull as error:
             raise error.refused() from error
+
+    async def _gif(self, request: web.BaseRequest, token: str) -> web.StreamResponse:
+        """Return an external GIF for the picker, or its first frame with `animated=false`."""
+        world = self._world
+        target = proxy_target(world.settings.key, token)
+        if target is None or target.expires_s <= world.clock.wall() or world.gif_proxy is None:
+            raise Refused(ROUTE_NOT_FOUND)
+        file = await world.gif_proxy.fetch(target.url, target.user_id)
+        if file is None or file.content_type is None:
+            raise Refused(ROUTE_NOT_FOUND)
+        headers = {"Content-Type": file.content_type, "Cache-Control": FOR_A_DAY}
+        if not file.animated or request.query.get("animated") != "false":
+            return await self._blob(request, world.blobs, file.blob, headers)
+        try:
+            key = await world.pictures.variant(file.blob, "webp", 512, moving=False)
+        except BadPicture:
+            raise Refused(ROUTE_NOT_FOUND) from None
+        headers["Content-Type"] = MIME["webp"]
+        return await self._blob(request, world.pictures.cache, key, headers)
 
     async def _sound(self, request: web.BaseRequest, id: int) -> web.StreamResponse:
         """Return a sound of the soundboard."""

@@ -50,6 +50,8 @@ POLICY = "; ".join(
         "style-src 'self'",
         "img-src 'self' data: blob:",
         "media-src 'self' blob:",
+        # The client loads these video players only after a click.
+        "frame-src https://www.youtube-nocookie.com/embed/ https://player.vimeo.com/video/",
         "font-src 'self'",
         "connect-src 'self'",
         "manifest-src 'self'",
@@ -61,7 +63,7 @@ POLICY = "; ".join(
         "trusted-types solid hearth-url",
     )
 )
-"""Allow the client its own files and its own server only, and no HTML made from text."""
+"""Allow the client its own files and server, two video players, and no HTML made from text."""
 
 _SCRIPT = re.compile(rb"<script>(.*?)</script>", re.DOTALL)
 
