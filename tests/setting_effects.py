@@ -60,8 +60,8 @@ SETTINGS = {
             "actions/messages/previews.py": "link_previews",
             "web/src/parts/forum/Post.tsx": "default_reaction_emoji",
             "web/src/parts/forum/Forum.tsx": "default_sort_order default_forum_layout",
+            "web/src/core/call/quality.ts": "bitrate video_quality_mode",
         },
-        {"Senders choose their own quality.": "bitrate video_quality_mode"},
     ),
     "update_guild_role": Effects(
         "name color colors",

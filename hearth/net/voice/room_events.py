@@ -141,7 +141,11 @@ class RoomEvents:
         if kind == "audio":
             speaking = 0 if other is None else other.speaking
             who = None if user_id is None else str(user_id)
-            seat.say(SPEAKING, {"user_id": who, "ssrc": ssrc, "speaking": speaking, "mid": mid})
+            screen = other is not None and ssrc != other.peer.ssrc
+            seat.say(
+                SPEAKING,
+                {"user_id": who, "ssrc": ssrc, "speaking": speaking, "mid": mid, "screen": screen},
+            )
             return
         before = seat.slots.pop(mid, None)
         if user_id is not None:

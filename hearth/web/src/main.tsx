@@ -1,6 +1,7 @@
 // The start of the client: chooses the view for the address and for whether somebody is logged in.
 import { createEffect, createRoot, createSignal, type JSX, Match, onCleanup, Show, Suspense, Switch } from "solid-js";
 import { render, setTrustedTypesPolicy } from "solid-js/web";
+import { rejoinAfterReload } from "./actions/call/rejoin.ts";
 import { tellOfLimits } from "./actions/limits.ts";
 import { keepStatus } from "./actions/presence.ts";
 import { resume } from "./actions/session.ts";
@@ -143,6 +144,7 @@ guardImeKeys();
 showTips();
 resume();
 keepStatus();
+createRoot(rejoinAfterReload);
 watchUpdates();
 tellOfLimits((seconds) => say(refusals.slowed({ time: duration(seconds) })));
 // The page of a person who is logged in loads while the connection is made.

@@ -2,6 +2,7 @@
 import { callSound, messageSound, volume } from "../store/alertPrefs.ts";
 import { myId } from "../store/session.ts";
 import { statusOf } from "../store/users.ts";
+import { speaker } from "../store/voiceDevice.ts";
 
 /** The volume in percent at which sounds are as loud as those of voice channels. */
 const NORMAL = 70;
@@ -14,5 +15,5 @@ export function playAlert(kind: "message" | "mention" | "ring"): void {
 
 /** Play a sound, also if it is switched off. */
 export function tryAlert(kind: "message" | "mention" | "ring"): void {
-  void import("../voice/sounds.ts").then(({ play }) => play(kind, volume() / NORMAL));
+  void import("../voice/sounds.ts").then(({ play }) => play(kind, speaker(), volume() / NORMAL));
 }

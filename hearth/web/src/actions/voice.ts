@@ -178,6 +178,7 @@ const listener = (): TalkListener => ({
   },
   microphone: (failure) => store.ownIs({ deafMic: failure }),
   plain: device.setPlainNoise,
+  audioBlocked: room.setAudioBlocked,
 });
 
 /** Connect with the token that the main gateway sent. */

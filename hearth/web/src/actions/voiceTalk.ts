@@ -1,8 +1,10 @@
 // The person's current voice connection, what it is told about the device, and the push-to-talk key.
+import { encodersFor } from "../core/call/quality.ts";
 import type { Id, VoiceState } from "../core/types.ts";
 import { isPrivate, may } from "../store/channels.ts";
 import { myChannel, own, silenced } from "../store/voice.ts";
 import * as device from "../store/voiceDevice.ts";
+import { watchedUsers } from "../store/voiceRoom.ts";
 import type { Sound } from "../voice/sounds.ts";
 import type { Talk, Wishes } from "../voice/talk.ts";
 import { command } from "./session.ts";
@@ -34,12 +36,14 @@ export function wishes(): Wishes {
     speaker: device.speaker(),
     treat: { echo: device.echo(), noise: device.noise(), gain: device.gain() },
     volumes: device.volumes(),
+    streamVolumes: Object.fromEntries(watchedUsers().map((userId) => [userId, device.streamVolumeOf(userId)])),
+    encoders: encodersFor(channel, device.streamQuality()),
     direct: device.direct() && channel !== undefined && isPrivate(channel),
   };
 }
 
 export function playSound(which: Sound): void {
-  if (device.sounds()) void import("../voice/sounds.ts").then(({ play }) => play(which));
+  if (device.sounds()) void import("../voice/sounds.ts").then(({ play }) => play(which, device.speaker()));
 }
 
 /** Tell the main gateway the person's channel, and whether they are muted, deafened or on camera. */

@@ -1,15 +1,17 @@
 // Cameras and screens: sharing your own, and watching those of others.
 import { createEffect, createRoot, on } from "solid-js";
+import { screenConstraints, type StreamQuality } from "../core/call/quality.ts";
+import { reasonOf } from "../core/refusal.ts";
 import { voice as text } from "../i18n/voice.ts";
 import { isStage, myChannel, own, ownIs, silenced } from "../store/voice.ts";
-import { camera } from "../store/voiceDevice.ts";
+import { camera, setStreamQuality, streamQuality } from "../store/voiceDevice.ts";
 import { popped, setNotice, setPopped, setWatched, watched, watchNothing } from "../store/voiceRoom.ts";
 import type { Shows } from "../voice/talk.ts";
 import { ask, currentTalk } from "./voiceTalk.ts";
 
 const loadDevices = () => import("../voice/devices.ts");
 /** The size of each video on the page in pixels, by SSRC. */
-let onPage: Record<string, number> = {};
+const onPage: Record<"room" | "floating", Record<string, number>> = { room: {}, floating: {} };
 
 /** Turn the camera on or off. Throws `NoDevice`. */
 export async function setCameraOn(on: boolean): Promise<void> {
@@ -18,8 +20,33 @@ export async function setCameraOn(on: boolean): Promise<void> {
 
 /** Share the screen, window or tab that the person chooses, or stop sharing. Throws `NoDevice`. */
 export async function setScreenOn(on: boolean): Promise<void> {
-  const media = on ? await (await loadDevices()).openScreen() : null;
+  const media = on ? await (await loadDevices()).openScreen(streamQuality()) : null;
   if (media || !on) await show("screen", media);
+}
+
+/** Change the quality of screen sharing, also while it is live. */
+export async function changeStreamQuality(change: Partial<StreamQuality>): Promise<void> {
+  const quality = { ...streamQuality(), ...change };
+  setStreamQuality(quality);
+  for (const track of own.screen?.getVideoTracks() ?? []) {
+    track.contentHint = quality.contentHint;
+    await track.applyConstraints(screenConstraints(quality));
+  }
+}
+
+/** Replace a running camera with the chosen one. */
+async function switchCamera(): Promise<void> {
+  const previous = own.camera;
+  const deviceId = camera();
+  if (!previous) return;
+  // Phones open only one camera at a time.
+  stop(previous);
+  const media = await (await loadDevices()).openCamera(deviceId).catch((error: unknown) => {
+    setNotice(reasonOf(error));
+    return null;
+  });
+  if (own.camera === previous && camera() === deviceId) await show("camera", media);
+  else stop(media);
 }
 
 /** Show video, or stop. It outlives a lost connection, and the next one shows it again. */
@@ -59,19 +86,21 @@ export function watch(ssrc: number, on: boolean): void {
 }
 
 /** Note which video is on the page, and how large. The server sends no more than that. */
-export function wantPictures(pixels: Record<string, number>): void {
-  onPage = pixels;
+export function wantPictures(view: keyof typeof onPage, pixels: Record<string, number>): void {
+  onPage[view] = pixels;
   want();
 }
 
 /** Ask for the video on the page and in the separate window, which stays open on other pages. */
 function want(): void {
   const apart = popped();
-  currentTalk()?.want(apart?.ssrc ? { ...onPage, [apart.ssrc]: Math.max(onPage[apart.ssrc] ?? 0, apart.pixels) } : onPage);
+  const shown = { ...onPage.floating, ...onPage.room };
+  currentTalk()?.want(apart?.ssrc ? { ...shown, [apart.ssrc]: Math.max(shown[apart.ssrc] ?? 0, apart.pixels) } : shown);
 }
 
 createRoot(() => {
   createEffect(on(popped, want, { defer: true }));
+  createEffect(on(camera, () => void switchCamera(), { defer: true }));
   // Nothing that was shown or watched in one room continues in another.
   createEffect(
     on(() => own.channelId, () => {

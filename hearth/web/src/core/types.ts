@@ -96,6 +96,8 @@ export interface Channel extends ThreadFields {
   link_previews?: boolean;
   /** Maximum people in a voice channel; 0 is no limit. */
   user_limit?: number;
+  bitrate?: number;
+  video_quality_mode?: number;
   /** IDs of the other people in a DM or group. */
   recipient_ids?: Id[];
   owner_id?: Id;

@@ -3,6 +3,7 @@ import { type JSX, Show } from "solid-js";
 import { call } from "../actions/voice.ts";
 import { hasThreads, isForum, isThread } from "../core/threads.ts";
 import { type Channel, ChannelType } from "../core/types.ts";
+import { call as callText } from "../i18n/call.ts";
 import { messages } from "../i18n/messages.ts";
 import { people } from "../i18n/people.ts";
 import { shell } from "../i18n/shell.ts";
@@ -34,7 +35,10 @@ export function Header(props: { title: string; channel?: Channel; icon?: IconNam
   const askToFollow = () => props.channel && openDialog({ kind: "follow", channelId: props.channel.id });
   const toggleMembers = () => {
     if (tight()) setPane(pane() === "members" ? "none" : "members");
-    else setMembersOpen(panel() !== "none" || !membersOpen());
+    else {
+      setMembersOpen(panel() !== "none" || chatting() || !membersOpen());
+      setChatting(false);
+    }
     setPanel("none");
   };
   return (
@@ -72,7 +76,7 @@ export function Header(props: { title: string; channel?: Channel; icon?: IconNam
               </Show>
             </Show>
             <Show when={isVoice(channel())}>
-              <IconButton icon="chat" label={chatting() ? text.room : text.chat} pressed={chatting()} onClick={() => setChatting(!chatting())} />
+              <IconButton icon="chat" label={chatting() ? (narrow() ? text.room : callText.hideChat) : text.chat} pressed={chatting()} onClick={() => setChatting(!chatting())} />
             </Show>
             <Show when={hasThreads(channel())}>
               <IconButton class={styles.go} icon="thread" label={threadLinks.list} pressed={panel() === "threads"} onClick={() => setPanel(panel() === "threads" ? "none" : "threads")} />
@@ -93,7 +97,7 @@ export function Header(props: { title: string; channel?: Channel; icon?: IconNam
         {(group) => <IconButton class={styles.go} icon="gear" label={text.group} onClick={() => openDialog({ kind: "group", channelId: group().id })} />}
       </Show>
       <Show when={props.channel && !personal()}>
-        <IconButton icon="people" label={text.members} class={styles.people} pressed={tight() ? pane() === "members" : membersOpen() && panel() === "none"} onClick={toggleMembers} />
+        <IconButton icon="people" label={text.members} class={styles.people} pressed={tight() ? pane() === "members" : membersOpen() && !chatting() && panel() === "none"} onClick={toggleMembers} />
       </Show>
       <Show when={props.channel}>
         <button type="button" class={styles.find} data-find data-tip={shortcut("search") ? text.searchTip({ keys: keysFor("search") }) : text.searchLabel} aria-label={text.searchLabel} aria-pressed={panel() === "search"} onClick={() => setPanel(panel() === "search" ? "none" : "search")}>

@@ -8,7 +8,7 @@ import styles from "./Quality.module.css";
 const text = voiceQuality;
 
 /** Return a sentence about encryption. */
-export const secrecy = () => (own.quality?.direct ? text.encryptedDirect : text.encrypted);
+const secrecy = () => (own.quality?.direct ? text.encryptedDirect : text.encrypted);
 
 export const grade = () => own.quality?.grade ?? "good";
 

@@ -13,6 +13,7 @@ import { IconButton } from "../ui/Button.tsx";
 import { below, Menu, type MenuItem, type Spot } from "../ui/Menu.tsx";
 import { navigate } from "../ui/router.ts";
 import { attempt } from "../ui/toast.tsx";
+import { createCallMenu } from "./call/menuTrigger.tsx";
 import { CustomStatus } from "./CustomStatus.tsx";
 import { openDialog } from "./dialogs.ts";
 import { Face } from "./Face.tsx";
@@ -24,6 +25,8 @@ const STATUSES: OwnStatus[] = ["online", "idle", "dnd", "invisible"];
 
 export function SelfBar(): JSX.Element {
   const [menu, setMenu] = createSignal<Spot | null>(null);
+  const inputMenu = createCallMenu("inputs");
+  const outputMenu = createCallMenu("outputs");
   const now = () => settings.status;
   const items = (): MenuItem[] => [
     ...STATUSES.map((status) => ({ text: text[status], sign: <StatusSign class={styles.sign} status={status === "invisible" ? "offline" : status} />, checked: now() === status, run: () => void attempt(() => setStatus(status)) })),
@@ -49,10 +52,12 @@ export function SelfBar(): JSX.Element {
           </Show>
         </span>
       </button>
-      <IconButton icon={muted() || deafened() ? "micOff" : "mic"} class={muted() || deafened() ? styles.off : undefined} label={muted() || deafened() ? shell.unmute : shell.mute} tip="above" onClick={() => setMuted(!(muted() || deafened()))} />
-      <IconButton icon={deafened() ? "earsOff" : "ears"} class={deafened() ? styles.off : undefined} label={deafened() ? shell.undeafen : shell.deafen} tip="above" onClick={() => setDeafened(!deafened())} />
+      <IconButton {...inputMenu.handlers} icon={muted() || deafened() ? "micOff" : "mic"} class={muted() || deafened() ? styles.off : undefined} label={muted() || deafened() ? shell.unmute : shell.mute} tip="above" onClick={() => setMuted(!(muted() || deafened()))} />
+      <IconButton {...outputMenu.handlers} icon={deafened() ? "earsOff" : "ears"} class={deafened() ? styles.off : undefined} label={deafened() ? shell.undeafen : shell.deafen} tip="above" onClick={() => setDeafened(!deafened())} />
       <IconButton icon="gear" label={shell.settings} tip="above" onClick={() => navigate("/settings")} />
       <Show when={menu()}>{(at) => <Menu label={text.own} at={at()} items={items()} onClose={() => setMenu(null)} />}</Show>
+      <inputMenu.Host />
+      <outputMenu.Host />
     </section>
   );
 }

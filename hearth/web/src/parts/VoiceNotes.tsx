@@ -1,12 +1,15 @@
 // Problems of the person's voice connection, with their solutions.
 import { type JSX, Match, Show, Switch } from "solid-js";
 import { retry, retryMicrophone } from "../actions/voice.ts";
+import { call } from "../i18n/call.ts";
 import { voice as text } from "../i18n/voice.ts";
 import { chatting, place } from "../store/place.ts";
 import { session } from "../store/session.ts";
 import { own } from "../store/voice.ts";
 import { plainNoise } from "../store/voiceDevice.ts";
+import { audioBlocked, setAudioBlocked } from "../store/voiceRoom.ts";
 import { Button } from "../ui/Button.tsx";
+import { narrow } from "../ui/media.ts";
 import { follow } from "../ui/router.ts";
 import styles from "./VoiceNotes.module.css";
 
@@ -26,7 +29,7 @@ export function stayWords(): string {
 }
 
 /** Return whether the page shows the person's own room, which has all details. */
-export const roomInSight = (): boolean => place().channel === own.channelId && !chatting();
+export const roomInSight = (): boolean => place().channel === own.channelId && !(chatting() && narrow());
 
 /** `more` is shown beside the buttons that solve a failure. */
 export function VoiceNotes(props: { more?: JSX.Element }): JSX.Element {
@@ -63,6 +66,19 @@ export function VoiceNotes(props: { more?: JSX.Element }): JSX.Element {
           </div>
         </Match>
       </Switch>
+      <Show when={audioBlocked()}>
+        <div class={styles.note} data-note="audio">
+          <p role="alert">
+            <b>{call.audioBlocked}</b>
+          </p>
+          <div class={styles.ways}>
+            {/* Any click resumes the audio. */}
+            <Button kind="primary" onClick={() => setAudioBlocked(false)}>
+              {call.enableAudio}
+            </Button>
+          </div>
+        </div>
+      </Show>
       <Show when={own.phase !== "failed" && own.deafMic}>
         {(failure) => (
           <div class={styles.note} data-note="microphone">

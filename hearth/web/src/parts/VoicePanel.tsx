@@ -5,13 +5,14 @@ import { setCameraOn, setScreenOn } from "../actions/voiceVideo.ts";
 import { voice as text } from "../i18n/voice.ts";
 import { channelName, isPrivate, may } from "../store/channels.ts";
 import { guilds } from "../store/guilds.ts";
-import { setPane } from "../store/place.ts";
 import { isStage, myChannel, own, silenced } from "../store/voice.ts";
 import { notice } from "../store/voiceRoom.ts";
 import { Button, IconButton } from "../ui/Button.tsx";
 import { Icon } from "../ui/Icon.tsx";
 import { follow } from "../ui/router.ts";
 import { attempt, say } from "../ui/toast.tsx";
+import { createCallMenu } from "./call/menuTrigger.tsx";
+import { uncoverCall } from "./call/showCall.ts";
 import { Quality } from "./Quality.tsx";
 import { SoundboardPart } from "./soundboard/PanelPart.tsx";
 import { roomInSight, stayWords, VoiceNotes } from "./VoiceNotes.tsx";
@@ -19,6 +20,8 @@ import styles from "./VoicePanel.module.css";
 
 export default function VoicePanel(): JSX.Element {
   createEffect(on(notice, (text) => say(text), { defer: true }));
+  const cameraMenu = createCallMenu("cameras");
+  const streamMenu = createCallMenu("stream");
   const where = () => {
     const channel = myChannel();
     if (!channel) return text.deletedChannel;
@@ -42,7 +45,7 @@ export default function VoicePanel(): JSX.Element {
           <p class={`cut ${styles.state}`} role="status" data-voice={own.phase} data-direct={direct() || undefined}>
             {stayWords()}
           </p>
-          <a class={`cut ${styles.where}`} href={href()} onClick={(event) => { follow(event); setPane("none"); }}>
+          <a class={`cut ${styles.where}`} href={href()} onClick={(event) => { follow(event); uncoverCall(); }}>
             {where()}
           </a>
         </div>
@@ -53,10 +56,10 @@ export default function VoicePanel(): JSX.Element {
       </Show>
       <Show when={own.phase === "connected" && shows()}>
         <div class={styles.tools}>
-          <Button icon={own.camera ? "camera" : "cameraOff"} aria-pressed={own.camera !== null} class={own.camera ? styles.on : undefined} onClick={() => void attempt(() => setCameraOn(!own.camera))}>
+          <Button {...cameraMenu.handlers} icon={own.camera ? "camera" : "cameraOff"} aria-pressed={own.camera !== null} class={own.camera ? styles.on : undefined} onClick={() => void attempt(() => setCameraOn(!own.camera))}>
             {text.camera}
           </Button>
-          <Button icon="screen" aria-pressed={own.screen !== null} class={own.screen ? styles.on : undefined} onClick={() => void attempt(() => setScreenOn(!own.screen))}>
+          <Button {...streamMenu.handlers} icon="screen" aria-pressed={own.screen !== null} class={own.screen ? styles.on : undefined} onClick={() => void attempt(() => setScreenOn(!own.screen))}>
             {text.screen}
           </Button>
         </div>
@@ -64,6 +67,8 @@ export default function VoicePanel(): JSX.Element {
       <Show when={own.phase === "connected"}>
         <SoundboardPart />
       </Show>
+      <cameraMenu.Host />
+      <streamMenu.Host />
     </section>
   );
 }

@@ -6,21 +6,24 @@ import { channelName } from "../store/channels.ts";
 import { myChannel, own } from "../store/voice.ts";
 import { IconButton } from "../ui/Button.tsx";
 import { Icon } from "../ui/Icon.tsx";
+import { narrow } from "../ui/media.ts";
 import { follow } from "../ui/router.ts";
+import { uncoverCall } from "./call/showCall.ts";
 import { Bars } from "./Quality.tsx";
 import { roomInSight, stayWords } from "./VoiceNotes.tsx";
 import styles from "./VoiceStrip.module.css";
 
 export default function VoiceStrip(): JSX.Element {
+  const muted = () => own.selfMute || own.selfDeaf;
   return (
-    <>
+    <Show when={narrow()}>
       {/* For screen readers: the panel that announces changes is hidden on narrow screens. */}
-      <p class={`unseen ${styles.told}`} role="status">
+      <p class="unseen" role="status">
         {stayWords()}
       </p>
       <Show when={!roomInSight()}>
         <section class={styles.strip} aria-label={text.strip}>
-          <a href={`/channels/${own.guildId ?? "@me"}/${own.channelId}`} onClick={follow} data-state={own.phase}>
+          <a href={`/channels/${own.guildId ?? "@me"}/${own.channelId}`} onClick={(event) => { follow(event); uncoverCall(); }} data-state={own.phase}>
             <Show when={own.phase === "connected"} fallback={<Icon name={own.phase === "failed" ? "warning" : "signal"} size={18} />}>
               <Bars />
             </Show>
@@ -29,11 +32,11 @@ export default function VoiceStrip(): JSX.Element {
             </span>
           </a>
           <Show when={own.phase !== "failed"}>
-            <IconButton icon={own.selfMute ? "micOff" : "mic"} label={own.selfMute ? text.unmute : text.mute} class={own.selfMute ? styles.off : undefined} onClick={() => setMuted(!own.selfMute)} />
+            <IconButton icon={muted() ? "micOff" : "mic"} label={muted() ? text.unmute : text.mute} class={muted() ? styles.off : undefined} onClick={() => setMuted(!muted())} />
           </Show>
           <IconButton icon="hangUp" label={text.leave} class={styles.off} onClick={leave} />
         </section>
       </Show>
-    </>
+    </Show>
   );
 }

@@ -1,11 +1,15 @@
 // The people in a voice channel, listed below its name.
 import { For, type JSX, Show } from "solid-js";
+import { join } from "../actions/voice.ts";
 import type { Channel, VoiceState } from "../core/types.ts";
+import { call } from "../i18n/call.ts";
 import { voice } from "../i18n/voice.ts";
 import { nameIn } from "../store/guilds.ts";
-import { audienceOf, isStage, own, speakersIn } from "../store/voice.ts";
-import { isSpeaking, room } from "../store/voiceRoom.ts";
+import { myId } from "../store/session.ts";
+import { audienceOf, canJoin, isStage, own, speakersIn } from "../store/voice.ts";
+import { isSpeaking, room, watchUser } from "../store/voiceRoom.ts";
 import { Icon } from "../ui/Icon.tsx";
+import { showCall } from "./call/showCall.ts";
 import { Face } from "./Face.tsx";
 import { showProfile } from "./profile.ts";
 import styles from "./Voices.module.css";
@@ -36,15 +40,22 @@ export function Voices(props: { channel: Channel }): JSX.Element {
   /** The audience of a stage may be long, so it is only counted here. The stage lists it. */
   const listeners = () => (isStage(props.channel) ? audienceOf(props.channel).length : 0);
   const speaks = (one: VoiceState) => own.channelId === props.channel.id && isSpeaking(one.user_id);
+  const watchStream = (state: VoiceState) => {
+    showCall(props.channel);
+    if (state.user_id === myId() || (own.channelId !== props.channel.id && !canJoin(props.channel))) return;
+    join(props.channel);
+    watchUser(state.user_id);
+  };
   return (
     <Show when={list().length || listeners()}>
       <ul class={styles.voices} aria-label={text.label}>
         <For each={list()}>
           {(one) => (
-            <li>
+            <li class={styles.row}>
               <button
                 type="button"
                 class={styles.voice}
+                data-user={one.user_id}
                 data-speaking={speaks(one) || undefined}
                 onClick={(event) => showProfile(one.user_id, props.channel.guild_id, event.currentTarget)}
               >
@@ -53,11 +64,6 @@ export function Voices(props: { channel: Channel }): JSX.Element {
                 </span>
                 <span class="cut grow">{nameIn(props.channel.guild_id, one.user_id)}</span>
                 <span class="unseen">{voiceWords(one)}</span>
-                <Show when={sharing(one)}>
-                  <span class={styles.live} aria-hidden="true">
-                    {text.live}
-                  </span>
-                </Show>
                 <Show when={one.self_video}>
                   <Icon name="camera" size={16} />
                 </Show>
@@ -65,6 +71,11 @@ export function Voices(props: { channel: Channel }): JSX.Element {
                   <Icon name={isDeaf(one) ? "earsOff" : "micOff"} size={16} class={one.mute || one.deaf ? styles.forced : undefined} />
                 </Show>
               </button>
+              <Show when={sharing(one)}>
+                <button type="button" class={styles.watch} aria-label={call.watch({ name: nameIn(props.channel.guild_id, one.user_id) })} onClick={() => watchStream(one)}>
+                  <span class={styles.live}>{text.live}</span>
+                </button>
+              </Show>
             </li>
           )}
         </For>

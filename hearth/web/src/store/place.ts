@@ -30,7 +30,7 @@ export const [replyingTo, setReplyingTo] = createSignal<Message | null>(null);
 export const [editing, setEditing] = createSignal<Id | null>(null);
 /** The pane that lies over the messages on small screens. */
 export const [pane, setPane] = createSignal<"none" | "nav" | "members">("none");
-/** Whether a voice channel shows its chat instead of the room. */
+/** Whether a voice channel shows its chat. */
 export const [chatting, setChatting] = createSignal(false);
 /** The panel beside the messages. */
 export const [panel, setPanel] = createSignal<"none" | "pins" | "inbox" | "search" | "threads">("none");

@@ -123,6 +123,11 @@ export function isFull(channel: Channel): boolean {
   return limit > 0 && voicesIn(channel).length >= limit && !voiceOf(homeOf(channel), myId());
 }
 
+/** Return whether the person may join a voice channel or call now. */
+export function canJoin(channel: Channel): boolean {
+  return may(channel, "CONNECT") && (!isFull(channel) || may(channel, "MOVE_MEMBERS"));
+}
+
 /** Return the private channels in which somebody calls the person. */
 export function ringing(): Id[] {
   return Object.values(calls).filter((call) => call.ringing.includes(myId()) && call.channel_id !== own.channelId).map((call) => call.channel_id);

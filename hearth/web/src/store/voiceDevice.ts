@@ -1,5 +1,6 @@
 // How this device speaks and hears: its microphone, speaker and camera, and the volume of each person.
 import { createSignal } from "solid-js";
+import { DEFAULT_STREAM_QUALITY } from "../core/call/quality.ts";
 import type { Id } from "../core/types.ts";
 import type { Noise } from "../voice/devices.ts";
 import { setsVolume } from "../voice/features.ts";
@@ -29,12 +30,15 @@ export const [sounds, setSounds] = remembered<boolean>("voice.sounds", true);
 export const [direct, setDirect] = remembered<boolean>("voice.direct", false);
 /** The volume of other people in percent; 0 is muted. People at 100 are left out. */
 export const [volumes, setVolumes] = remembered<Record<Id, number>>("voice.volumes", {});
+/** The same for the sound of their screens. */
+export const [streamVolumes, setStreamVolumes] = remembered<Record<Id, number>>("voice.streamVolumes", {});
+export const [streamQuality, setStreamQuality] = remembered("voice.streamQuality", DEFAULT_STREAM_QUALITY);
 /** Whether the person joins muted or deafened, as they left. */
 export const [muted, setMuted] = remembered<boolean>("voice.muted", false);
 export const [deafened, setDeafened] = remembered<boolean>("voice.deafened", false);
 
 /** Settings that stay after a log-out, because they belong to the device. */
-export const VOICE_DEVICE = ["voice.mode", "voice.threshold", "voice.key", "voice.microphone", "voice.speaker", "voice.camera", "voice.echo", "voice.noise", "voice.gain", "voice.sounds", "voice.soundboard"];
+export const VOICE_DEVICE = ["voice.mode", "voice.threshold", "voice.key", "voice.microphone", "voice.speaker", "voice.camera", "voice.echo", "voice.noise", "voice.gain", "voice.sounds", "voice.soundboard", "voice.streamQuality"];
 
 export { setsVolume };
 
@@ -45,4 +49,13 @@ export function volumeOf(userId: Id): number {
 export function changeVolume(userId: Id, percent: number): void {
   const { [userId]: _, ...others } = volumes();
   setVolumes(percent === 100 ? others : { ...others, [userId]: percent });
+}
+
+export function streamVolumeOf(userId: Id): number {
+  return streamVolumes()[userId] ?? 100;
+}
+
+export function changeStreamVolume(userId: Id, percent: number): void {
+  const { [userId]: _, ...others } = streamVolumes();
+  setStreamVolumes(percent === 100 ? others : { ...others, [userId]: percent });
 }

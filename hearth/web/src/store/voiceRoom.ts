@@ -22,6 +22,15 @@ export const [watched, setWatched] = createSignal<number[]>([]);
 const missed = new Map<Id, number>();
 export const MISSED_MS = 60_000;
 
+/** The key of the tile that is shown large. It stays while the person visits other channels. */
+export const [spotlight, setSpotlight] = createSignal<string | null>(null);
+
+/** Return the key of the tile of a user's screen. */
+export const screenKey = (userId: Id, index = 0): string => `${userId} ${index}`;
+
+/** Whether the browser needs a user gesture before it plays the call. */
+export const [audioBlocked, setAudioBlocked] = createSignal(false);
+
 /** A message about voice that is shown once. */
 export const [notice, setNotice] = createSignal("", { equals: false });
 
@@ -50,12 +59,27 @@ export function roomEnded(): void {
   setRoom(reconcile({ speaking: {}, streams: {}, pictures: {} }));
   setWatched([]);
   setFigures({});
+  setAudioBlocked(false);
+}
+
+/** Return the users whose screens the person watches. */
+export function watchedUsers(): Id[] {
+  return Object.keys(room.streams).filter((userId) => room.streams[userId]?.some(({ ssrc }) => watched().includes(ssrc)));
+}
+
+/** Watch a user's screen in the spotlight, as soon as the room reports it. */
+export function watchUser(userId: Id): void {
+  const screen = room.streams[userId]?.find((stream) => stream.type === "screen" && stream.active);
+  if (screen) setWatched([...new Set([...watched(), screen.ssrc])]);
+  else missed.set(userId, performance.now() + MISSED_MS);
+  setSpotlight(screenKey(userId));
 }
 
 /** Stop watching all screens for good, and close the separate window. */
 export function watchNothing(): void {
   setWatched([]);
   missed.clear();
+  setSpotlight(null);
   setPopped(null);
 }
 

@@ -60,6 +60,8 @@ const loadMembers = () => import("../parts/MemberList.tsx");
 const MemberList = lazy(loadMembers);
 const [membersLoaded, setMembersLoaded] = createSignal(false);
 const Room = lazy(() => import("../parts/Room/Room.tsx"));
+const VoiceChannel = lazy(() => import("../parts/call/VoiceChannel.tsx"));
+const FloatingVideo = lazy(() => import("../parts/call/FloatingVideo.tsx"));
 const VoicePanel = lazy(() => import("../parts/VoicePanel.tsx"));
 const Ringing = lazy(() => import("../parts/Ringing.tsx"));
 const Discover = lazy(() => import("./outside/Discover.tsx"));
@@ -151,7 +153,7 @@ export default function Shell(): JSX.Element {
       ref={(element) => onCleanup(onSwipe(element, swiped))}
       class={styles.shell}
       data-pane={pane()}
-      data-members={membersOpen() && withMembers() && panel() === "none" ? "open" : undefined}
+      data-members={membersOpen() && !chatting() && withMembers() && panel() === "none" ? "open" : undefined}
       data-panel={panel() !== "none" || undefined}
     >
       <Show when={pane() !== "none"}>
@@ -211,10 +213,10 @@ export default function Shell(): JSX.Element {
                   <Header title={channelName(one())} channel={one()} />
                   <Under>{isThread(one()) && <ThreadBar thread={one()} />}</Under>
                   <Show
-                    when={isVoice(one()) ? chatting() : isWritten(one())}
+                    when={isWritten(one()) && !isVoice(one())}
                     fallback={
-                      <div class={styles.room} data-fills data-region>
-                        <Suspense>{isForum(one()) ? <Forum forum={one()} /> : <Room channel={one()} />}</Suspense>
+                      <div class={styles.room} data-fills data-region={isForum(one()) || undefined}>
+                        <Suspense>{isForum(one()) ? <Forum forum={one()} /> : <VoiceChannel channel={one()} />}</Suspense>
                       </div>
                     }
                   >
@@ -310,6 +312,11 @@ export default function Shell(): JSX.Element {
             </Suspense>
           </div>
         )}
+      </Show>
+      <Show when={own.phase !== "none"}>
+        <Suspense>
+          <FloatingVideo />
+        </Suspense>
       </Show>
       <Dialogs />
       <ProfileHost />

@@ -1,4 +1,5 @@
 // Microphones, speakers, cameras and screens: listing them, opening them, and explaining failures.
+import { DEFAULT_STREAM_QUALITY, screenConstraints, type StreamQuality } from "../core/call/quality.ts";
 import { voiceDevices as text } from "../i18n/voiceDevices.ts";
 import { obstacle, type Task } from "./features.ts";
 import type { Failure } from "./machine.ts";
@@ -127,18 +128,20 @@ interface ScreenOptions extends DisplayMediaStreamOptions {
 
 /** Return the options for sharing a screen. The sound of the whole system contains the call's own voices, which
  * `restrictOwnAudio` removes. Browsers without it may share only the sound of tabs. */
-export function screenOptions(supported: { restrictOwnAudio?: boolean }): ScreenOptions {
+export function screenOptions(supported: { restrictOwnAudio?: boolean }, quality = DEFAULT_STREAM_QUALITY): ScreenOptions {
   return {
-    video: { frameRate: { ideal: 30, max: 60 } },
+    video: screenConstraints(quality),
     audio: { echoCancellation: false, noiseSuppression: false, autoGainControl: false, restrictOwnAudio: true },
     systemAudio: supported.restrictOwnAudio ? "include" : "exclude",
   };
 }
 
 /** Open a screen, a window or a tab. Returns null if the person cancels. */
-export async function openScreen(): Promise<MediaStream | null> {
+export async function openScreen(quality: StreamQuality): Promise<MediaStream | null> {
   try {
-    return await get("screen", () => navigator.mediaDevices.getDisplayMedia(screenOptions(navigator.mediaDevices.getSupportedConstraints() as { restrictOwnAudio?: boolean })));
+    const media = await get("screen", () => navigator.mediaDevices.getDisplayMedia(screenOptions(navigator.mediaDevices.getSupportedConstraints() as { restrictOwnAudio?: boolean }, quality)));
+    for (const track of media.getVideoTracks()) track.contentHint = quality.contentHint;
+    return media;
   } catch (error) {
     if (error instanceof NoDevice && error.reason === "NotAllowedError") return null;
     throw error;

@@ -34,6 +34,8 @@ export interface DirectListener {
   tracks(): Record<Kind, MediaStreamTrack | null>;
   /** Return the SSRCs of the person's own video, and whether the other person wants it. */
   mine(): Partial<Record<Pictured, { ssrc: number; wanted: boolean }>>;
+  /** Return the maximum bits per second of the person's screen. */
+  screenBitrate(): number;
   /** Return the SSRCs of the other person's video. */
   theirs(): Partial<Record<Pictured, number>>;
   /** A track for the other person's sound exists. It must stay silent until `hear`. */
@@ -61,7 +63,6 @@ const LONGEST_CANDIDATE = 512;
 /** How many addresses of the other person are tried, so that nobody can abuse this browser as a scanner. */
 const MOST_TRIED = 32;
 const CAMERA_BITS = 2_500_000;
-const SCREEN_BITS = 4_000_000;
 
 export class Direct {
   readonly id: number;
@@ -248,10 +249,11 @@ export class Direct {
       if (isSound(kind)) continue;
       const now = sender.getParameters();
       const wanted = mine[kind]?.wanted ?? false;
-      if (!now.encodings.some((each) => (each.active ?? true) !== wanted)) continue;
+      const bitrate = kind === "screen" ? this.listener.screenBitrate() : CAMERA_BITS;
+      if (!now.encodings.some((each) => (each.active ?? true) !== wanted || each.maxBitrate !== bitrate)) continue;
       now.encodings.forEach((each) => {
         each.active = wanted;
-        each.maxBitrate = kind === "screen" ? SCREEN_BITS : CAMERA_BITS;
+        each.maxBitrate = bitrate;
       });
       await sender.setParameters(now);
     }

@@ -1,37 +1,41 @@
 // Plays the sound of others on the chosen speaker, each at the volume that the person set.
+import { listDevices, onDevices } from "./devices.ts";
+import { Player } from "./playback/player.ts";
+import { keepPlaying } from "./playback/resume.ts";
 
 /** The prefix of section names of the direct connection. */
 export const DIRECT = "direct ";
 
 export class Hearing {
-  private readonly slots = new Map<string, HTMLAudioElement>();
+  private readonly slots = new Map<string, Player>();
   /** Section → the user whose sound it carries. It may be known before the track exists. */
-  private readonly owners = new Map<string, string>();
-  private readonly volumeOf: (userId: string) => number;
-  private readonly blocked: () => void;
+  private readonly owners = new Map<string, { userId: string; screen: boolean }>();
+  private readonly volumeOf: (userId: string, screen: boolean) => number;
+  private readonly forgetDevices = onDevices(() => void this.route());
+  private context: AudioContext | null = null;
+  private releaseContext = () => {};
   /** The user whose sound is played from the direct connection. */
   private near = "";
   private deaf = false;
   private speaker = "";
+  /** The speaker in use: the default while the chosen one is unplugged. */
+  private deviceId = "";
 
-  /** `volumeOf` returns percent. `blocked` is called if the browser needs a click before it plays sound. */
-  constructor(volumeOf: (userId: string) => number, blocked: () => void) {
+  /** `volumeOf` returns percent, for a user's voice or the sound of their screen. */
+  constructor(volumeOf: (userId: string, screen: boolean) => number) {
     this.volumeOf = volumeOf;
-    this.blocked = blocked;
   }
 
   add(mid: string, track: MediaStreamTrack): void {
-    const element = new Audio();
-    element.srcObject = new MediaStream([track]);
-    this.slots.set(mid, element);
+    const player = new Player(track, () => this.getContext());
+    player.setDevice(this.deviceId);
+    this.slots.set(mid, player);
     this.adjust();
-    this.direct(element);
-    void element.play().catch((error: unknown) => error instanceof DOMException && error.name === "NotAllowedError" && this.blocked());
   }
 
   /** Note whose sound a section carries. */
-  assign(mid: string, userId: string): void {
-    this.owners.set(mid, userId);
+  assign(mid: string, userId: string, screen: boolean): void {
+    this.owners.set(mid, { userId, screen });
     this.adjust();
   }
 
@@ -44,8 +48,8 @@ export class Hearing {
   /** Remove the sections of the direct connection. */
   part(): void {
     this.near = "";
-    for (const [mid, element] of [...this.slots].filter(([name]) => name.startsWith(DIRECT))) {
-      element.srcObject = null;
+    for (const [mid, player] of [...this.slots].filter(([name]) => name.startsWith(DIRECT))) {
+      player.close();
       this.slots.delete(mid);
       this.owners.delete(mid);
     }
@@ -55,13 +59,10 @@ export class Hearing {
   /** Apply changed volumes, or deafness. */
   adjust(deaf = this.deaf): void {
     this.deaf = deaf;
-    for (const [mid, element] of this.slots) {
-      const owner = this.owners.get(mid) ?? "";
-      const near = owner !== "" && owner === this.near;
-      const volume = this.volumeOf(owner);
-      // Where a page cannot set the volume, it can still mute.
-      element.muted = deaf || volume === 0 || near !== mid.startsWith(DIRECT);
-      element.volume = Math.max(0, Math.min(1, volume / 100));
+    for (const [mid, player] of this.slots) {
+      const { userId = "", screen = false } = this.owners.get(mid) ?? {};
+      const near = userId !== "" && userId === this.near;
+      player.setVolume(deaf || near !== mid.startsWith(DIRECT) ? 0 : this.volumeOf(userId, screen));
     }
   }
 
@@ -69,24 +70,33 @@ export class Hearing {
   useSpeaker(id: string): void {
     if (id === this.speaker) return;
     this.speaker = id;
-    for (const element of this.slots.values()) this.direct(element);
+    void this.route();
   }
 
-  play(): void {
-    for (const element of this.slots.values()) void element.play().catch(() => {});
+  /** Use the chosen speaker if it is available. Browsers may hide speakers until the microphone is open. */
+  async route(): Promise<void> {
+    const outputs = this.speaker ? (await listDevices()).outputs : [];
+    this.deviceId = outputs.some(({ id }) => id === this.speaker) ? this.speaker : "";
+    for (const player of this.slots.values()) player.setDevice(this.deviceId);
   }
 
   close(): void {
-    for (const element of this.slots.values()) {
-      element.pause();
-      element.srcObject = null;
-    }
+    for (const player of this.slots.values()) player.close();
     this.slots.clear();
     this.owners.clear();
+    this.forgetDevices();
+    this.releaseContext();
+    void this.context?.close();
+    this.context = null;
   }
 
-  private direct(element: HTMLAudioElement): void {
-    // If the speaker is gone, the default plays. Browsers without this function have only the default.
-    if ("setSinkId" in element) void element.setSinkId(this.speaker).catch(() => {});
+  private getContext(): AudioContext {
+    if (!this.context) {
+      this.context = new AudioContext();
+      // Players bypass the context while it does not run.
+      this.context.onstatechange = () => this.adjust();
+      this.releaseContext = keepPlaying(this.context);
+    }
+    return this.context;
   }
 }

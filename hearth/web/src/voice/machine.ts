@@ -14,7 +14,7 @@ export type Output =
   /** The gateway is ready for an offer. */
   | { do: "ready"; ready: Ready }
   | { do: "answer"; sdp: string }
-  | { do: "speaking"; userId: string; flags: number; mid: string | null }
+  | { do: "speaking"; userId: string; flags: number; mid: string | null; screen?: boolean }
   /** Everything that somebody shows now. */
   | { do: "streams"; userId: string; streams: Stream[] }
   /** A section of our offer now carries this stream, or nothing if there is no user. */
@@ -157,8 +157,8 @@ export class Machine {
         this.line.acknowledged();
         return [];
       case OP.SPEAKING: {
-        const { user_id, speaking, mid } = d as { user_id: string | null; speaking?: number; mid?: string | null };
-        return [{ do: "speaking", userId: user_id ?? "", flags: speaking ?? 0, mid: mid ?? null }];
+        const { user_id, speaking, mid, screen } = d as { user_id: string | null; speaking?: number; mid?: string | null; screen?: boolean };
+        return [{ do: "speaking", userId: user_id ?? "", flags: speaking ?? 0, mid: mid ?? null, screen }];
       }
       case OP.VIDEO: {
         const { user_id, audio_ssrc, streams = [] } = d as { user_id: string | null; audio_ssrc?: number; streams?: Shown[] };

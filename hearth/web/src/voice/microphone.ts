@@ -2,6 +2,7 @@
 import { need, openMicrophone, type Treatment } from "./devices.ts";
 import gateUrl from "./gate.worklet.ts?worker&url";
 import type { Rule, Told } from "./gate.worklet.ts";
+import { keepPlaying } from "./playback/resume.ts";
 import { makeSuppressor, microphoneContext } from "./suppressor.ts";
 
 export interface MicrophoneListener {
@@ -25,9 +26,11 @@ export class Microphone {
   private suppressor: Promise<AudioWorkletNode | null> | null = null;
   private rule: Rule | null = null;
   private opened = 0;
+  private readonly releaseContext: () => void;
 
   private constructor(context: AudioContext, listener: MicrophoneListener) {
     this.context = context;
+    this.releaseContext = keepPlaying(context);
     this.listener = listener;
     this.gate = new AudioWorkletNode(context, "gate", { channelCount: 1, channelCountMode: "explicit", outputChannelCount: [1] });
     const out = context.createMediaStreamDestination();
@@ -67,6 +70,11 @@ export class Microphone {
     if (track) track.onended = () => this.media === next && this.listener.ended();
   }
 
+  /** The device in use. It differs from the chosen one while that is unplugged. */
+  get deviceId(): string | undefined {
+    return this.media?.getAudioTracks()[0]?.getSettings().deviceId;
+  }
+
   /** Say when sound is sent. */
   obey(rule: Rule): void {
     this.rule = rule;
@@ -77,6 +85,7 @@ export class Microphone {
   close(): void {
     this.release();
     this.track.stop();
+    this.releaseContext();
     void this.context.close();
   }
 

@@ -24,6 +24,7 @@ const listener: Omit<DirectListener, "failed"> = {
   tracks: () => ({ microphone: null, sound: null, camera: null, screen: null }),
   mine: () => ({}),
   theirs: () => ({}),
+  screenBitrate: () => 4_000_000,
   served: () => [],
   heard() {},
   hear() {},

@@ -1,4 +1,5 @@
 // The WebRTC connection to the media server: what is sent, what is received, and its statistics.
+import type { Encoders, EncoderSettings } from "../core/call/quality.ts";
 import { type Carried, Counting } from "./counting.ts";
 import type { Counted } from "./quality.ts";
 import { askForStereo, receivesOnly } from "./sdp.ts";
@@ -19,9 +20,8 @@ const MOST = { audio: 24, video: 25 };
 const LAYERS: RTCRtpEncodingParameters[] = [
   { rid: "q", scaleResolutionDownBy: 4, maxBitrate: 150_000 },
   { rid: "h", scaleResolutionDownBy: 2, maxBitrate: 500_000 },
-  { rid: "f", scaleResolutionDownBy: 1, maxBitrate: 1_700_000 },
+  { rid: "f", scaleResolutionDownBy: 1 },
 ];
-const SCREEN_BITS = 4_000_000;
 
 type Kind = "audio" | "video";
 
@@ -123,9 +123,8 @@ export class Peer {
   private async sendScreen(media: MediaStream | null): Promise<void> {
     const picture = media?.getVideoTracks()[0] ?? null;
     const sound = media?.getAudioTracks()[0] ?? null;
-    if (picture) picture.contentHint = "detail";
     if (!this.screen && picture) {
-      this.screen = this.pc.addTransceiver(picture, { direction: "sendonly", sendEncodings: [{ maxBitrate: SCREEN_BITS }] });
+      this.screen = this.pc.addTransceiver(picture, { direction: "sendonly" });
     } else await this.change(this.screen, picture);
     if (!this.screenSound && sound) {
       this.screenSound = this.pc.addTransceiver(sound, { direction: "sendonly" });
@@ -147,6 +146,15 @@ export class Peer {
     this.wanted.set(mid, percent);
     const one = [this.camera, this.screen].find((each) => each?.mid === mid);
     if (one) await this.obey(one);
+  }
+
+  /** Apply bitrates. This needs no new offer. */
+  configure(encoders: Encoders): void {
+    for (const source of ["microphone", "camera", "screen"] as const) {
+      const apply = () => configureSender(this[source]?.sender, encoders[source]);
+      // If the browser refuses a setting, the call continues with the previous one.
+      this.obeying = this.obeying.then(apply, apply).catch(() => {});
+    }
   }
 
   /** Offer more sections if more people can be heard or seen. */
@@ -234,6 +242,15 @@ export class Peer {
   private add(kind: Kind, count: number): void {
     for (let i = 0; i < count; i += 1) this.slots[kind].push(this.pc.addTransceiver(kind, { direction: "recvonly" }));
   }
+}
+
+async function configureSender(sender: RTCRtpSender | undefined, { maxBitrate, degradationPreference }: EncoderSettings): Promise<void> {
+  if (!sender) return;
+  const parameters = sender.getParameters();
+  const largest = parameters.encodings.at(-1);
+  if (!largest || largest.maxBitrate === maxBitrate) return;
+  largest.maxBitrate = maxBitrate;
+  await sender.setParameters({ ...parameters, degradationPreference });
 }
 
 /** Return how many layers give this share of the best quality. */

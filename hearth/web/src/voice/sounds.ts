@@ -14,16 +14,18 @@ const NOTES: Record<Sound, Note[]> = {
 
 export type Sound = "join" | "leave" | "mute" | "unmute" | "message" | "mention" | "ring";
 
-let context: AudioContext | null = null;
+let context: (AudioContext & { setSinkId?(id: string): Promise<void> }) | null = null;
 
 /** Loudness of a note at full volume. */
 const PEAK = 0.09;
 
 /** Play a sound at a volume from 0 to 2. It is silent if the browser needs a click first. */
-export function play(sound: Sound, volume = 1): void {
+export function play(sound: Sound, speaker: string, volume = 1): void {
   if (volume <= 0) return;
   context ??= new AudioContext();
-  if (context.state === "suspended") void context.resume().catch(() => {});
+  // If the speaker is gone, or the browser cannot choose one, the default plays.
+  void context.setSinkId?.(speaker).catch(() => {});
+  if (context.state !== "running") void context.resume().catch(() => {});
   const begin = context.currentTime + 0.02;
   for (const [hertz, atS, lastsS] of NOTES[sound]) {
     const tone = new OscillatorNode(context, { type: "sine", frequency: hertz });

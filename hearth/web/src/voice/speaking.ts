@@ -26,7 +26,7 @@ export class Speaking {
   private wanted = "";
   /** Whether there is no microphone. Another one may be connected. */
   private missed = false;
-  private readonly forgetDevices = onDevices(() => this.missed && this.retry());
+  private readonly forgetDevices = onDevices(() => (this.missed || this.usesFallback()) && this.retry());
   private sent = false;
   private over = false;
 
@@ -85,6 +85,11 @@ export class Speaking {
       this.missed = true;
       this.listener.microphone(error instanceof NoDevice ? error.failure : why(error instanceof Error ? error.name : "", "microphone"));
     }
+  }
+
+  private usesFallback(): boolean {
+    const inUse = this.mic?.deviceId;
+    return inUse !== undefined && this.wishes.microphone !== "" && inUse !== this.wishes.microphone;
   }
 
   private obey(): void {

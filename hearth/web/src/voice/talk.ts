@@ -1,16 +1,19 @@
 // One stay in one voice channel: signalling, media, microphone and playback together.
+import type { Encoders } from "../core/call/quality.ts";
 import { Driver, type Wire } from "../gateway/driver.ts";
 import type { Connection } from "../gateway/socket.ts";
 import { Spare } from "../gateway/spare.ts";
 import { voice as text } from "../i18n/voice.ts";
 import type { Treatment } from "./devices.ts";
 import { marksOf } from "./direct.ts";
-import { Hearing } from "./hearing.ts";
+import { DIRECT, Hearing } from "./hearing.ts";
 import { NO_ANSWER, NO_ROUTE } from "./failures.ts";
 import { type Failure, type Identity, Machine, type Output, type Payload, type Stream } from "./machine.ts";
 import { Pairing } from "./pairing.ts";
 import { Peer } from "./peer.ts";
 import { Pictures } from "./pictures.ts";
+import { enterCallMode } from "./playback/callMode.ts";
+import { resumeAudio } from "./playback/resume.ts";
 import { judge, type Quality } from "./quality.ts";
 import { Speaking } from "./speaking.ts";
 
@@ -30,6 +33,8 @@ export interface TalkListener {
   microphone(failure: Failure | null): void;
   /** Whether the browser's noise suppression replaces the strong one, which does not work here. */
   plain(on: boolean): void;
+  /** Whether the browser needs a user gesture before it plays audio. */
+  audioBlocked(blocked: boolean): void;
 }
 
 /** The person's own video. The code that opened it also stops it. */
@@ -50,6 +55,9 @@ export interface Wishes {
   speaker: string;
   treat: Treatment;
   volumes: Record<string, number>;
+  /** The volumes of watched screens by user. Other screens are silent. */
+  streamVolumes: Record<string, number>;
+  encoders: Encoders;
   /** Whether a direct connection is allowed, which shows each person the other's IP address. */
   direct: boolean;
 }
@@ -97,6 +105,8 @@ export class Talk {
   /** Whether media is connected now. */
   private flows = false;
   private over = false;
+  private audioWasStopped = false;
+  private readonly leaveCallMode = enterCallMode();
 
   constructor(url: string, identity: Identity, wishes: Wishes, shows: Shows, listener: TalkListener, gateway: Connection | null) {
     this.gateway = gateway;
@@ -106,7 +116,9 @@ export class Talk {
     this.listener = listener;
     this.wishes = wishes;
     this.shows = { camera: shows.camera, screen: shows.screen };
-    this.hearing = new Hearing((id) => this.wishes.volumes[id] ?? 100, () => addEventListener("pointerdown", () => this.hearing.play(), { once: true }));
+    this.hearing = new Hearing((id, screen) => (screen ? (this.wishes.streamVolumes[id] ?? 0) : (this.wishes.volumes[id] ?? 100)));
+    this.hearing.adjust(wishes.deafened);
+    this.hearing.useSpeaker(wishes.speaker);
     this.pairing = this.pair();
     listener.phase("connecting");
     this.driver.run(this.machine.start(performance.now()));
@@ -114,7 +126,12 @@ export class Talk {
       track: async (track) => this.peer?.speakWith(track),
       // The server need not be asked whether the person speaks.
       sends: (on) => listener.speaking(this.me, on),
-      microphone: (failure) => listener.microphone(failure),
+      microphone: (failure) => {
+        listener.microphone(failure);
+        // An open microphone lifts the autoplay policy, and reveals the speakers.
+        resumeAudio();
+        void this.hearing.route();
+      },
       plain: (on) => listener.plain(on),
     });
   }
@@ -125,6 +142,7 @@ export class Talk {
     this.hearing.adjust(wishes.deafened);
     this.hearing.useSpeaker(wishes.speaker);
     this.speaking.wish(wishes);
+    if (this.answered) this.peer?.configure(wishes.encoders);
     this.allow();
   }
 
@@ -162,6 +180,7 @@ export class Talk {
     clearTimeout(this.lowering);
     clearInterval(this.counting);
     clearInterval(this.watching);
+    this.leaveCallMode();
     this.pairing.close();
     this.speaking.close();
     this.hearing.close();
@@ -234,6 +253,10 @@ export class Talk {
   }
 
   private async count(): Promise<void> {
+    // Audio that is only starting, or that the last attempt restarted, needs no gesture.
+    const stopped = resumeAudio();
+    this.listener.audioBlocked(stopped && this.audioWasStopped);
+    this.audioWasStopped = stopped;
     const found = await this.peer?.count(performance.now());
     if (!found || this.over) return;
     this.roundTripMs = found.counted.roundTripMs ?? this.roundTripMs;
@@ -295,9 +318,10 @@ export class Talk {
         return { microphone: this.speaking.track, sound: screen?.getAudioTracks()[0] ?? null, camera: picture(camera), screen: picture(screen) };
       },
       mine: () => this.pictures.mine(this.peer?.shown() ?? []),
+      screenBitrate: () => this.wishes.encoders.screen.maxBitrate,
       theirs: () => this.pictures.of(other()),
       heard: (name, track) => {
-        this.hearing.assign(name, other());
+        this.hearing.assign(name, other(), name === `${DIRECT}sound`);
         this.hearing.add(name, track);
       },
       served: () => marksOf(this.peer?.sounding ?? []),
@@ -337,13 +361,14 @@ export class Talk {
           () => {
             if (!this.flows) this.awaitRoute();
             this.answered = true;
+            this.peer?.configure(this.wishes.encoders);
             this.announce();
           },
           () => this.fail({ ...text.failure.answer, again: true }),
         );
         return;
       case "speaking":
-        if (output.mid !== null) this.hearing.assign(output.mid, output.userId);
+        if (output.mid !== null) this.hearing.assign(output.mid, output.userId, output.screen ?? false);
         if (output.userId && output.userId !== this.me && !this.pairing.hears(output.userId)) this.listener.speaking(output.userId, (output.flags & 1) !== 0);
         return;
       case "streams":

@@ -1,7 +1,7 @@
 // A voice channel or call: its people, their video, and the person's controls.
 import { createEffect, createMemo, createSignal, For, type JSX, on, onCleanup, onMount, Show } from "solid-js";
-import { call, join, leave, retryMicrophone, setDeafened, setMuted } from "../../actions/voice.ts";
-import { setCameraOn, setScreenOn, wantPictures } from "../../actions/voiceVideo.ts";
+import { call, join, leave } from "../../actions/voice.ts";
+import { wantPictures } from "../../actions/voiceVideo.ts";
 import type { Channel, Id } from "../../core/types.ts";
 import { room as text } from "../../i18n/room.ts";
 import { shell } from "../../i18n/shell.ts";
@@ -10,39 +10,59 @@ import { channelName, isPrivate, may } from "../../store/channels.ts";
 import { nameIn } from "../../store/guilds.ts";
 import { myId } from "../../store/session.ts";
 import { audienceOf, calls, homeOf, isFull, isStage, own, speakersIn, voicesIn } from "../../store/voice.ts";
-import { room, watched } from "../../store/voiceRoom.ts";
-import { Button, IconButton } from "../../ui/Button.tsx";
+import { room, setSpotlight, spotlight, watched } from "../../store/voiceRoom.ts";
+import { Button } from "../../ui/Button.tsx";
 import { keepFocus } from "../../ui/focus.ts";
 import { attempt } from "../../ui/toast.tsx";
+import { Controls } from "../call/Controls.tsx";
+import { createFullScreen, isLandscapePhone, makeBackgroundInert } from "../call/fullScreen.ts";
+import { createIdle } from "../call/idle.ts";
 import { Face } from "../Face.tsx";
-import { Quality, secrecy } from "../Quality.tsx";
 import { phaseWords, VoiceNotes } from "../VoiceNotes.tsx";
 import styles from "./Room.module.css";
-import { Audience, StageControls, StageHead } from "./Stage.tsx";
+import { Audience, StageHead } from "./Stage.tsx";
 import { Tile } from "./Tile.tsx";
-import { columnsFor, tilesOf } from "./tiles.ts";
+import { columnsFor, isUnwatched, tilesOf } from "./tiles.ts";
 
 const GAP = 8;
 
 /** With `strip`, the room is a bar above the messages of a private channel. */
 export default function Room(props: { channel: Channel; strip?: boolean }): JSX.Element {
   const here = () => own.channelId === props.channel.id && own.phase !== "failed";
-  const [large, setLarge] = createSignal<string | null>(null);
   const stage = () => isStage(props.channel);
   const users = () => speakersIn(props.channel).map((one) => one.user_id);
   const tiles = createMemo(() =>
     here() ? tilesOf(users(), myId(), room.streams, { camera: own.camera, screen: own.screen }) : tilesOf(users(), "", {}, { camera: null, screen: null }),
   );
   const keys = createMemo(() => tiles().map((one) => one.key), undefined, { equals: (a, b) => a.join() === b.join() });
-  const focused = () => tiles().find((one) => one.key === large())?.key;
+  const large = createMemo(() => (here() ? tiles().find((tile) => tile.key === spotlight() && !isUnwatched(tile, watched())) : undefined));
+  const focused = createMemo(() => large()?.key);
+  const showsVideo = createMemo(() => (large()?.kind ?? "face") !== "face");
+  const fullScreen = createFullScreen();
+  createEffect(on(here, (joined) => joined || fullScreen.exit()));
+  /** Whether the call covers the whole window. */
+  const immersive = createMemo(() => fullScreen.active() || (isLandscapePhone() && showsVideo()));
+  const idle = createIdle(showsVideo);
+  makeBackgroundInert(() => (immersive() ? (field.parentElement ?? undefined) : undefined));
+  // The first click of a double click rearranges the tiles, so the second one can land anywhere.
+  let clickedKey: string | undefined;
+  const detectDoubleClick = (event: MouseEvent) => {
+    if (event.detail < 2) clickedKey = (event.target as Element).closest<HTMLElement>("[data-enlarges]")?.dataset.enlarges;
+    else if (event.detail === 2 && clickedKey && here()) {
+      event.stopPropagation();
+      setSpotlight(clickedKey);
+      fullScreen.toggle();
+    }
+  };
   const [size, setSize] = createSignal({ width: 800, height: 450 });
   let field!: HTMLUListElement;
   onMount(() => {
     const watcher = new ResizeObserver(() => setSize({ width: field.clientWidth, height: field.clientHeight }));
     watcher.observe(field);
+    field.parentElement?.addEventListener("click", detectDoubleClick, true);
     onCleanup(() => {
       watcher.disconnect();
-      wantPictures({});
+      wantPictures("room", {});
     });
   });
   const columns = () => columnsFor(Math.max(1, tiles().length), size().width, size().height, GAP);
@@ -54,37 +74,24 @@ export default function Room(props: { channel: Channel; strip?: boolean }): JSX.
         const pixels: Record<string, number> = {};
         for (const tile of field.querySelectorAll<HTMLElement>("[data-ssrc]")) {
           const { width, height } = tile.getBoundingClientRect();
-          pixels[tile.dataset.ssrc as string] = Math.round(width * height * devicePixelRatio ** 2);
+          if (width) pixels[tile.dataset.ssrc as string] = Math.round(width * height * devicePixelRatio ** 2);
         }
-        wantPictures(pixels);
+        wantPictures("room", pixels);
       });
     }),
   );
-  const shows = () => isPrivate(props.channel) || may(props.channel, "STREAM");
   /** People who are being called. */
   const called = () => (calls[props.channel.id]?.ringing ?? []).filter((id) => id !== myId());
   const speaks = () => isPrivate(props.channel) || may(props.channel, "SPEAK");
-  /** Controls for people who may speak. */
-  const speaking = () => (
-    <>
-      <Show
-        when={own.deafMic && !own.selfMute && !own.selfDeaf}
-        fallback={<IconButton icon={own.selfMute || own.selfDeaf ? "micOff" : "mic"} label={own.selfMute ? voice.unmute : voice.mute} tip="above" disabled={!speaks()} class={own.selfMute || own.selfDeaf ? styles.off : styles.control} onClick={() => setMuted(!own.selfMute)} />}
-      >
-        <IconButton icon="micOff" label={text.noMicrophone} tip="above" class={styles.off} onClick={retryMicrophone} />
-      </Show>
-      <Show when={shows()}>
-        <IconButton icon={own.camera ? "camera" : "cameraOff"} label={own.camera ? text.camera.off : text.camera.on} tip="above" class={own.camera ? styles.on : styles.control} onClick={() => void attempt(() => setCameraOn(!own.camera))} />
-        <IconButton icon="screen" label={own.screen ? text.screen.off : text.screen.on} tip="above" class={own.screen ? styles.on : styles.control} onClick={() => void attempt(() => setScreenOn(!own.screen))} />
-      </Show>
-    </>
-  );
   return (
-    <section ref={keepFocus} class={styles.room} data-fills data-strip={props.strip || undefined} data-region={props.strip || undefined} data-stage={stage() || undefined} data-outside={!here() || undefined} aria-label={text.label({ channel: channelName(props.channel) })}>
-      <Show when={stage()}>
+    <section ref={keepFocus} class={styles.room} data-fills data-strip={props.strip || undefined} data-region data-immersive={immersive() || undefined} data-spotlight={focused() ? "" : undefined} data-stage={stage() || undefined} data-outside={!here() || undefined} aria-label={text.label({ channel: channelName(props.channel) })}>
+      <Show when={immersive()}>
+        <h1 class="unseen">{channelName(props.channel)}</h1>
+      </Show>
+      <Show when={stage() && !immersive()}>
         <StageHead channel={props.channel} />
       </Show>
-      <ul ref={field} class={styles.field} data-focus={focused() ? "" : undefined} data-empty={!tiles().length || undefined} style={{ "--columns": columns(), "--rows": Math.ceil(tiles().length / columns()) || 1 }}>
+      <ul ref={field} class={styles.field} data-idle={idle() || undefined} data-focus={focused() ? "" : undefined} data-empty={!tiles().length || undefined} style={{ "--columns": columns(), "--rows": Math.ceil(tiles().length / columns()) || 1 }}>
         <For each={keys()}>
           {(key) => (
             <Show when={tiles().find((one) => one.key === key)}>
@@ -94,15 +101,14 @@ export default function Room(props: { channel: Channel; strip?: boolean }): JSX.
                   home={homeOf(props.channel)}
                   guildId={props.channel.guild_id}
                   focused={focused() === key}
-                  small={props.strip === true || !here() || (focused() !== undefined && focused() !== key)}
-                  onFocus={() => setLarge(large() === key ? null : key)}
+                  small={focused() ? focused() !== key : !here() || (props.strip === true && !immersive())}
                 />
               )}
             </Show>
           )}
         </For>
       </ul>
-      <Show when={stage()}>
+      <Show when={stage() && !(immersive() && focused())}>
         <Show when={here() && !tiles().length}>
           <p class={styles.quiet}>{text.quiet}</p>
         </Show>
@@ -135,28 +141,15 @@ export default function Room(props: { channel: Channel; strip?: boolean }): JSX.
             <Called ids={called()} />
           </Show>
         </div>
-        <div class={styles.controls} role="group" aria-label={voice.region} data-controls>
-          <Show when={stage()} fallback={speaking()}>
-            <StageControls channel={props.channel} speaks={speaking()} />
-          </Show>
-          <IconButton icon={own.selfDeaf ? "earsOff" : "ears"} label={own.selfDeaf ? voice.undeafen : voice.deafen} tip="above" class={own.selfDeaf ? styles.off : styles.control} onClick={() => setDeafened(!own.selfDeaf)} />
-          <Show when={props.strip && own.phase === "connected"}>
-            <Quality class={styles.quality} />
-          </Show>
-          <IconButton icon="hangUp" label={voice.leave} tip="above" class={styles.hangUp} onClick={leave} />
-        </div>
-        <Show when={!props.strip}>
-          <div class={styles.foot}>
-            <Show when={own.phase === "connected"}>
-              <Quality words />
-            </Show>
+        <div class={styles.foot} data-idle={(idle() && immersive()) || undefined}>
+          <Show when={!props.strip && !stage() && !immersive()}>
             <p>
-              <Show when={own.phase === "connected" && users().length === 1 && !stage()}>{text.alone} </Show>
-              <Show when={!speaks() && !stage()}>{text.listenOnly} </Show>
-              {secrecy()}
+              <Show when={own.phase === "connected" && users().length === 1}>{text.alone} </Show>
+              <Show when={!speaks()}>{text.listenOnly}</Show>
             </p>
-          </div>
-        </Show>
+          </Show>
+          <Controls channel={props.channel} fullScreen={fullScreen.active()} onFullScreen={fullScreen.toggle} />
+        </div>
       </Show>
     </section>
   );

@@ -75,7 +75,7 @@ function Listener(props: { channel: Channel; state: VoiceState }): JSX.Element {
   const word = () => (hasAsked(props.state) ? text.asks : isInvited(props.state) ? text.invited : "");
   return (
     <li class={styles.listener} data-asks={hasAsked(props.state) || undefined}>
-      <button type="button" class={styles.who} onClick={(event) => showProfile(id(), props.channel.guild_id, event.currentTarget)}>
+      <button type="button" class={styles.who} data-user={id()} onClick={(event) => showProfile(id(), props.channel.guild_id, event.currentTarget)}>
         <Face id={id()} guildId={props.channel.guild_id} size={32} />
         <span class={styles.name}>
           <span class="cut">{id() === myId() ? room.tile.you({ name: name() }) : name()}</span>

@@ -6,30 +6,34 @@ import { room as words } from "../../i18n/room.ts";
 import { nameIn } from "../../store/guilds.ts";
 import { myId } from "../../store/session.ts";
 import { voiceOf } from "../../store/voice.ts";
-import { figures, isSpeaking, popped, room, watched } from "../../store/voiceRoom.ts";
+import { figures, isSpeaking, room, setSpotlight, watched } from "../../store/voiceRoom.ts";
 import { hueOf } from "../../ui/Avatar.tsx";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { below, Menu, type Spot } from "../../ui/Menu.tsx";
-import { attempt } from "../../ui/toast.tsx";
+import { PopOutButton } from "../call/PopOutButton.tsx";
+import { StreamVolume } from "../call/StreamVolume.tsx";
 import { Face } from "../Face.tsx";
 import { showProfile } from "../profile.ts";
 import { isDeaf, isMuted, voiceWords } from "../Voices.tsx";
-import { canPopOut, popOut } from "./popOut.ts";
+import { canPopOut } from "./popOut.ts";
 import styles from "./Room.module.css";
-import type { Tile as OneTile } from "./tiles.ts";
+import { isUnwatched, type Tile as OneTile } from "./tiles.ts";
 
 const text = words.tile;
 
-export function Tile(props: { tile: OneTile; home: Id; guildId?: Id; focused: boolean; small: boolean; onFocus: () => void }): JSX.Element {
+export function Tile(props: { tile: OneTile; home: Id; guildId?: Id; focused: boolean; small: boolean }): JSX.Element {
   const mine = () => props.tile.userId === myId();
   const name = () => nameIn(props.guildId, props.tile.userId);
   const voice = () => voiceOf(props.home, props.tile.userId);
   const media = () => props.tile.media ?? (props.tile.ssrc === undefined ? null : (room.pictures[props.tile.ssrc] ?? null));
-  const waits = () => props.tile.kind === "screen" && !mine() && !watched().includes(props.tile.ssrc as number);
+  const waits = () => isUnwatched(props.tile, watched());
   const stream = () => (room.streams[props.tile.userId] ?? []).find((one) => one.active && one.type === props.tile.kind && (mine() || one.ssrc === props.tile.ssrc));
   const watchers = () => stream()?.watchers ?? [];
-  const apart = () => props.tile.ssrc !== undefined && popped()?.ssrc === props.tile.ssrc;
+  const toggleSpotlight = () => {
+    setSpotlight(props.focused ? null : props.tile.key);
+    if (waits()) watch(props.tile.ssrc as number, true);
+  };
   const nameOf = (id: Id) => nameIn(props.guildId, id);
   const [menu, setMenu] = createSignal<Spot | null>(null);
   let element!: HTMLLIElement;
@@ -39,7 +43,7 @@ export function Tile(props: { tile: OneTile; home: Id; guildId?: Id; focused: bo
     return props.focused ? text.shrink({ what }) : text.enlarge({ what });
   };
   return (
-    <li ref={element} class={styles.tile} data-kind={props.tile.kind} data-small={props.small || undefined} data-ssrc={waits() ? undefined : props.tile.ssrc} data-speaking={(props.tile.kind !== "screen" && isSpeaking(props.tile.userId)) || undefined} style={{ "--hue": hueOf(props.tile.userId) }}>
+    <li ref={element} class={styles.tile} data-user={props.tile.userId} data-large={props.focused || undefined} data-kind={props.tile.kind} data-small={props.small || undefined} data-ssrc={waits() ? undefined : props.tile.ssrc} data-speaking={(props.tile.kind !== "screen" && isSpeaking(props.tile.userId)) || undefined} style={{ "--hue": hueOf(props.tile.userId) }}>
       <Switch>
         <Match when={waits()}>
           <div class={styles.waits}>
@@ -47,12 +51,12 @@ export function Tile(props: { tile: OneTile; home: Id; guildId?: Id; focused: bo
               <Icon name="screen" size={40} />
               <p>{text.shares({ name: name() })}</p>
             </Show>
-            <Button kind="primary" onClick={() => watch(props.tile.ssrc as number, true)}>
+            <Button kind="primary" data-enlarges={props.tile.key} onClick={toggleSpotlight}>
               {text.watch}
             </Button>
           </div>
         </Match>
-        <Match when={media()}>{(stream) => <Picture media={stream()} mirrored={mine() && props.tile.kind === "video"} whole={props.tile.kind === "screen"} />}</Match>
+        <Match when={media()}>{(stream) => <Picture media={stream()} mirrored={mine() && props.tile.kind === "video" && !facesAway(stream())} whole={props.tile.kind === "screen" || props.focused} />}</Match>
         <Match when={props.tile.kind === "screen"}>
           <p class={styles.waits} role="status">
             {text.waiting}
@@ -64,7 +68,7 @@ export function Tile(props: { tile: OneTile; home: Id; guildId?: Id; focused: bo
           </span>
         </Match>
       </Switch>
-      <button type="button" class={styles.enlarge} aria-label={label()} data-large={props.focused || undefined} onClick={props.onFocus} />
+      <button type="button" class={styles.enlarge} aria-label={label()} data-enlarges={props.tile.key} onClick={toggleSpotlight} />
       <span class={styles.plate} data-quiet={(waits() && !props.small) || undefined}>
         <Show when={props.tile.kind === "screen"} fallback={
           <Show when={voice()}>{(state) => <Show when={isDeaf(state()) || isMuted(state())}><Icon name={isDeaf(state()) ? "earsOff" : "micOff"} size={14} /></Show>}</Show>
@@ -84,8 +88,11 @@ export function Tile(props: { tile: OneTile; home: Id; guildId?: Id; focused: bo
       <Show when={menu()}>{(at) => <Menu label={text.watching} at={at()} items={watchers().map((id) => ({ text: nameOf(id), icon: "user" as const, run: () => showProfile(id, props.guildId, element) }))} onClose={() => setMenu(null)} />}</Show>
       <Show when={props.tile.ssrc !== undefined && !waits() && media()}>
         <span class={styles.tools}>
+          <Show when={props.tile.kind === "screen" && !props.small}>
+            <StreamVolume userId={props.tile.userId} class={styles.volume} />
+          </Show>
           <Show when={canPopOut() && !props.small}>
-            <IconButton icon="popOut" label={apart() ? text.popIn : text.popOut} class={apart() ? styles.on : undefined} onClick={() => void attempt(() => popOut(props.tile))} />
+            <PopOutButton tile={props.tile} activeClass={styles.on} />
           </Show>
           <Show when={props.tile.kind === "screen"}>
             <IconButton icon="close" label={text.stop} onClick={() => watch(props.tile.ssrc as number, false)} />
@@ -96,7 +103,9 @@ export function Tile(props: { tile: OneTile; home: Id; guildId?: Id; focused: bo
   );
 }
 
-function Picture(props: { media: MediaStream; mirrored: boolean; whole: boolean }): JSX.Element {
+const facesAway = (camera: MediaStream) => camera.getVideoTracks()[0]?.getSettings().facingMode === "environment";
+
+export function Picture(props: { media: MediaStream; mirrored: boolean; whole: boolean }): JSX.Element {
   let video!: HTMLVideoElement;
   createEffect(() => {
     video.srcObject = props.media;

@@ -1,5 +1,5 @@
 // Video in a separate window above all others (picture in picture).
-import { createEffect, createRoot } from "solid-js";
+import { createEffect, createRoot, onCleanup } from "solid-js";
 import { MISSED_MS, popped, room, setPopped } from "../../store/voiceRoom.ts";
 import type { Tile } from "./tiles.ts";
 
@@ -10,20 +10,26 @@ let waiting: ReturnType<typeof setTimeout> | undefined;
 /** Return whether the browser has such windows for pages. */
 export const canPopOut = (): boolean => document.pictureInPictureEnabled === true;
 
-/** Open somebody's video in the window, or close it if it is there already. Throws if the browser refuses. */
-export async function popOut({ userId, ssrc, kind }: Tile): Promise<void> {
-  if (ssrc === undefined || kind === "face") return;
-  if (popped()?.ssrc === ssrc) return void setPopped(null);
-  const media = room.pictures[ssrc];
-  if (!media) return;
+/** Load a video for `popOut` ahead of the click: Safari opens the window only within the user gesture. */
+export function preloadVideo(media: MediaStream): HTMLVideoElement {
   const made = document.createElement("video");
-  made.muted = true;
+  made.muted = made.playsInline = true;
   made.srcObject = media;
-  // The browser refuses video whose size is not known yet.
-  await new Promise((known) => {
-    made.onloadedmetadata = known;
-    void made.play().catch(() => {});
+  made.onloadedmetadata = () => made.pause();
+  void made.play().catch(() => {});
+  onCleanup(() => {
+    if (video !== made) made.srcObject = null;
   });
+  return made;
+}
+
+/** Open somebody's preloaded video in the window. Throws if the browser refuses. */
+export async function popOut({ userId, ssrc, kind }: Tile, made: HTMLVideoElement): Promise<void> {
+  if (ssrc === undefined || kind === "face") return;
+  made.onloadedmetadata = null;
+  void made.play().catch(() => {});
+  // The browser refuses video whose size is not known yet.
+  if (made.readyState === made.HAVE_NOTHING) await new Promise((known) => (made.onloadedmetadata = known));
   const view = await made.requestPictureInPicture();
   const pixels = () => Math.round(view.width * view.height * devicePixelRatio ** 2);
   made.addEventListener("leavepictureinpicture", () => {

@@ -1,5 +1,6 @@
 // The tiles of a room, and how they fill the space.
 import type { Id } from "../../core/types.ts";
+import { screenKey } from "../../store/voiceRoom.ts";
 
 export interface Tile {
   key: string;
@@ -31,11 +32,16 @@ export function tilesOf(
     }
     const shown = (streams[userId] ?? []).filter((one) => one.active);
     // A stream gets a new SSRC when it reconnects, but its tile stays.
-    shown.filter((one) => one.type === "screen").forEach(({ ssrc }, i) => screens.push({ key: `${userId} ${i}`, userId, kind: "screen", ssrc }));
+    shown.filter((one) => one.type === "screen").forEach(({ ssrc }, i) => screens.push({ key: screenKey(userId, i), userId, kind: "screen", ssrc }));
     const camera = shown.find((one) => one.type === "video");
     people.push(camera ? { key: userId, userId, kind: "video", ssrc: camera.ssrc } : { key: userId, userId, kind: "face" });
   }
   return [...screens, ...people];
+}
+
+/** Return whether a tile is somebody else's screen that the person has not chosen to watch. */
+export function isUnwatched(tile: Tile, watched: number[]): boolean {
+  return tile.kind === "screen" && tile.ssrc !== undefined && !watched.includes(tile.ssrc);
 }
 
 /** The preferred width of a tile, relative to its height. Avatars are round, so tiles are rather high. */

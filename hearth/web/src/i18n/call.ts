@@ -1,0 +1,40 @@
+// Watching and hearing in a call: full screen, the floating video, devices and stream quality.
+import { texts } from "./index.ts";
+
+export const call = texts("call", {
+  watch: "Watch {name}'s stream",
+  hideChat: "Hide chat",
+  fullScreen: "Full screen",
+  exitFullScreen: "Exit full screen",
+  streamVolume: "Stream volume",
+  muteStream: "Mute stream",
+  unmuteStream: "Unmute stream",
+  percent: "{number}%",
+  audioBlocked: "Your browser paused the call's audio.",
+  enableAudio: "Enable audio",
+  floating: {
+    label: "Floating video",
+    open: "{name}: return to call",
+    move: "Move to next corner",
+    close: "Hide video",
+  },
+  menu: {
+    inputs: "Input device",
+    outputs: "Output device",
+    cameras: "Video device",
+    stream: "Stream quality",
+  },
+  defaultDevice: "Default",
+  unplugged: "Your device is unplugged",
+  settings: "Voice settings",
+  stream: {
+    motion: "Smoother video",
+    detail: "Better text readability",
+    resolution: "Resolution",
+    frameRate: "Frame rate",
+    height: "{height}p",
+    source: "Source",
+    fps: "{number} FPS",
+    change: "Change window",
+  },
+});
