@@ -153,6 +153,11 @@ async def test_a_phone_keeps_its_keyboard(
     )
     textarea, mirror = await composer.evaluate(LAYERS)
     assert textarea == mirror
+    await composer.evaluate(PASTE, f"\n\n\n<#{guild}>")
+    hidden_below = "field => field.scrollHeight - field.clientHeight - field.scrollTop"
+    assert await composer.evaluate(hidden_below) <= 1
+    scroll_top = await composer.evaluate("field => field.scrollTop")
+    await expect(page.locator("[data-mirror]")).to_have_js_property("scrollTop", scroll_top)
     await composer.fill("@")
     await expect(page.get_by_role("listbox")).to_be_in_viewport(ratio=1)
     await page.get_by_role("option", name="bob").tap()

@@ -9,7 +9,6 @@ export const composer = texts("composer", {
   later: "Send later",
   emoji: "Emoji",
   stickers: "Stickers",
-  attach: "Attach files",
   filesToAttach: "Files to attach",
   record: "Record a voice message",
   suggestions: "Suggestions",

@@ -24,7 +24,11 @@ export function MessageEditor(props: { message: Message; onDone: () => void }): 
   const [text, setText] = createSignal(unsaved.get(id) ?? original);
   let editor!: EditorModel;
   // The editor fills its textarea in an effect of its own, which leaves the caret at the end.
-  onMount(() => editor.textarea().focus());
+  onMount(() => {
+    const textarea = editor.textarea();
+    textarea.focus();
+    queueMicrotask(() => (textarea.scrollTop = textarea.scrollHeight));
+  });
 
   function close(): void {
     unsaved.delete(id);

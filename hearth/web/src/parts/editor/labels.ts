@@ -1,4 +1,5 @@
 // How the editor displays tags.
+import { untrack } from "solid-js";
 import { EMOJI_PLACEHOLDER, fromWire, toPlain } from "../../core/editor/document.ts";
 import { parse } from "../../core/markdown.ts";
 import type { Id } from "../../core/types.ts";
@@ -9,6 +10,8 @@ import { nameOf } from "../plainText.ts";
 export function labelOf(wire: string, guildId: Id | undefined): string {
   const [node] = parse(wire);
   if (node?.type === "command") return `/${node.name}`;
+  // A relative time that ticked would move the caret.
+  if (node?.type === "time") return untrack(() => nameOf(node, guildId));
   if (node?.type !== "emoji") return node ? nameOf(node, guildId) : wire;
   const isKnown = Object.values(guilds).some((guild) => guild.emojis.some((emoji) => emoji.id === node.id));
   return isKnown ? EMOJI_PLACEHOLDER : `:${node.name}:`;

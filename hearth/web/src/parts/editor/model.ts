@@ -93,10 +93,14 @@ export function createModel({ textarea, scope, value, onChange, onInput }: Optio
     if (from === to && !text) return;
     textarea().focus();
     textarea().setSelectionRange(from, to);
+    const { scrollTop, scrollHeight } = textarea();
     isInserting = true;
     typeText(textarea(), text);
     isInserting = false;
     commit(next);
+    // Browsers scroll to the caret only for real typing.
+    const isAtEnd = from + text.length === next.text.length;
+    textarea().scrollTop = textarea().scrollHeight - (isAtEnd ? 0 : scrollHeight - scrollTop);
   }
 
   function insert(content: string | Doc, range = selection()): void {
