@@ -43,7 +43,7 @@ test("a picture is not loaded again when its address gets a new signature", asyn
   await keepPictures(["/media/attachments/1/2/a.png?ex=1"], () => true);
   await keepPictures(["/media/attachments/1/2/a.png?ex=2"], () => true);
   expect([...(kept?.keys() ?? [])]).toEqual(["/media/attachments/1/2/a.png?ex=2"]);
-  expect(asked).toEqual(["/media/attachments/1/2/a.png?ex=1&width=840"]);
+  expect(asked).toEqual(["/media/attachments/1/2/a.png?ex=1&quality=preview"]);
 });
 
 test("nothing stays after a log-out, also if pictures were still on their way", async () => {

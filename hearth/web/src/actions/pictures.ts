@@ -6,8 +6,6 @@ import { PICTURES } from "../store/kept.ts";
 
 /** Larger pictures are not kept. */
 const LARGEST_BYTES = 2 * 1024 * 1024;
-/** Width of pictures in messages, in pixels: twice their size on the page, for sharp screens. */
-const WIDTH = 840;
 const SIZE = "X-Size";
 
 /** Sizes of pictures in bytes, as far as this page knows them. Infinity: it cannot be kept. */
@@ -41,19 +39,22 @@ export async function keepPictures(wanted: string[], still: () => boolean): Prom
   if (!still()) await caches.delete(PICTURES);
 }
 
+/** The signature of a file changes each hour, its content never. */
+const unsigned = (url: string) => hereUrl(url).replace(/\b(ex|is|hm)=\w+/g, "");
+
 /** Put a picture into the cache. Return false if the server has no time for it, or the device is full. */
 async function add(cache: Cache, url: string): Promise<boolean> {
-  // The signature of a file changes each day, its content never.
-  const old = await cache.match(url, { ignoreSearch: true });
+  const same = (await cache.keys(url, { ignoreSearch: true })).find((key) => unsigned(key.url) === unsigned(url));
+  const old = same && (await cache.match(hereUrl(same.url)));
   if (old) {
     sizes.set(url, Number(old.headers.get(SIZE)));
     await cache.put(url, old);
     return true;
   }
   try {
-    // The server itself sends pictures with a width, also if their originals come from a bucket.
-    const smaller = /^\/(media|cdn\/attachments)\//.test(url) ? `${url}&width=${WIDTH}` : url;
-    const body = await loadPicture(smaller, LARGEST_BYTES);
+    // The server itself sends previews, also if their originals come from a bucket.
+    const isOriginal = /^\/(media|cdn)\/attachments\//.test(url) && !url.includes("&width=");
+    const body = await loadPicture(isOriginal ? `${url}&quality=preview` : url, LARGEST_BYTES);
     sizes.set(url, body?.size ?? Infinity);
     if (body) await cache.put(url, new Response(body, { headers: { "Content-Type": body.type, [SIZE]: String(body.size) } }));
     return true;

@@ -6,6 +6,7 @@ import { Refusal, reasonOf } from "../core/refusal.ts";
 import { makeNonce, nonceMs } from "../core/snowflake.ts";
 import type { Id } from "../core/types.ts";
 import { composer } from "../i18n/composer.ts";
+import { media } from "../i18n/media.ts";
 import { dropFile, dropFiles, keepFile, keptFile } from "../store/files.ts";
 import { session } from "../store/session.ts";
 import { addUpload, changeUpload, dropUpload, uploads, uploadsIn } from "../store/uploads.ts";
@@ -26,7 +27,10 @@ interface Places {
   attachments: Place[];
 }
 
-const previewOf = (file: File) => (/^image\/(png|jpeg|gif|webp|avif)$/.test(file.type) ? URL.createObjectURL(file) : undefined);
+function showThumbnail(key: string, file: File): void {
+  if (!file.type.startsWith("image/") && !/\.hei[cf]$/i.test(file.name)) return;
+  import("./media/thumbnails.ts").then(({ addThumbnail }) => addThumbnail(key, file), () => {});
+}
 
 // After a reload, uploads go on with the browser's copies of their files.
 createRoot(() => {
@@ -47,7 +51,7 @@ async function resume(channelId: Id, key: string): Promise<void> {
     return changeUpload(key, { state: "lost" });
   }
   running.set(key, { file, abort });
-  changeUpload(key, { preview: previewOf(file) });
+  showThumbnail(key, file);
   void run(channelId, key);
 }
 
@@ -67,12 +71,12 @@ export function attach(channelId: Id, files: Iterable<File>): number {
       channel_id: channelId,
       filename: file.name || "file",
       size: file.size,
-      preview: previewOf(file),
       progress: 0,
       state: "sending",
       description: "",
       spoiler: false,
     });
+    showThumbnail(key, file);
     void run(channelId, key);
   }
   return left;
@@ -109,13 +113,21 @@ async function run(channelId: Id, key: string, tries = 0): Promise<void> {
     if (abort.signal.aborted) return;
     // A lost connection costs no file. If only the upload breaks off, the cause may be the file.
     const away = session.connection !== "ready";
-    if (error instanceof Refusal && error.status === 0 && (away || tries < MOST_TRIES)) {
+    // While the server restarts, its proxy answers with 502 to 504 and no error code.
+    const isCutOff = error instanceof Refusal && !error.code && [0, 502, 503, 504].includes(error.status);
+    if (isCutOff && (away || tries < MOST_TRIES)) {
       changeUpload(key, { progress: 0 });
       await connected();
       return abort.signal.aborted ? undefined : run(channelId, key, away ? 0 : tries + 1);
     }
-    changeUpload(key, { state: "failed", error: reasonOf(error) });
+    changeUpload(key, { state: "failed", error: await explainFailure(error, file) });
   }
+}
+
+/** Browsers report an unreadable file, and a proxy that hangs up on a large one, as network errors. */
+async function explainFailure(error: unknown, file: File): Promise<string> {
+  if (!(error instanceof Refusal) || error.status !== 0) return reasonOf(error);
+  return file.slice(0, 1).arrayBuffer().then(() => media.interrupted, () => media.unreadable);
 }
 
 /** Wait for a moment, and until there is a connection. */

@@ -4,6 +4,7 @@ import { deviceId } from "../core/device.ts";
 import { Refusal } from "../core/refusal.ts";
 import { fieldWords, wordsOf } from "../core/refusals.ts";
 import { chosenLanguage } from "../i18n/index.ts";
+import { media } from "../i18n/media.ts";
 import { refusals } from "../i18n/refusals.ts";
 
 const BASE = "/api/v10";
@@ -109,7 +110,7 @@ export async function request<T = unknown>(method: string, path: string, options
 
 /** Return the refusal that a reply stands for. */
 export function refusalOf(status: number, data: unknown): Refusal {
-  const { code = 0, message = status === 413 ? refusals.code[40005] : refusals.status({ status: String(status) }), reason, errors } = (data ?? {}) as {
+  const { code = 0, message = status === 413 ? media.proxyLimit : refusals.status({ status: String(status) }), reason, errors } = (data ?? {}) as {
     code?: number;
     message?: string;
     reason?: string;

@@ -3,6 +3,9 @@ import { Refusal } from "../core/refusal.ts";
 import { refusals } from "../i18n/refusals.ts";
 import { refusalOf } from "./client.ts";
 
+/** An upload without progress for this long has lost its connection, as after a change of network. */
+const STALL_MS = 60_000;
+
 /** The address for a file's bytes, and the server's name for the file. */
 export interface Place {
   upload_url: string;
@@ -28,7 +31,17 @@ function send(method: string, url: string, file: Blob | null, progress: (part: n
     const request = new XMLHttpRequest();
     request.open(method, url);
     request.setRequestHeader("Content-Type", "application/octet-stream");
-    request.upload.onprogress = (event) => event.lengthComputable && progress(event.loaded / event.total);
+    let watchdog: ReturnType<typeof setTimeout> | undefined;
+    const giveUp = () => {
+      fail(new Refusal(0, 0, refusals.silent));
+      request.abort();
+    };
+    request.upload.onloadstart = request.upload.onprogress = (event) => {
+      clearTimeout(watchdog);
+      watchdog = setTimeout(giveUp, STALL_MS);
+      if (event.total) progress(event.loaded / event.total);
+    };
+    request.onloadend = request.upload.onloadend = () => clearTimeout(watchdog);
     request.onload = () => {
       if (request.status < 300) return done();
       let data: unknown = null;

@@ -1,13 +1,15 @@
 // The pictures that a message shows.
-import { avatarUrl, emojiUrl, hereUrl, stickerUrl } from "./cdn.ts";
+import { avatarUrl, emojiUrl, stickerUrl } from "./cdn.ts";
 import type { Component, Media } from "./components.ts";
 import { isPicture } from "./files.ts";
+import { MAX_SIZE, tileUrl } from "./media/layout.ts";
+import { previewUrl } from "./media/preview.ts";
 import type { Message } from "./types.ts";
 
 const EMOJI = /<(a?):\w+:(\d+)>/g;
 
 /** Return the first of these addresses that leads to this server. Pictures of others are not shown. */
-const own = (...urls: (string | undefined)[]) => urls.map((url) => url && hereUrl(url)).find((url) => url?.startsWith("/"));
+const own = (...urls: (string | undefined)[]) => urls.map((url) => url && previewUrl({ url }, MAX_SIZE)).find((url) => url?.startsWith("/"));
 
 function mediaIn(components: Component[]): Media[] {
   return components.flatMap((one) => {
@@ -25,7 +27,7 @@ export function picturesOf(message: Message): string[] {
   return [
     avatarUrl(author),
     avatarUrl(message.referenced_message?.author),
-    ...attachments.filter(isPicture).map((one) => own(one.proxy_url, one.url)),
+    ...attachments.filter(isPicture).map((file, index, all) => tileUrl(file, index, all.length)),
     ...embeds.flatMap(({ image, thumbnail, author: by, footer }) => [
       own(image?.proxy_url, image?.url),
       own(thumbnail?.proxy_url, thumbnail?.url),

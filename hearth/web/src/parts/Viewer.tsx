@@ -6,6 +6,7 @@ import { files as words } from "../i18n/files.ts";
 import { IconButton } from "../ui/Button.tsx";
 import { Icon } from "../ui/Icon.tsx";
 import { closeOnBack } from "../ui/router.ts";
+import { ViewerImage } from "./media/ViewerImage.tsx";
 import styles from "./Viewer.module.css";
 import type { Picture, Viewing } from "./viewer.ts";
 
@@ -19,7 +20,6 @@ export default function Viewer(props: { viewing: Viewing; onClose: () => void })
   const one = () => all()[at()] as Picture;
   let dialog!: HTMLDialogElement;
   let stage!: HTMLDivElement;
-  let image: HTMLImageElement | undefined;
 
   const go = (step: number) => {
     const to = at() + step;
@@ -61,7 +61,8 @@ export default function Viewer(props: { viewing: Viewing; onClose: () => void })
   };
   const click = (event: MouseEvent) => {
     if (moved) return;
-    if (event.target !== image) return props.onClose();
+    const image = event.target;
+    if (!(image instanceof HTMLImageElement)) return props.onClose();
     const box = image.getBoundingClientRect();
     zoom((event.clientX - box.left) / box.width, (event.clientY - box.top) / box.height);
   };
@@ -113,14 +114,7 @@ export default function Viewer(props: { viewing: Viewing; onClose: () => void })
       >
         <Show when={one()} keyed>
           {(picture) => (
-            <img
-              ref={image}
-              src={picture.url}
-              alt={picture.description || picture.name}
-              width={picture.width}
-              height={picture.height}
-              draggable={false}
-            />
+            <ViewerImage picture={picture} zoomed={zoomed()} />
           )}
         </Show>
       </div>

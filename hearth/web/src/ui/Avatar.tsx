@@ -58,7 +58,7 @@ export function StatusSign(props: { status: Status; class?: string }): JSX.Eleme
 }
 
 export function Avatar(props: AvatarProps): JSX.Element {
-  const [broken, setBroken] = createSignal(false);
+  const [broken, setBroken] = createSignal<string>();
   return (
     <span
       class={styles.avatar}
@@ -66,12 +66,12 @@ export function Avatar(props: AvatarProps): JSX.Element {
       style={{ "--size": `${props.size ?? 40}px`, "--hue": hueOf(props.id) }}
     >
       <Show
-        when={props.src && !broken()}
+        when={props.src && props.src !== broken()}
         fallback={
           <span class={styles.letter} aria-hidden="true" data-letter={props.square ? initials(props.name) : [...initials(props.name)][0]} />
         }
       >
-        <img src={props.src} alt="" loading="lazy" decoding="async" onError={() => setBroken(true)} />
+        <img src={props.src} alt="" loading="lazy" decoding="async" onError={() => setBroken(props.src)} />
       </Show>
       <Show when={props.status}>
         {(status) => (

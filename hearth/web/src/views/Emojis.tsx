@@ -3,6 +3,8 @@ import { createResource, createSignal, For, type JSX, type Resource, Show } from
 import { createStore } from "solid-js/store";
 import { createEmoji, deleteEmoji, listEmojis, renameEmoji } from "../actions/emojis.ts";
 import { emojiUrl } from "../core/cdn.ts";
+import { IMAGE_TYPES } from "../core/media/formats.ts";
+import { shrinkImage, toDataUri } from "../actions/media/images.ts";
 import { reasonOf } from "../core/refusal.ts";
 import type { Emoji, Id } from "../core/types.ts";
 import { community } from "../i18n/community.ts";
@@ -13,7 +15,6 @@ import { myId } from "../store/session.ts";
 import { userName } from "../store/users.ts";
 import { Button, IconButton } from "../ui/Button.tsx";
 import { TextField } from "../ui/Field.tsx";
-import { readPicture } from "../ui/picture.ts";
 import { Rows, steady } from "../ui/Rows.tsx";
 import { attempt, say } from "../ui/toast.tsx";
 import styles from "./Settings.module.css";
@@ -84,7 +85,7 @@ export function EmojiEditor(props: {
     input.value = "";
     for (const file of files) {
       await attempt(async () => {
-        const image = await readPicture(file, LONGEST_PX, MOST_BYTES);
+        const image = await toDataUri(await shrinkImage(file, { longestPx: LONGEST_PX, maxBytes: MOST_BYTES }));
         setFresh(fresh.length, { name: nameOf(file.name), image, error: "" });
       });
     }
@@ -114,7 +115,7 @@ export function EmojiEditor(props: {
     <>
       <Show when={props.canAdd}>
         <div>
-          <input ref={input} class="unseen" type="file" multiple accept="image/png,image/jpeg,image/webp,image/gif" tabindex="-1" aria-label={text.pictures} onChange={() => void choose()} />
+          <input ref={input} class="unseen" type="file" multiple accept={IMAGE_TYPES} tabindex="-1" aria-label={text.pictures} onChange={() => void choose()} />
           <Button icon="plus" kind={fresh.length ? "plain" : "primary"} onClick={() => input.click()}>
             {text.add}
           </Button>

@@ -2,6 +2,8 @@
 import { createResource, createSignal, type JSX, onCleanup, Show } from "solid-js";
 import { changeSticker, createSticker, listStickers, type StickerForm } from "../actions/stickers.ts";
 import { stickerUrl } from "../core/cdn.ts";
+import { IMAGE_TYPES } from "../core/media/formats.ts";
+import { shrinkImage } from "../actions/media/images.ts";
 import type { Id, Sticker } from "../core/types.ts";
 import { community } from "../i18n/community.ts";
 import { askToDeleteSticker } from "../parts/questions.ts";
@@ -11,7 +13,6 @@ import { myId } from "../store/session.ts";
 import { userName } from "../store/users.ts";
 import { Button } from "../ui/Button.tsx";
 import { TextField } from "../ui/Field.tsx";
-import { readDrawing } from "../ui/picture.ts";
 import { Rows, steady } from "../ui/Rows.tsx";
 import { attempt, say } from "../ui/toast.tsx";
 import styles from "./Settings.module.css";
@@ -53,7 +54,7 @@ export default function Stickers(props: { guildId: Id }): JSX.Element {
     input.value = "";
     if (!file) return;
     await attempt(async () => {
-      const picture = await readDrawing(file, LONGEST_PX, MOST_BYTES);
+      const picture = await shrinkImage(file, { longestPx: LONGEST_PX, maxBytes: MOST_BYTES, sticker: true });
       drop();
       const name = file.name.replace(/\.\w+$/, "").replace(/[_\s-]+/g, " ").trim().slice(0, 30);
       setFresh({ picture, url: URL.createObjectURL(picture), form: { name, description: "", tags: "" } });
@@ -78,7 +79,7 @@ export default function Stickers(props: { guildId: Id }): JSX.Element {
       </p>
       <Show when={canAdd()}>
         <div>
-          <input ref={input} class="unseen" type="file" accept="image/png,image/gif,image/webp,image/jpeg" tabindex="-1" aria-label={text.picture} onChange={() => void choose()} />
+          <input ref={input} class="unseen" type="file" accept={IMAGE_TYPES} tabindex="-1" aria-label={text.picture} onChange={() => void choose()} />
           <Button icon="plus" kind={fresh() ? "plain" : "primary"} disabled={stickers().length >= MOST} onClick={() => input.click()}>
             {fresh() ? text.another : text.add}
           </Button>

@@ -4,12 +4,15 @@ import { hereUrl } from "../../core/cdn.ts";
 import type * as Kind from "../../core/components.ts";
 import { IS_SPOILER, isPicture } from "../../core/files.ts";
 import { safeUrl } from "../../core/markdown.ts";
+import { previewUrl } from "../../core/media/preview.ts";
 import type { Attachment } from "../../core/types.ts";
 import { components } from "../../i18n/components.ts";
 import { files as words } from "../../i18n/files.ts";
 import { Icon } from "../../ui/Icon.tsx";
 import { Attachments } from "../Attachments.tsx";
 import { Link } from "../Markdown.tsx";
+import { FileLink } from "../media/FileLink.tsx";
+import { Spoiler } from "../media/Spoiler.tsx";
 import { setViewing } from "../viewer.ts";
 import styles from "./Components.module.css";
 
@@ -59,11 +62,13 @@ export function Gallery(props: { items: Kind.MediaItem[] }): JSX.Element {
 export function FileDisplay(props: { of: Kind.FileDisplay }): JSX.Element {
   const file = (): Attachment => {
     const { file, name, size, spoiler } = props.of;
-    return { ...asFile({ media: file, description: null, spoiler }), title: name, size, content_type: undefined };
+    return { ...asFile({ media: file, description: null, spoiler }), title: name, size };
   };
   return (
     <div class={styles.media}>
-      <Attachments list={[file()]} />
+      <Spoiler file={file()}>
+        <FileLink file={file()} />
+      </Spoiler>
     </div>
   );
 }
@@ -83,7 +88,7 @@ export function Thumbnail(props: { item: Kind.MediaItem }): JSX.Element {
       <Show when={isPicture(file())} fallback={<Attachments list={[file()]} />}>
         <button type="button" class={styles.thumbnail} aria-label={hidden() ? components.spoiler : words.open({ name: name() })} onClick={press}>
           <Show when={!hidden()} fallback={<Icon name="eye" />}>
-            <img src={hereUrl(props.item.media.proxy_url)} alt="" loading="lazy" decoding="async" />
+            <img src={previewUrl(file(), { width: 80, height: 80 }, { cover: true })} alt="" loading="lazy" decoding="async" />
           </Show>
         </button>
       </Show>

@@ -2,7 +2,7 @@
 import { createSignal, For, type JSX, Show } from "solid-js";
 import { meetThread } from "../../actions/meeting.ts";
 import { refreshScheduled, reschedule, schedule, unschedule } from "../../actions/scheduled.ts";
-import { hereUrl } from "../../core/cdn.ts";
+import { previewUrl } from "../../core/media/preview.ts";
 import { bytes } from "../../core/duration.ts";
 import { MAX_MESSAGE_LENGTH } from "../../core/editor/shorthand.ts";
 import { fileName } from "../../core/files.ts";
@@ -98,7 +98,7 @@ function Entry(props: { one: ScheduledMessage; onEdit: () => void; onRemove: () 
             {(file) => (
               <li>
                 <Show when={file.width && file.content_type?.startsWith("image/")} fallback={<Icon name="clip" size={20} />}>
-                  <img src={hereUrl(file.proxy_url ?? file.url)} alt={file.description ?? ""} />
+                  <img src={previewUrl(file, { width: 96, height: 96 }, { cover: true, still: true })} alt={file.description ?? ""} />
                 </Show>
                 <span class="cut" dir="auto">
                   {fileName(file)}

@@ -1,7 +1,7 @@
 // A post in the list or gallery of its forum: title, tags, the start of its first message, and a picture.
 import { type JSX, Show } from "solid-js";
 import { react } from "../../actions/messages.ts";
-import { hereUrl } from "../../core/cdn.ts";
+import { previewUrl } from "../../core/media/preview.ts";
 import { isPicture, isSpoiler } from "../../core/files.ts";
 import { isArchived } from "../../core/threads.ts";
 import type { Channel, Emoji, Message } from "../../core/types.ts";
@@ -24,6 +24,9 @@ import { pathOf } from "../threads/rights.ts";
 import card from "../threads/threads.module.css";
 import styles from "./Forum.module.css";
 import { AppliedTags, emojiOf } from "./Tags.tsx";
+
+const GALLERY_SIZE = { width: 360, height: 180 };
+const LIST_SIZE = { width: 84, height: 84 };
 
 export function Post(props: { post: Channel; forum: Channel; gallery: boolean }): JSX.Element {
   const menu = menuAt(() => props.post, card.more);
@@ -57,7 +60,7 @@ export function Post(props: { post: Channel; forum: Channel; gallery: boolean })
       <Show when={picture() || props.gallery}>
         <div class={styles.picture}>
           <Show when={picture()} fallback={<Icon name="forum" size={40} />}>
-            {(file) => <img src={hereUrl(file().proxy_url ?? file().url)} alt={file().description ?? ""} loading="lazy" decoding="async" />}
+            {(file) => <img src={previewUrl(file(), props.gallery ? GALLERY_SIZE : LIST_SIZE, { cover: true, still: true })} alt={file().description ?? ""} loading="lazy" decoding="async" />}
           </Show>
         </div>
       </Show>

@@ -1,0 +1,19 @@
+// Texts of attachments that cannot be shown, of text previews, and of failed uploads.
+import { texts } from "./index.ts";
+
+export const media = texts("media", {
+  audioOnly: "Your browser can't show this video's picture. Download it to watch it.",
+  loadFailed: "Couldn't load this file. Check your connection.",
+  gone: "This file is no longer available.",
+  retryImage: "Image failed to load. Retry",
+  damaged: "No preview: this image is damaged or incomplete.",
+  tooLarge: "No preview: this image has too many pixels or frames.",
+  expand: "Expand",
+  collapse: "Collapse",
+  contents: "Contents of {name}",
+  truncated: "Download the file to see the rest.",
+  encoding: "Encoding",
+  proxyLimit: "This is too large for the server's proxy. Send a smaller file, or ask the operator to raise the limit.",
+  interrupted: "The upload keeps getting cut off. Your connection may be unstable, or a proxy may limit file size.",
+  unreadable: "Can't read this file. It may be a folder, or it was moved or changed.",
+});
