@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 from playwright.async_api import Browser, expect
 
+from tests.e2e.cropping import apply_crop
 from tests.e2e.people import ARGS, CHROMIUM, Reader
 
 DOMAIN = "hearth.test"
@@ -67,6 +68,7 @@ async def create_community(owner: Reader, name: str, icon: Path | None = None, u
     await page.get_by_role("textbox", name="Name", exact=True).fill(name)
     if icon is not None:
         await page.locator("input[type=file]").set_input_files(icon)
+        await apply_crop(page)
         await expect(page.get_by_role("button", name="Remove")).to_be_visible()
     await page.get_by_role("button", name="Create community").click()
     invite = await page.get_by_label("Invite link").input_value()

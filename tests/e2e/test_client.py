@@ -9,6 +9,7 @@ import pytest
 from playwright.async_api import Browser, expect
 
 from hearth.net.rest.static import POLICY, policy_of
+from tests.e2e.cropping import apply_crop
 from tests.e2e.people import WITHIN_MS, Reader
 from tests.harness import PASSWORD, Client, Server, until_yes
 from tests.sizes import size
@@ -287,6 +288,7 @@ async def test_members_change_the_name_and_picture_of_a_group(
     await dialog.get_by_label("Change icon").set_input_files(
         files=[{"name": "a.png", "mimeType": "image/png", "buffer": PNG}]
     )
+    await apply_crop(page)
     await expect(dialog.locator("img")).to_have_js_property("naturalWidth", 1)
     await dialog.get_by_label("Name").fill("The den")
     await page.keyboard.press("Enter")
@@ -359,6 +361,7 @@ async def test_an_owner_manages_a_community(server: Server, browser: Browser) ->
     await page.get_by_role("menuitem", name="Community settings").click()
     picture = {"name": "a.png", "mimeType": "image/png", "buffer": PNG}
     await page.get_by_label("Change icon").set_input_files(files=[picture])  # type: ignore[list-item]
+    await apply_crop(page)
     icon = bob.page.get_by_role("link", name="Den").locator("img")
     await expect(icon).to_have_attribute("src", re.compile(r"^/cdn/icons/\d+/\w+\.webp"))
     await expect(icon).to_have_js_property("naturalWidth", 1)

@@ -6,6 +6,7 @@ from collections.abc import Callable
 import pytest
 from playwright.async_api import Browser, Page, expect
 
+from tests.e2e.cropping import apply_crop
 from tests.e2e.people import Reader
 from tests.e2e.test_screens import AXE, violations
 from tests.harness import Client, Server
@@ -43,6 +44,7 @@ async def test_a_series_is_planned_attended_and_started(
     await form.get_by_label("Repeat").select_option(label="Every Sunday")
     cover = {"name": "a.png", "mimeType": "image/png", "buffer": still()}
     await form.locator("input[type=file]").set_input_files(cover)  # pyright: ignore[reportArgumentType]
+    await apply_crop(page)
     await expect(form.locator("img")).to_be_visible()
     await inspect(page)
     await form.get_by_role("button", name="Create", exact=True).click()

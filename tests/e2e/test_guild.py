@@ -128,9 +128,9 @@ async def test_stickers_are_created_sent_and_deleted(
         await expect(rows.get_by_text("by ann")).to_have_count(at + 1)
     await expect(rows.first).to_contain_text("hot kilnA kiln that smokes · by ann")
     await page.get_by_label("Sticker file").set_input_files(
-        files=[{"name": "big.gif", "mimeType": "image/gif", "buffer": moving(width=400)}]
+        files=[{"name": "page.gif", "mimeType": "image/gif", "buffer": b"<html>"}]
     )
-    await expect(page.get_by_text("The limit is 512 KB")).to_be_visible()
+    await expect(page.get_by_text("isn't a supported image")).to_be_visible()
     # A word of the description finds the sticker. Sending it keeps the draft.
     await keys.press("Escape")
     await bob.say("how is it going?")

@@ -7,6 +7,7 @@ import aiohttp
 import pytest
 from playwright.async_api import Browser, expect
 
+from tests.e2e.cropping import apply_crop
 from tests.e2e.people import Reader
 from tests.harness import Client, Server
 from tests.pictures import still
@@ -35,6 +36,7 @@ async def test_a_webhook_is_created_replaced_moved_and_deleted(
     await form.locator("input[type=file]").set_input_files(
         {"name": "a.png", "mimeType": "image/png", "buffer": still()}
     )
+    await apply_crop(page)
     await expect(form.locator("img")).to_be_visible()
     await form.get_by_role("textbox", name="Name").fill("Builds")
     await page.keyboard.press("Enter")

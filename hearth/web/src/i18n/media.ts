@@ -2,7 +2,7 @@
 import { texts } from "./index.ts";
 
 export const media = texts("media", {
-  audioOnly: "Your browser can't show this video's picture. Download it to watch it.",
+  audioOnly: "Your browser can't display this video, only play its audio. Download it to watch it.",
   loadFailed: "Couldn't load this file. Check your connection.",
   gone: "This file is no longer available.",
   retryImage: "Image failed to load. Retry",

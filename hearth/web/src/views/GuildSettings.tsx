@@ -154,7 +154,7 @@ function Overview(props: { guildId: Id }): JSX.Element {
             label={text.overview.picture}
             present={one().icon !== null}
             disabled={!can()}
-            onChoose={(icon) => void attempt(() => changeGuild(props.guildId, { icon })).then((done) => done && say(text.saved))}
+            onChoose={(icon) => changeGuild(props.guildId, { icon }).then(() => say(text.saved))}
           >
             <Avatar id={one().id} name={one().name} src={iconUrl(one())} size={80} square />
           </ImagePicker>

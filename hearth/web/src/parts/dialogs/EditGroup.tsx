@@ -23,7 +23,7 @@ const text = dialogs.group;
 export default function EditGroup(props: { channelId: Id; onClose: () => void }): JSX.Element {
   const group = () => channels[props.channelId];
   const [name, setName] = createSignal(group()?.name ?? "");
-  const change = (what: { name?: string; icon?: string | null }) => attempt(() => changeChannel(props.channelId, what));
+  const change = (what: { name?: string }) => attempt(() => changeChannel(props.channelId, what));
   const save = () => change({ name: name().trim() }).then((done) => done && props.onClose());
   return (
     <Show when={group()}>
@@ -44,7 +44,7 @@ export default function EditGroup(props: { channelId: Id; onClose: () => void })
             </>
           }
         >
-          <ImagePicker label={text.picture} present={Boolean(one().icon)} onChoose={(icon) => void change({ icon })}>
+          <ImagePicker label={text.picture} present={Boolean(one().icon)} onChoose={(icon) => changeChannel(props.channelId, { icon })}>
             <PrivateFace channel={one()} size={72} />
           </ImagePicker>
           <TextField label={dialogs.name} hint={text.nameHint} placeholder={channelName({ ...one(), name: null })} maxlength="100" value={name()} onInput={(event) => setName(event.currentTarget.value)} />

@@ -27,7 +27,7 @@ export function General({ application }: Page): JSX.Element {
   return (
     <>
       <h1>{settings.applicationTabs.general}</h1>
-      <ImagePicker label={settings.account.picture} present={application.icon !== null} onChoose={(icon) => saveNow(() => changeIcon(application, icon))}>
+      <ImagePicker label={settings.account.picture} present={application.icon !== null} onChoose={(icon) => changeIcon(application, icon).then(() => say(settings.saved))}>
         <Avatar id={id} name={application.name} src={applicationIconUrl(application)} size={80} square />
       </ImagePicker>
       <SavedForm drafts={[name, description]} save={() => changeApplication(id, { name: name(), description: description() })}>
@@ -91,7 +91,7 @@ export function Bot({ application }: Page): JSX.Element {
   return (
     <>
       <h1>{settings.applicationTabs.bot}</h1>
-      <ImagePicker label={settings.account.picture} present={application.bot.avatar !== null} onChoose={(avatar) => saveNow(() => changeBot(id, { avatar }))}>
+      <ImagePicker label={settings.account.picture} present={application.bot.avatar !== null} onChoose={(avatar) => changeBot(id, { avatar }).then(() => say(settings.saved))}>
         <Avatar id={id} name={userName(application.bot)} src={avatarUrl(application.bot)} size={80} />
       </ImagePicker>
       <SavedForm drafts={[username]} save={() => changeBot(id, { username: username().trim() })}>

@@ -12,7 +12,6 @@ import { channels } from "../../store/channels.ts";
 import { guilds } from "../../store/guilds.ts";
 import { SelectField, Switch, TextField } from "../../ui/Field.tsx";
 import { ImagePicker } from "../../parts/media/ImagePicker.tsx";
-import { attempt } from "../../ui/toast.tsx";
 import settings from "../Settings.module.css";
 import { Add, channelChoices, Editor, EmojiButton, nameOfChannel, Tools } from "./Editor.tsx";
 import styles from "./Editors.module.css";
@@ -48,7 +47,7 @@ export default function Greeting(props: { guildId: Id }): JSX.Element {
           </div>
           <div class={settings.part}>
             <Switch label={text.guide} hint={text.guideHint} checked={draft.guideOn} onChange={(on) => (draft.guideOn = on)} />
-            <ImagePicker aspect={4} label={text.picture} longestPx={1600} present={header() !== undefined} onChoose={(home_header) => void attempt(() => changeGuild(props.guildId, { home_header }))}>
+            <ImagePicker aspect={4} label={text.picture} longestPx={1600} present={header() !== undefined} onChoose={(home_header) => changeGuild(props.guildId, { home_header })}>
               <Show when={header()}>{(url) => <img class={styles.header} src={url()} alt="" />}</Show>
             </ImagePicker>
             <EditorField
