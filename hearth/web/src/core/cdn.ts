@@ -2,12 +2,20 @@
 import type { Channel, Emoji, Guild, StickerItem, User } from "./types.ts";
 
 const SIZE = 128;
+/** Other sites have /media/ and /cdn/ folders too, so the rest of the path must look like this server's. */
+const SERVER_PATH = /^\/(cdn|media)\/([a-z-]+\/\d+([/.?]|$)|embed\/avatars\/|widget-avatars\/|gifs\/[\w-]{64})/;
 
 /** Return the address of a server file relative to the page. The server may know itself by another host name. */
 export function hereUrl(url: string): string {
   if (!URL.canParse(url)) return url;
   const { pathname, search } = new URL(url);
-  return /^\/(cdn|media)\//.test(pathname) ? pathname + search : url;
+  return SERVER_PATH.test(pathname) ? pathname + search : url;
+}
+
+/** Return the relative URL of a file on this server, and nothing for other hosts: they would learn who reads. */
+export function hostedUrl(url: string | undefined): string | undefined {
+  const here = url && hereUrl(url);
+  return here && SERVER_PATH.test(here) ? here : undefined;
 }
 
 /** Return the address that saves a file. After a redirect to a bucket, browsers ignore `download` of a link. */

@@ -39,6 +39,7 @@ export const FIXED = {
   code: "ctrl shift c",
   link: "ctrl k",
   emoji: "ctrl e",
+  gifs: "ctrl g",
 };
 
 /** The keys that a person chose, by command. An empty text stands for none. */

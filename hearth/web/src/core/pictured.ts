@@ -1,6 +1,7 @@
 // The pictures that a message shows.
 import { avatarUrl, emojiUrl, stickerUrl } from "./cdn.ts";
 import type { Component, Media } from "./components.ts";
+import { embedIconUrl, embedImageUrl } from "./embeds/images.ts";
 import { isPicture } from "./files.ts";
 import { MAX_SIZE, tileUrl } from "./media/layout.ts";
 import { previewUrl } from "./media/preview.ts";
@@ -28,11 +29,11 @@ export function picturesOf(message: Message): string[] {
     avatarUrl(author),
     avatarUrl(message.referenced_message?.author),
     ...attachments.filter(isPicture).map((file, index, all) => tileUrl(file, index, all.length)),
-    ...embeds.flatMap(({ image, thumbnail, author: by, footer }) => [
-      own(image?.proxy_url, image?.url),
-      own(thumbnail?.proxy_url, thumbnail?.url),
-      own(by?.proxy_icon_url, by?.icon_url),
-      own(footer?.proxy_icon_url, footer?.icon_url),
+    ...embeds.flatMap((embed) => [
+      embedImageUrl(embed, embed.image),
+      embedImageUrl(embed, embed.thumbnail),
+      embedIconUrl(embed.author),
+      embedIconUrl(embed.footer),
     ]),
     ...mediaIn(message.components ?? []).map((one) => own(one.proxy_url)),
     ...stickers.map(stickerUrl),

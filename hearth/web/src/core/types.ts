@@ -254,6 +254,7 @@ export const MessageFlag = { PUBLISHED: 1, FOLLOWED: 1 << 1, SUPPRESS_EMBEDS: 1 
 
 /** A picture of an embed; `proxy_url` is this server's copy. */
 export interface EmbedPicture {
+  flags?: number;
   url: string;
   proxy_url?: string;
   width?: number;
@@ -267,7 +268,7 @@ interface EmbedIcon {
 }
 
 export interface Embed {
-  /** "rich" is the work of a bot; "link", "article" and "image" are previews of links. */
+  /** "rich" is the work of a bot; "link", "article", "image", "video" and "gifv" are previews of links. */
   type?: string;
   provider?: { name: string };
   title?: string;

@@ -13,7 +13,7 @@ export const consoleSettings = texts("consoleSettings", {
   negative: "The number can't be negative.",
   noUploads: { title: "Turn off uploads?", text: "With this limit at 0, no one can send files. To allow more, enter a large number.", action: "Turn off uploads" },
   intro: "Changes apply immediately. Separate list items with commas.",
-  parts: { general: "General", files: "Files", bots: "Bots and limits", previews: "Link previews" },
+  parts: { general: "General", files: "Files", bots: "Bots and limits", previews: "Link previews", gifs: "GIF search" },
   mail: {
     intro: "With a mail server, people can reset their passwords, and you get alerts by email.",
     server: "Outgoing email",
@@ -38,6 +38,9 @@ export const consoleSettings = texts("consoleSettings", {
     "media.allowed_types": { label: "Allowed file types", hint: "For example: image/*, .pdf. If empty, all are allowed." },
     "media.denied_types": { label: "Blocked file types", hint: "For example: .exe, .scr" },
     "media.sticker_packs": { label: "Sticker packs for everyone", hint: "IDs of communities whose stickers everyone can send." },
+    "gifs.provider": { label: "GIF provider", options: { klipy: "KLIPY", giphy: "GIPHY" } },
+    "gifs.api_key": { label: "API key", hint: "Turns on GIF search, which also needs link previews. The provider sees search terms, but not who searched." },
+    "gifs.rating": { label: "Content rating", options: { g: "G: all ages", pg: "PG: mild", "pg-13": "PG-13: teens", r: "R: adults" } },
     "previews.enabled": { label: "Show link previews", hint: "Hearth requests the pages that people link to." },
     "previews.refused_domains": { label: "Domains without previews", hint: "For example: example.org, example.com" },
     "tls.more_names": { label: "Names and addresses", hint: "For example: hearth.lan, 100.64.0.7. Your router or VPN must point them to this machine." },

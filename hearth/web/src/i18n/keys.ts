@@ -44,6 +44,7 @@ export const keys = texts("keys", {
     remove: "Delete",
   },
   fixed: {
+    gifs: "Open the GIF picker",
     emoji: "Open the emoji picker",
     move: "Move the focused channel or community",
     messages: "Focus the previous or next message",

@@ -1,14 +1,16 @@
 // The emoji picker: emoji of communities first, then all others by group.
-import { createMemo, createResource, type JSX } from "solid-js";
-import { loadEmoji } from "../actions/emojiNames.ts";
+import { createMemo, type JSX } from "solid-js";
+import { emojiTable as all, loadEmoji } from "../actions/emojiNames.ts";
 import { emojiUrl } from "../core/cdn.ts";
 import type { Emoji } from "../core/types.ts";
 import { pickers } from "../i18n/pickers.ts";
 import { emojiGuilds } from "../store/channels.ts";
 import { remembered } from "../store/kept.ts";
 import { skinTone } from "../store/prefs.ts";
+import { attempt } from "../ui/toast.tsx";
 import type { Asked } from "./EmojiPickerHost.tsx";
 import { type Group, Picker, type Tile } from "./Picker.tsx";
+import { PickerPanel } from "./pickers/PickerPanel.tsx";
 import { SkinTone } from "./SkinTone.tsx";
 
 const [recent, setRecent] = remembered<Emoji[]>("recentEmoji", []);
@@ -16,7 +18,16 @@ const MOST_RECENT = 16;
 const MOST_FOUND = 80;
 
 export default function EmojiPicker(props: { asked: Asked; onClose: () => void }): JSX.Element {
-  const [all] = createResource(loadEmoji);
+  return (
+    <PickerPanel label={pickers.emoji.label} at={props.asked.at} onClose={props.onClose}>
+      <EmojiGrid asked={props.asked} onClose={props.onClose} />
+    </PickerPanel>
+  );
+}
+
+export function EmojiGrid(props: { asked: Omit<Asked, "at">; onClose: () => void }): JSX.Element {
+  // A resource would suspend the open panel around this grid.
+  void attempt(loadEmoji);
   const choose = (emoji: Emoji) => {
     const same = (one: Emoji) => one.id === emoji.id && one.name === emoji.name;
     setRecent([emoji, ...recent().filter((one) => !same(one))].slice(0, MOST_RECENT));
@@ -48,10 +59,8 @@ export default function EmojiPicker(props: { asked: Asked; onClose: () => void }
   };
   return (
     <Picker
-      label={pickers.emoji.label}
       find={pickers.emoji.find}
-      nothing={all.loading ? pickers.emoji.loading : pickers.emoji.none}
-      at={props.asked.at}
+      nothing={all() ? pickers.emoji.none : pickers.emoji.loading}
       columns={8}
       first={[[pickers.emoji.recent, recent().map((emoji) => tile(emoji, emoji.id ? (emoji.name ?? "") : (all()?.nameOf(emoji.name ?? "") ?? "")))]]}
       groups={groups()}

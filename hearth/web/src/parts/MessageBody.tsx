@@ -1,5 +1,6 @@
 // The content of a message: text, files, stickers, embeds and reactions, or the editor.
 import { createMemo, createSignal, type JSX, lazy, Show, Suspense, untrack } from "solid-js";
+import { isOnlyMediaLink } from "../core/gifs/gif.ts";
 import { createdMs } from "../core/snowflake.ts";
 import { full, stamp } from "../core/time.ts";
 import { type Channel, type Message, MessageFlag, MessageType } from "../core/types.ts";
@@ -121,7 +122,7 @@ function Text(props: Place): JSX.Element {
   });
   /** Whether the bot lays the message out. It then shows only the files that it names, and changes at each press. */
   const laidOut = () => props.message.flags & MessageFlag.COMPONENTS_V2;
-  const text = createMemo(() => props.message.content);
+  const text = createMemo(() => (isOnlyMediaLink(props.message) ? "" : props.message.content));
   return (
     <>
       {text() ? <Markdown class={styles.text} text={text()} guildId={guildId()} /> : null}

@@ -3,6 +3,7 @@ import { createUniqueId, For, type JSX, Show } from "solid-js";
 import { voiceQuality } from "../i18n/voiceQuality.ts";
 import { own } from "../store/voice.ts";
 import { Icon } from "../ui/Icon.tsx";
+import { boxOf, putBeside } from "../ui/beside.ts";
 import styles from "./Quality.module.css";
 
 const text = voiceQuality;
@@ -28,12 +29,7 @@ export function Quality(props: { class?: string; words?: boolean }): JSX.Element
   const id = createUniqueId();
   let button!: HTMLButtonElement;
   let panel!: HTMLDivElement;
-  const place = () => {
-    const box = button.getBoundingClientRect();
-    const { width, height } = panel.getBoundingClientRect();
-    panel.style.left = `${Math.max(8, Math.min(box.left, innerWidth - width - 8))}px`;
-    panel.style.top = `${Math.max(8, box.top - height - 8)}px`;
-  };
+  const place = () => putBeside(panel, boxOf(button), "above");
   const state = () => own.quality?.words ?? text.unknown;
   const rows = (): [name: string, value: string, word: string][] => {
     const now = own.quality;

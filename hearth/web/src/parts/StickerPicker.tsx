@@ -7,13 +7,11 @@ import { composer } from "../i18n/composer.ts";
 import { pickers } from "../i18n/pickers.ts";
 import { stickerGuilds } from "../store/channels.ts";
 import { hasStickerPacks } from "../store/guilds.ts";
-import type { Box } from "../ui/beside.ts";
 import { IconButton } from "../ui/Button.tsx";
 import { attempt } from "../ui/toast.tsx";
 import { type Group, Picker } from "./Picker.tsx";
 
 export default function StickerPicker(props: {
-  at: Box;
   channel: Channel;
   choose: (sticker: StickerItem) => void;
   /** Called instead of `choose` if the person wants to send the sticker later. */
@@ -38,12 +36,9 @@ export default function StickerPicker(props: {
   });
   return (
     <Picker
-      label={pickers.stickers.label}
       find={pickers.stickers.find}
       nothing={pickers.stickers.none}
-      at={props.at}
       columns={4}
-      snug
       beside={<IconButton icon="clock" label={composer.later} pressed={later()} onClick={() => setLater(!later())} />}
       groups={groups()}
       onClose={props.onClose}

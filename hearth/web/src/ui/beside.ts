@@ -20,6 +20,15 @@ export type Side = "below" | "above" | "right";
 const GAP_PX = 6;
 /** Space between a pop-up and the edge of the window. */
 const MARGIN_PX = 8;
+const MAX_UNZOOMED_SCALE = 1.05;
+
+const anchors = new WeakMap<Box, Element>();
+
+/** Return the element that `boxOf` measured, while it is shown. */
+export function anchorOf(box: Box): Element | undefined {
+  const anchor = anchors.get(box);
+  return anchor?.getClientRects().length ? anchor : undefined;
+}
 
 /**
  * Measure an element. Call this inside the event handler of the click: the page may remove or move the
@@ -29,7 +38,9 @@ export function boxOf(element: Element): Box {
   let shown: Element = element;
   while (shown.parentElement && !shown.getClientRects().length) shown = shown.parentElement;
   const { left, top, right, bottom } = shown.getBoundingClientRect();
-  return { left, top, right, bottom };
+  const box = { left, top, right, bottom };
+  anchors.set(box, shown);
+  return box;
 }
 
 /** Return the box of a pointer: a single point. */
@@ -61,9 +72,46 @@ export function besideBox(box: Box, popup: Size, page: Size, side: Side, end = f
   };
 }
 
-/** Move an open pop-up beside a box. */
-export function putBeside(popup: HTMLElement, box: Box, side: Side, end = false): void {
-  const { left, top } = besideBox(box, popup.getBoundingClientRect(), { width: innerWidth, height: innerHeight }, side, end);
-  popup.style.left = `${left}px`;
-  popup.style.top = `${top}px`;
+/** Return the part of the window that a keyboard leaves free. After pinch zoom, the user pans to a pop-up instead. */
+function visibleArea(): Size & { top: number } {
+  const view = window.visualViewport;
+  if (!view || view.scale > MAX_UNZOOMED_SCALE) return { top: 0, width: innerWidth, height: innerHeight };
+  return { top: view.offsetTop, width: innerWidth, height: view.height };
 }
+
+const placements = new WeakMap<Element, () => void>();
+
+/** Move an open pop-up beside a box. It stays in view when a keyboard opens or the window changes. */
+export function putBeside(popup: HTMLElement, box: Box, side: Side, end = false): void {
+  const place = (target: Box) => {
+    const area = visibleArea();
+    limitHeight(popup, area.height - 2 * MARGIN_PX);
+    const inArea = { ...target, top: target.top - area.top, bottom: target.bottom - area.top };
+    const { left, top } = besideBox(inArea, popup.getBoundingClientRect(), area, side, end);
+    popup.style.left = `${left}px`;
+    popup.style.top = `${top + area.top}px`;
+  };
+  place(box);
+  placements.set(popup, () => {
+    const anchor = anchorOf(box);
+    place(anchor ? boxOf(anchor) : box);
+  });
+}
+
+/** Shrink a pop-up that is too high. A smaller limit in its style sheet still applies. */
+function limitHeight(popup: HTMLElement, maxHeight: number): void {
+  const { scrollTop } = popup;
+  popup.style.maxHeight = "";
+  if (popup.offsetHeight > maxHeight) popup.style.maxHeight = `${maxHeight}px`;
+  popup.scrollTop = scrollTop;
+}
+
+function followViewport(): void {
+  // The page's own layout reacts to the same event, and moves the anchors.
+  requestAnimationFrame(() => {
+    for (const popup of document.querySelectorAll(":popover-open")) placements.get(popup)?.();
+  });
+}
+
+globalThis.visualViewport?.addEventListener("resize", followViewport);
+globalThis.visualViewport?.addEventListener("scroll", followViewport);

@@ -2,11 +2,13 @@
 import type { JSX } from "solid-js";
 import { changeSettings } from "../actions/settings.ts";
 import { editor } from "../i18n/editor.ts";
+import { gifs } from "../i18n/gifs.ts";
 import { choose, chooseLanguage, chosenLanguage, languages } from "../i18n/index.ts";
 import { settings as text } from "../i18n/settings.ts";
+import { autoplaysGifs } from "../parts/gifs/autoplay.ts";
 import { InstallApp } from "../parts/hints/InstallApp.tsx";
 import { TrustedDomains } from "../parts/markup/TrustedDomains.tsx";
-import { density, emoticons, scale, setDensity, setEmoticons, setScale, setTheme, theme } from "../store/prefs.ts";
+import { density, emoticons, scale, setDensity, setEmoticons, setGifAutoplay, setScale, setTheme, theme } from "../store/prefs.ts";
 import { own } from "../store/voice.ts";
 import { Choice, SelectField, Switch } from "../ui/Field.tsx";
 import { attempt, say } from "../ui/toast.tsx";
@@ -56,6 +58,7 @@ export function Appearance(): JSX.Element {
         options={[["90", words.small], ["100", words.normal], ["115", words.large], ["130", words.larger]]}
         onChange={(value) => setScale(Number(value))}
       />
+      <Switch label={gifs.autoplay} hint={gifs.autoplayHint} checked={autoplaysGifs()} onChange={setGifAutoplay} />
       <Switch label={editor.emoticons} hint={editor.emoticonsHint} checked={emoticons()} onChange={setEmoticons} />
       <TrustedDomains />
       <InstallApp />

@@ -28,7 +28,7 @@ export interface PreviewOptions {
   pixelRatio?: number;
 }
 
-const IS_ANIMATED = 1 << 5;
+export const IS_ANIMATED = 1 << 5;
 const MIN_SIDE = 128;
 const MAX_SIDE = 4096;
 /** A third device pixel doubles the download for a difference that is hard to see in a photo. */

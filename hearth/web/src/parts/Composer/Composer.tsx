@@ -4,10 +4,12 @@ import type { Planned } from "../../actions/scheduled.ts";
 import * as actions from "../../actions/messages.ts";
 import { send, type Written } from "../../actions/send.ts";
 import { type ActionIntent, MAX_MESSAGE_LENGTH, parseAction, parseMessage } from "../../core/editor/shorthand.ts";
+import { emojiTag } from "../../core/emoji/names.ts";
 import { FIXED, pressed } from "../../core/keys.ts";
 import { type Channel, ChannelType, type Id, type Message } from "../../core/types.ts";
 import { composer } from "../../i18n/composer.ts";
 import { editor as labels } from "../../i18n/editor.ts";
+import { gifs } from "../../i18n/gifs.ts";
 import { messages as words } from "../../i18n/messages.ts";
 import { carried } from "../../store/carried.ts";
 import { channels, hasMessageAccess, isPrivate, may, signedName, stickerGuilds } from "../../store/channels.ts";
@@ -31,6 +33,8 @@ import { attachFiles, attachPaste, canAttachMore, textFile } from "../editor/att
 import { Editor } from "../editor/Editor.tsx";
 import { withNames } from "../editor/labels.ts";
 import type { EditorModel } from "../editor/model.ts";
+import type { PickerTab } from "../pickers/ExpressionPicker.tsx";
+import { onShortcut } from "../pickers/shortcut.ts";
 import { activeComposer, registerComposer } from "./active.ts";
 import { lastEditable, runAction } from "./builtins.ts";
 import { Closed } from "./Closed.tsx";
@@ -47,7 +51,7 @@ const Recorder = lazy(() => import("./Recorder.tsx"));
 const loadScheduledLine = () => import("./ScheduledLine.tsx");
 const ScheduledLine = lazy(loadScheduledLine);
 const SendLater = lazy(() => import("../dialogs/SendLater.tsx"));
-const StickerPicker = lazy(() => import("../StickerPicker.tsx"));
+const ExpressionPicker = lazy(() => import("../pickers/ExpressionPicker.tsx"));
 const UploadTray = lazy(() => import("./UploadTray.tsx"));
 
 /** The number of characters that are left is shown from here on. */
@@ -80,11 +84,13 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   }
   const [recording, setRecording] = createSignal(false);
   const [planned, setPlanned] = createSignal<Planned | null>(null);
-  const [stickersAt, setStickersAt] = createSignal<Box | null>(null);
+  const [pickerAt, setPickerAt] = createSignal<Box | null>(null);
+  const [pickerTab, setPickerTab] = createSignal<PickerTab>("emoji");
   const [menuAt, setMenuAt] = createSignal<Spot>();
   const [commandHooks, setCommandHooks] = createSignal<Hooks>();
   let editor: EditorModel | undefined;
   const area = () => editor?.textarea();
+  let box!: HTMLDivElement;
   let picker!: HTMLInputElement;
   let typed = 0;
   const guildId = () => props.channel.guild_id;
@@ -100,6 +106,21 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   const left = () => MAX_MESSAGE_LENGTH - [...parsed().content].length;
   const reply = () => (replyingTo()?.channel_id === id && replyingTo()) || undefined;
   const isActive = () => activeComposer() === editor || !activeComposer();
+
+  const canSendGifs = () => canAttach() || may(channels[id], "EMBED_LINKS");
+  const hasStickers = () => hasStickerPacks() || stickerGuilds(props.channel).length > 0;
+  const pickerTabs = () => ([canSendGifs() && "gifs", hasStickers() && "stickers", "emoji"] as const).filter((tab) => tab !== false);
+  const pick = (tab: PickerTab, anchor: Element) => {
+    setPickerTab(tab);
+    setPickerAt(boxOf(anchor));
+  };
+  onShortcut(FIXED.gifs, () => {
+    if (!isActive() || !can() || !canSendGifs()) return false;
+    if (!pickerAt()) pick("gifs", box);
+    else if (pickerTab() === "gifs") setPickerAt(null);
+    else setPickerTab("gifs");
+    return true;
+  });
 
   const add = (files: File[]) => {
     if (commandHooks()?.takeFile(files[0])) return;
@@ -230,7 +251,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
             />
           </Suspense>
         </Show>
-        <div class={styles.box} hidden={recording() || commandHooks()?.filling()}>
+        <div ref={box} class={styles.box} hidden={recording() || commandHooks()?.filling()}>
           <Show when={canAttach()}>
             <input
               ref={picker}
@@ -271,6 +292,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
               "aria-controls": commandHooks()?.highlighted() && "choices",
               "aria-activedescendant": commandHooks()?.highlighted(),
             }}
+            onPickEmoji={(button) => pick("emoji", button)}
             onChange={input}
             onSubmit={submit}
             onKey={keys}
@@ -281,8 +303,11 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
               {left()}
             </span>
           </Show>
-          <Show when={(hasStickerPacks() || stickerGuilds(props.channel).length) && !(small() && text())}>
-            <IconButton icon="sticker" label={composer.stickers} tip="above" onClick={(event) => setStickersAt(boxOf(event.currentTarget))} />
+          <Show when={canSendGifs() && !(small() && text())}>
+            <IconButton icon="gif" label={gifs.label} tip="above" aria-keyshortcuts="Control+G" onClick={(event) => pick("gifs", event.currentTarget)} />
+          </Show>
+          <Show when={hasStickers() && !(small() && text())}>
+            <IconButton icon="sticker" label={composer.stickers} tip="above" onClick={(event) => pick("stickers", event.currentTarget)} />
           </Show>
           <Show when={ready()}>
             <IconButton icon="clock" label={composer.later} tip="above" class={styles.clock} onClick={planText} />
@@ -295,10 +320,21 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
       <Show when={menuAt()}>
         {(at) => <Menu label={labels.add} at={at()} items={menuItems()} onClose={() => setMenuAt(undefined)} />}
       </Show>
-      <Show when={stickersAt()}>
+      <Show when={can() && pickerAt()} keyed>
         {(spot) => (
           <Suspense>
-            <StickerPicker at={spot()} channel={props.channel} choose={(sticker) => dispatch({ stickers: [sticker] })} plan={(sticker) => plan({ content: "", stickers: [sticker] })} onClose={() => setStickersAt(null)} />
+            <ExpressionPicker
+              at={spot}
+              channel={props.channel}
+              tabs={pickerTabs()}
+              tab={pickerTab()}
+              onTab={setPickerTab}
+              onEmoji={(emoji) => editor?.insert(emoji.id ? emojiTag(emoji) : (emoji.name ?? ""))}
+              onSend={dispatch}
+              onSchedule={(sticker) => plan({ content: "", stickers: [sticker] })}
+              onUpload={canAttach() ? () => picker.click() : undefined}
+              onClose={() => setPickerAt(null)}
+            />
           </Suspense>
         )}
       </Show>

@@ -38,6 +38,8 @@ export interface EditorProps {
   allowSilent?: boolean;
   /** The label of the emoji button. */
   emojiLabel?: string;
+  /** Opens another picker in place of the emoji picker. */
+  onPickEmoji?: (button: Element) => void;
   /** Called for Enter. Without this handler, on touch screens and in code blocks, Enter adds a line. */
   onSubmit?: () => void;
   /** Gets the keys that the suggestion list leaves. Returns whether it used the key. */
@@ -80,6 +82,7 @@ export function Editor(props: EditorProps): JSX.Element {
   const insertEmoji = (emoji: Emoji) => model.insert(emoji.id ? emojiTag(emoji) : (emoji.name ?? ""));
 
   function pickEmoji(): void {
+    if (props.onPickEmoji) return props.onPickEmoji(emojiButton);
     // The shared picker is inert behind a dialog, and settings pages have none.
     if (props.channel && !root.closest("dialog")) openPicker(emojiButton, scope().guildId, insertEmoji);
     else setPickerAnchor(boxOf(emojiButton));

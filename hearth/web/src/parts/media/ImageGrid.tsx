@@ -2,6 +2,7 @@
 import { createSignal, For, type JSX, Show } from "solid-js";
 import { hereUrl } from "../../core/cdn.ts";
 import { fileName, isSpoiler } from "../../core/files.ts";
+import { attachmentGif } from "../../core/gifs/gif.ts";
 import { rowLength, tileSize, tileUrl } from "../../core/media/layout.ts";
 import type { Size } from "../../core/media/preview.ts";
 import type { Attachment } from "../../core/types.ts";
@@ -9,6 +10,7 @@ import { files as text } from "../../i18n/files.ts";
 import { media } from "../../i18n/media.ts";
 import { blurred } from "../../ui/blurred.ts";
 import styles from "../Attachments.module.css";
+import { GifFrame } from "../gifs/GifFrame.tsx";
 import { setViewing } from "../viewer.ts";
 import { onReconnect } from "./onReconnect.ts";
 import { Spoiler } from "./Spoiler.tsx";
@@ -41,7 +43,11 @@ export function ImageGrid(props: { images: ImageFile[]; hideDownload: boolean })
         {(file, index) => (
           <div class={styles.tile} style={tileStyle(file, index())}>
             <Spoiler file={file}>
-              <Tile file={file} src={tileUrl(file, index(), count())} onOpen={() => open(file)} />
+              <GifFrame gif={attachmentGif(file)} class={styles.gif}>
+                {(paused) => (
+                  <Tile file={file} src={tileUrl(file, index(), count(), paused())} onOpen={() => open(file)} />
+                )}
+              </GifFrame>
             </Spoiler>
           </div>
         )}

@@ -11,6 +11,7 @@ const PARTS: [keyof typeof text.parts, Name[]][] = [
   ["files", ["media.file_bytes", "media.user_bytes_per_hour", "media.user_bytes", "media.guild_bytes", "media.allowed_types", "media.denied_types"]],
   ["bots", ["applications.creators", "applications.per_person", "interactions.answer_seconds", "limits.scale"]],
   ["previews", ["previews.enabled", "previews.refused_domains"]],
+  ["gifs", ["gifs.provider", "gifs.api_key", "gifs.rating"]],
 ];
 
 export default function Settings(props: { rest: string[] }): JSX.Element {
