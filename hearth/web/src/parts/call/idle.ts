@@ -25,7 +25,9 @@ export function createIdle(enabled: Accessor<boolean>): Accessor<boolean> {
     };
     const controller = new AbortController();
     const options = { capture: true, signal: controller.signal };
-    addEventListener("pointermove", (event) => event.pointerType !== "touch" && wake(), options);
+    for (const type of ["pointermove", "pointerdown", "pointerup"] as const) {
+      addEventListener(type, (event) => event.pointerType !== "touch" && wake(), options);
+    }
     addEventListener("keydown", wake, options);
     addEventListener("input", wake, options);
     addEventListener("click", onClick, options);
