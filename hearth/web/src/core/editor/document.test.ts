@@ -36,7 +36,8 @@ const LABELS: Record<string, string> = {
   "</kiln fire:9014>": "/kiln fire",
 };
 const TAGS = Object.keys(LABELS);
-const PROSE = [...TAGS, " ", " ", "\n", "x", "猫", "🔸", "@ann", "@Sam", "#general", "**", "a@ann.org", "https://a.b/@ann"];
+const NAMES = ["@ann", "@Sam", "#general", "a@ann.org", "https://a.b/@ann"];
+const PROSE = [...TAGS, ...NAMES, " ", " ", "\n", "x", "猫", "🔸", "**"];
 const ANYTHING = [...PROSE, "`", "``", "```", "\\", "<", ">", "@", ":", "_", "||", "\ufffc"];
 
 const directory = createDirectory(

@@ -53,6 +53,7 @@ export function highlight(doc: Doc): Segment[] {
   return sorted.slice(1).map((to, index) => {
     const from = sorted[index] ?? 0;
     const active = decorations.filter((decoration) => contains(decoration, { from, to }));
-    return { text: doc.text.slice(from, to), styles: active.map(({ style }) => style).join(" "), wire: active[0]?.wire };
+    const styles = active.map(({ style }) => style).join(" ");
+    return { text: doc.text.slice(from, to), styles, wire: active[0]?.wire };
   });
 }

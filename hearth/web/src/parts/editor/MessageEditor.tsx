@@ -80,7 +80,9 @@ export function MessageEditor(props: { message: Message; onDone: () => void }): 
         }}
       />
       <p class={styles.actions} onMouseDown={keepFocus}>
-        {touch() ? [cancelButton(), saveButton()] : messages.editor.keys({ save: saveButton(), cancel: cancelButton() })}
+        {touch()
+          ? [cancelButton(), saveButton()]
+          : messages.editor.keys({ save: saveButton(), cancel: cancelButton() })}
       </p>
     </div>
   );

@@ -1,4 +1,4 @@
-// What the editor does on top of native typing: formatting keys, whole-token deletion and instant emoji.
+// Additions to native typing: formatting keys, whole-token deletion and instant emoji.
 import { nameEmoji } from "../../actions/emojiNames.ts";
 import { masked, wholeTokens } from "../../core/editor/document.ts";
 import { codeAt, scan } from "../../core/editor/syntax.ts";
