@@ -24,6 +24,20 @@ async def test_a_restricted_guild_gives_no_right_to_send_direct_messages(house: 
     await say(house, CAT, dm)
 
 
+async def test_a_restriction_ends_an_earlier_conversation_except_with_friends(house: House) -> None:
+    dm = int((await house.call("create_dm", CAT, {"recipient_id": BOB}))["id"])
+    await say(house, CAT, dm)
+    await house.call("update_user_settings", BOB, {"restricted_guilds": [GUILD]})
+    house.told()
+    await house.refused(CANNOT_MESSAGE_USER, "create_message", CAT, {"content": "x"}, channel_id=dm)
+    await house.call("leave_guild", CAT, guild_id=GUILD)
+    house.told()
+    await house.refused(CANNOT_MESSAGE_USER, "create_message", CAT, {"content": "x"}, channel_id=dm)
+    await house.call("create_relationship", CAT, {}, user_id=BOB)
+    await house.call("create_relationship", BOB, {}, user_id=CAT)
+    await say(house, CAT, dm)
+
+
 async def test_emojis_that_the_author_may_not_use_become_text(house: House) -> None:
     form = {"name": "badge", "image": data_uri(still()), "roles": [MODS]}
     emoji = await house.call("create_guild_emoji", ANN, form, guild_id=GUILD)

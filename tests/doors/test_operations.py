@@ -1271,6 +1271,7 @@ INTERNAL = {
     "is_connected",
     "sweep_banned",
     "mark_cases_seen",
+    "announce_direct_reports",
     "audit_guild_export",
     "erase_actions",
     "erase_deletions",

@@ -14,6 +14,7 @@ from hearth.actions.operator.admin import (
     find_user,
     require_existing,
 )
+from hearth.actions.operator.direct_reports import decide_direct_report
 from hearth.actions.operator.moderation import GuildGiven
 from hearth.actions.operator.operator_log import (
     MessagesAsked,
@@ -174,14 +175,15 @@ async def read_guild_messages(here: AsOperator, body: MessagesAsked) -> Messages
 
 @operation()
 async def list_reports_as_operator(here: AsOperator, body: QueueQuery) -> ReportsFound:
-    """List the open or decided reports of all guilds, except those about the caller.
+    """List the open or decided reports of the whole server, except those about the caller.
 
     The operator log records it first if the reports quote messages.
     """
     world, directory = here.world, here.world.directory
     before = MAX_ID if body.before is None else body.before
     found = await directory.all_reports(person_of(here), body.limit, before, body.decided)
-    names = await directory.guild_names([each.guild_id for each in found])
+    guild_names = await directory.guild_names([each.guild_id for each in found if each.guild_id])
+    names: dict[int | None, str] = {None: "direct messages", **guild_names}
     if quoted := dict.fromkeys(names.get(each.guild_id, "") for each in found if each.context):
         guilds = ", ".join(map(plain, quoted))
         await write_down(here, "read_reports", summary=f"Read reported messages of {guilds}")
@@ -202,6 +204,9 @@ async def decide_report_as_operator(here: AsOperator, body: ReportGiven) -> None
     if report is None or report.user_id == person_of(here):
         raise Refused(UNKNOWN_CASE)
     await write_down(here, "decide_report", report.user_id or 0)
-    at = {"guild_id": report.guild_id, "report_id": report.id}
     decision = ReportDecision(state=body.state, answer=body.answer)
+    if report.guild_id is None:
+        await decide_direct_report(here.world, report, decision)
+        return
+    at = {"guild_id": report.guild_id, "report_id": report.id}
     await call(here.world, OPERATIONS["decide_report"], OPERATOR, at, decision)

@@ -37,11 +37,26 @@ async def may_write_to(world: World, writer: User, reader: User, channel_id: int
     dm = channel_id is not None and world.log.last_id(channel_id) is not None
     friend = await world.ties.of(reader.id, writer.id) == RelationshipType.FRIEND
     blocked = not friend and await world.ties.blocked(writer.id, reader.id)
+    if dm and not (friend or blocked or reader.bot):
+        dm = not await _is_restricted(world, writer, reader)
     guild = False
     if not blocked and (writer.bot or not (dm or friend)):
         guild = await _meet_in_a_guild(world, writer, reader)
     between = Acquaintance(guild=guild, dm=dm, friend=friend, blocked=blocked)
     return may_message(writer, reader, between)
+
+
+async def _is_restricted(world: World, writer: User, reader: User) -> bool:
+    """Return whether the reader's privacy settings end an earlier conversation.
+
+    This is also true without a shared guild. Otherwise the writer could leave it to get through.
+    """
+    settings = await kept_settings(world, reader.id)
+    restricted = set(settings.restricted_guilds or ())
+    if not (restricted or settings.default_guilds_restricted):
+        return False
+    shared = await world.directory.shared_guilds(writer.id, reader.id, world.wall_ms())
+    return shared.keys() <= restricted
 
 
 async def _meet_in_a_guild(world: World, writer: User, reader: User) -> bool:

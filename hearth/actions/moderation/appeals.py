@@ -83,13 +83,14 @@ async def cases_of(world: World, user_id: int) -> MyCasesObject:
         if each.state == ACCEPTED and each.guild_id not in banned
         if not each.seen or (each.decided_at_ms or 0) > wall_ms - AGAIN_MS
     }
-    names = await directory.guild_names([*{each.guild_id for each in reports}, *banned, *lifted])
+    reported_in = {each.guild_id for each in reports if each.guild_id}
+    names = await directory.guild_names([*reported_in, *banned, *lifted])
     shown = [
         *((None, each.guild_id, each) for each in lifted.values()),
         *((ban, ban.guild_id, _newest(appeals, ban)) for ban in bans),
     ]
     return MyCasesObject(
-        reports=[my_report_object(each, names.get(each.guild_id, "")) for each in reports],
+        reports=[my_report_object(each, names.get(each.guild_id or 0, "")) for each in reports],
         bans=[
             MyBanObject(
                 guild_id=str(guild_id),
@@ -108,12 +109,14 @@ async def cases_of(world: World, user_id: int) -> MyCasesObject:
 async def ack_my_cases(here: AsPerson) -> None:
     """Mark the outcomes of the caller's reports and appeals as read."""
     world, me = here.world, here.who.user_id
-    guild_ids = {each.guild_id for each in await _unseen(world, me)}
-    for guild_id in guild_ids:
+    unseen = await _unseen(world, me)
+    if direct := [replace(case, seen=True) for case in unseen if case.guild_id is None]:
+        await world.write(direct)
+    for guild_id in {case.guild_id for case in unseen if case.guild_id}:
         with suppress(Refused):  # The guild was deleted meanwhile. Or the outcome stays unread.
             at = {"guild_id": guild_id, "user_id": me}
             await call(world, OPERATIONS["mark_cases_seen"], SYSTEM, at)
-    if guild_ids:
+    if unseen:
         here.tell([CasesUpdate(me)])
 
 

@@ -25,11 +25,12 @@ from hearth.core.models.reports import (
     case_fields,
 )
 from hearth.core.models.users import UserObject, user_object
-from hearth.core.operations import operation
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.patch import Change
 from hearth.core.permissions import P, resolve
 from hearth.core.report_access import ReportSubject
 from hearth.core.text.parts import written_in
+from hearth.world.gate import call
 from hearth.world.scopes import Audit, InGuild, InMessages
 from hearth.world.world import World
 
@@ -58,7 +59,10 @@ _REPORTING = Rate(10, per=60)
 async def report_message(
     here: InMessages, message_id: int, body: ReportCreate
 ) -> FiledReportObject:
-    """Report a message to a guild's moderators, with the messages around it as they are now."""
+    """Report a message with the messages around it as they are now.
+
+    The report goes to the guild's moderators, or for a direct message to the server's operators.
+    """
     report = _new(here, body)
     message, log, channel = message_of(here, message_id), here.world.log, here.channel
     older = all_readable(await log.page(channel.id, BEFORE, before=message_id))
@@ -97,7 +101,7 @@ def _new(here: InGuild, body: ReportCreate) -> Report:
         raise Refused(USERS_ONLY)
     return Report(
         id=here.world.make_id(),
-        guild_id=here.guild.id,
+        guild_id=here.guild.id if here.snapshot.guild else None,
         reporter_id=here.who.user_id,
         user_id=None,
         category=body.category,
@@ -132,9 +136,19 @@ async def _file(here: InGuild, report: Report) -> FiledReportObject:
     elif len(own) >= MOST_OPEN:
         text = f"You have {MOST_OPEN} open reports here. Wait until moderators have decided some."
         raise invalid_form((("category",), "REPORTS_MAX_OPEN", text))
+    if report.guild_id is None:
+        return await _file_with_operators(here, report)
     await here.commit(beside=[report], tell=[ReportsUpdate(ReportSubject.of(report))])
     shown = asdict(my_report_object(report, here.guild.name))
     return FiledReportObject(**shown, has_reader=_has_reader(here, report))
+
+
+async def _file_with_operators(here: InGuild, report: Report) -> FiledReportObject:
+    operators = await here.world.directory.operators()
+    await here.world.write([report])
+    await call(here.world, OPERATIONS["announce_direct_reports"], SYSTEM, {})
+    has_reader = any(operator.id != report.user_id for operator in operators)
+    return FiledReportObject(**asdict(my_report_object(report, "")), has_reader=has_reader)
 
 
 def _has_reader(here: InGuild, report: Report) -> bool:
@@ -186,21 +200,7 @@ async def decide_report(here: InGuild, report_id: int, body: ReportDecision) -> 
         raise Refused(UNKNOWN_CASE)
     if me is not None and not _may_see(here, me, report):
         raise Refused(UNKNOWN_CASE)
-    if report.state != OPEN:
-        raise Refused(CASE_DECIDED)
-    others = []
-    if report.message_id is not None:
-        others = await here.world.directory.open_reports_on(report.guild_id, report.message_id)
-    decided = [
-        replace(
-            each,
-            state=body.state,
-            answer=body.answer.strip(),
-            moderator_id=here.who.user_id or None,
-            decided_at_ms=here.world.wall_ms(),
-        )
-        for each in (report, *(each for each in others if each.id != report.id))
-    ]
+    decided = await decided_reports(here.world, report, body, here.who.user_id or None)
     # The entry names neither the place nor the reporter: more people read the audit log.
     change = Change("report", OPEN, body.state)
     await here.commit(
@@ -215,6 +215,27 @@ async def decide_report(here: InGuild, report_id: int, body: ReportDecision) -> 
     )
     await here.world.load_users({each for each in (report.reporter_id, report.user_id) if each})
     return report_object(here.world, decided[0])
+
+
+async def decided_reports(
+    world: World, report: Report, decision: ReportDecision, moderator_id: int | None
+) -> list[Report]:
+    """Return a report and all others about the same message with a decision."""
+    if report.state != OPEN:
+        raise Refused(CASE_DECIDED)
+    others = []
+    if report.message_id is not None:
+        others = await world.directory.open_reports_on(report.guild_id, report.message_id)
+    return [
+        replace(
+            each,
+            state=decision.state,
+            answer=decision.answer.strip(),
+            moderator_id=moderator_id,
+            decided_at_ms=world.wall_ms(),
+        )
+        for each in (report, *(each for each in others if each.id != report.id))
+    ]
 
 
 def _moderator(here: InGuild) -> Member:

@@ -30,11 +30,12 @@ class Report(Struct, frozen=True, gc=False, kw_only=True):
 
     `names` and `bio` are the person's profile at that time. A message in a thread has `parent_id`,
     so that access can be decided after the thread is gone. `seen` tells whether the reporter has
-    read the outcome. The server's own reports have no reporter.
+    read the outcome. The server's own reports have no reporter. A report about a direct message
+    has no guild, and only operators see it.
     """
 
     id: int
-    guild_id: int
+    guild_id: int | None
     reporter_id: int | None
     user_id: int | None
     category: str
@@ -86,7 +87,7 @@ class Case(Struct, gc=False, kw_only=True):
     """The parts that reports and appeals share in replies."""
 
     id: str
-    guild_id: str
+    guild_id: str | None
     created_at: str
     state: str
     answer: str
@@ -165,7 +166,7 @@ def case_fields(case: Report | Appeal) -> dict[str, Any]:
     """Return the fields of `Case` for a report or an appeal."""
     return {
         "id": str(case.id),
-        "guild_id": str(case.guild_id),
+        "guild_id": None if case.guild_id is None else str(case.guild_id),
         "created_at": timestamp(created_ms(case.id)),
         "state": case.state,
         "answer": case.answer,

@@ -14,8 +14,13 @@ class Reports(Protocol):
         """Return one report."""
         ...
 
-    async def reports(self, guild_id: int, limit: int, before: int, decided: bool) -> list[Report]:
-        """Return up to `limit` open or decided reports of a guild with IDs below `before`."""
+    async def reports(
+        self, guild_id: int | None, limit: int, before: int, decided: bool
+    ) -> list[Report]:
+        """Return up to `limit` open or decided reports with IDs below `before`.
+
+        Without a guild, these are the reports about direct messages.
+        """
         ...
 
     async def all_reports(self, but: int, limit: int, before: int, decided: bool) -> list[Report]:
@@ -26,7 +31,7 @@ class Reports(Protocol):
         """Return the reports that a person has made."""
         ...
 
-    async def open_reports_on(self, guild_id: int, message_id: int) -> list[Report]:
+    async def open_reports_on(self, guild_id: int | None, message_id: int) -> list[Report]:
         """Return the open reports about a message."""
         ...
 

@@ -19,15 +19,22 @@ _BANNED = (
 _PAGE = "id < ? ORDER BY id DESC LIMIT ?"
 
 
+def _in_guild(guild_id: int | None) -> tuple[str, list[int]]:
+    return ("guild_id IS NULL", []) if guild_id is None else ("guild_id = ?", [guild_id])
+
+
 class ReportQueries(Queries):
     """Reads of reports and appeals."""
 
     async def report(self, report_id: int) -> Report | None:
         return await self._one(REPORTS, "id = ?", report_id)
 
-    async def reports(self, guild_id: int, limit: int, before: int, decided: bool) -> list[Report]:
-        rest = f"WHERE guild_id = ? AND {_DECIDED if decided else _OPEN} AND {_PAGE}"
-        return await self._few(REPORTS, rest, guild_id, before, limit)
+    async def reports(
+        self, guild_id: int | None, limit: int, before: int, decided: bool
+    ) -> list[Report]:
+        place, values = _in_guild(guild_id)
+        rest = f"WHERE {place} AND {_DECIDED if decided else _OPEN} AND {_PAGE}"
+        return await self._few(REPORTS, rest, *values, before, limit)
 
     async def all_reports(self, but: int, limit: int, before: int, decided: bool) -> list[Report]:
         rest = f"WHERE coalesce(user_id, -1) <> ? AND {_DECIDED if decided else _OPEN} AND {_PAGE}"
@@ -36,9 +43,10 @@ class ReportQueries(Queries):
     async def reports_by(self, reporter_id: int) -> list[Report]:
         return await self._few(REPORTS, "WHERE reporter_id = ? ORDER BY id DESC", reporter_id)
 
-    async def open_reports_on(self, guild_id: int, message_id: int) -> list[Report]:
-        rest = f"WHERE guild_id = ? AND message_id = ? AND {_OPEN} ORDER BY id DESC"
-        return await self._few(REPORTS, rest, guild_id, message_id)
+    async def open_reports_on(self, guild_id: int | None, message_id: int) -> list[Report]:
+        place, values = _in_guild(guild_id)
+        rest = f"WHERE {place} AND message_id = ? AND {_OPEN} ORDER BY id DESC"
+        return await self._few(REPORTS, rest, *values, message_id)
 
     async def reported(self, guild_id: int) -> set[ReportSubject]:
         source = f"FROM reports WHERE guild_id = ? AND user_id IS NOT NULL AND {_OPEN}"

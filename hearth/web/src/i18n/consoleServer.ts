@@ -29,6 +29,7 @@ export const consoleServer = texts("consoleServer", {
     noBackups: "Backups aren't set up. If this server's disk fails, everything will be lost.",
   },
   remedies: {
+    reports: "Review reports",
     storage: "View storage usage",
     limits: "Limit uploads",
     backup: "Back up now",

@@ -35,6 +35,7 @@ const OF_ALERT: Record<string, Remedy[]> = {
   ],
   "update": [{ words: "updates", page: "updates" }],
   "import": [{ words: "imports", page: "imports" }],
+  "direct-reports": [{ words: "reports", page: "reports" }],
   "compaction": [checks],
   "file-move": [checks],
   "mail": [mail],
