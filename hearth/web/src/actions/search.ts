@@ -5,6 +5,7 @@ import { asksAnything, queryOf } from "../core/search.ts";
 import type { Channel, Message } from "../core/types.ts";
 import { noteThreads } from "../store/channels.ts";
 import { guilds } from "../store/guilds.ts";
+import { isAgeConfirmed } from "../store/safety/ageGate.ts";
 import { type Search, search, setSearch } from "../store/search.ts";
 import { learn } from "../store/users.ts";
 
@@ -33,7 +34,7 @@ export async function find(change: Partial<Pick<Search, "text" | "filters" | "so
   setSearch({ phase: "looking" });
   const path = guilds[scope] ? `/guilds/${scope}/messages/search` : `/channels/${scope}/messages/search`;
   try {
-    const reply = await request<Found | NotYet>("GET", path, { query: queryOf(text, filters, sort, page) });
+    const reply = await request<Found | NotYet>("GET", path, { query: { ...queryOf(text, filters, sort, page), include_nsfw: isAgeConfirmed(scope) || undefined } });
     if (run !== last) return;
     if ("retry_after" in reply) {
       setSearch({ phase: "indexing", indexed: reply.documents_indexed ?? 0, messages: [], total: 0 });

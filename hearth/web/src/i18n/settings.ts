@@ -19,7 +19,7 @@ export const settings = texts("settings", {
     emoji: "Emoji",
     log: "Request log",
   },
-  tabs: { cases: "Reports and bans", account: "Account", security: "Security", sessions: "Devices", authorized: "Authorized apps", appearance: "Appearance", notifications: "Notifications", keys: "Keybinds", voice: "Voice and video", applications: "Applications" },
+  tabs: { privacy: "Privacy", cases: "Reports and bans", account: "Account", security: "Security", sessions: "Devices", authorized: "Authorized apps", appearance: "Appearance", notifications: "Notifications", keys: "Keybinds", voice: "Voice and video", applications: "Applications" },
   moderation: "Moderation",
   communityGroups: { general: "General", newcomers: "New members", expressions: "Emoji and sounds", apps: "Apps", sharing: "Sharing" },
   communityTabs: {

@@ -1,7 +1,6 @@
 // Markdown as elements. Text that people write becomes elements only here, and never HTML.
 import { createMemo, createSignal, For, type JSX, Show, untrack } from "solid-js";
 import { withEmoji } from "../actions/emojiNames.ts";
-import { brief } from "../core/brief.ts";
 import { emojiUrl } from "../core/cdn.ts";
 import { linkedApplication, linkedPlace, shorten } from "../core/links.ts";
 import { isBlock, type Node, onlyEmoji, parse, parseInline, safeUrl } from "../core/markdown.ts";
@@ -21,6 +20,7 @@ import { CodeBlock } from "./CodeBlock.tsx";
 import styles from "./Markdown.module.css";
 import { followInternalLink } from "./markup/leaveDialog.ts";
 import { Mention } from "./markup/Mention.tsx";
+import { previewSource } from "./plainText.ts";
 
 /** Cuts a text into pieces, each with whether it is a search result. */
 export type Marker = (text: string) => [piece: string, hit: boolean][];
@@ -64,7 +64,7 @@ export function EmojiText(props: { text: string | null | undefined }): JSX.Eleme
 
 /** A message in one line, as above a reply. */
 export function MessagePreview(props: { message: Message; guildId?: string }): JSX.Element {
-  const text = () => (isBlocked(props.message.author.id) ? words.blocked : brief(props.message));
+  const text = () => (isBlocked(props.message.author.id) ? words.blocked : previewSource(props.message));
   return <Markdown form="preview" text={text()} guildId={props.guildId} />;
 }
 

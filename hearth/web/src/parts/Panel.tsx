@@ -6,10 +6,12 @@ import { textOf } from "../core/components.ts";
 import { createdMs } from "../core/snowflake.ts";
 import { stamp } from "../core/time.ts";
 import { type Message, MessageFlag } from "../core/types.ts";
+import { ageGate } from "../i18n/ageGate.ts";
 import { common } from "../i18n/common.ts";
 import { channels } from "../store/channels.ts";
 import { authorName } from "../store/guilds.ts";
 import { setPanel } from "../store/place.ts";
+import { isAgeGated } from "../store/safety/ageGate.ts";
 import { today } from "../store/time/clock.ts";
 import { IconButton } from "../ui/Button.tsx";
 import { Icon, type IconName } from "../ui/Icon.tsx";
@@ -98,12 +100,14 @@ export function MessageCard(
         <AppMark author={author()} />
         <time class="soft small">{stamp(createdMs(own.message.id), today())}</time>
       </p>
-      <Show when={textOf(shown()) || !(shown().attachments.length || shown().embeds.length || shown().sticker_items?.length)}>
-        <Markdown text={brief(own.message)} guildId={guildId()} marker={own.marker} />
+      <Show when={!isAgeGated(own.message.channel_id)} fallback={<p class="soft">{ageGate.hidden}</p>}>
+        <Show when={textOf(shown()) || !(shown().attachments.length || shown().embeds.length || shown().sticker_items?.length)}>
+          <Markdown text={brief(own.message)} guildId={guildId()} marker={own.marker} />
+        </Show>
+        <Stickers list={shown().sticker_items} size={96} />
+        <Attachments list={shown().flags & MessageFlag.COMPONENTS_V2 ? [] : shown().attachments} channelId={own.message.channel_id} />
+        <Embeds list={shown().embeds} guildId={guildId()} text={shown().content} />
       </Show>
-      <Stickers list={shown().sticker_items} size={96} />
-      <Attachments list={shown().flags & MessageFlag.COMPONENTS_V2 ? [] : shown().attachments} channelId={own.message.channel_id} />
-      <Embeds list={shown().embeds} guildId={guildId()} text={shown().content} />
       {own.children}
     </article>
   );

@@ -34,7 +34,7 @@ export type Asked =
   | { kind: "forward"; message: Message }
   | { kind: "follow"; channelId: Id }
   | { kind: "soundboard" }
-  | { kind: "report"; guildId: Id; userId: Id; message?: Message }
+  | { kind: "report"; guildId?: Id; userId: Id; message?: Message }
   | { kind: "keys" }
   | { kind: "welcome"; guildId: Id; step: "rules" | "roles" | "guide"; first?: boolean }
   | { kind: "requests"; guildId?: Id }

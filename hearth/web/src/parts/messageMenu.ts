@@ -138,8 +138,8 @@ export function menuOf(message: Message, of: Channel, row: Element): MenuItem[] 
   if (isEphemeral(message)) return [...list, { text: words.dismiss, icon: "close", run: () => dismissMessage(message) }];
   if (isWebhook(message.author)) list.push({ text: words.webhook, icon: "key", run: () => openDialog({ kind: "webhook", message }) });
   list.push({ text: words.copyLink, icon: "link", run: () => void copy(linkTo(message, of.guild_id)) });
-  if (of.guild_id && isWrittenByPerson(message) && message.author.id !== myId()) {
-    list.push({ text: words.report, icon: "warning", run: () => openDialog({ kind: "report", guildId: of.guild_id as Id, userId: message.author.id, message }) });
+  if (isWrittenByPerson(message) && message.author.id !== myId()) {
+    list.push({ text: words.report, icon: "warning", run: () => openDialog({ kind: "report", guildId: of.guild_id, userId: message.author.id, message }) });
   }
   if (can.remove) list.push({ text: words.delete, icon: "trash", bad: true, apart: true, run: can.remove });
   return [...list, copyIdItem("message", message.id)];

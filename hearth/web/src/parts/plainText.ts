@@ -4,19 +4,26 @@ import { brief } from "../core/brief.ts";
 import { type Node, parse, plain } from "../core/markdown.ts";
 import { styled } from "../core/time.ts";
 import type { Id, Message } from "../core/types.ts";
+import { ageGate } from "../i18n/ageGate.ts";
 import { markup } from "../i18n/markup.ts";
 import { messages as words } from "../i18n/messages.ts";
 import { channelName, channels, mayIn } from "../store/channels.ts";
 import { nameIn, roles } from "../store/guilds.ts";
+import { isAgeGated } from "../store/safety/ageGate.ts";
 
 /** Return a text without its marks. Every place that shows plain text uses this function. */
 export function plainText(text: string, guildId: Id | undefined): string {
   return plain(parse(withEmoji(text)), (node) => nameOf(node, guildId));
 }
 
+/** Return the text that previews of a message show. */
+export function previewSource(message: Message): string {
+  return isAgeGated(message.channel_id) ? ageGate.hidden : brief(message);
+}
+
 /** Return a message in one line: its first line that has text, or words for what it has instead. */
 export function firstLine(message: Message, guildId: Id | undefined): string {
-  const lines = plainText(brief(message), guildId).split("\n");
+  const lines = plainText(previewSource(message), guildId).split("\n");
   return lines.find((line) => line.trim())?.trim() ?? "";
 }
 

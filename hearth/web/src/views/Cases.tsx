@@ -4,6 +4,7 @@ import { appeal, myCases, readOutcomes } from "../actions/cases.ts";
 import { isNews, keyOf, type MyBan, type MyReport } from "../core/cases.ts";
 import { reasonOf } from "../core/refusal.ts";
 import { cases } from "../i18n/cases.ts";
+import { safety } from "../i18n/safety.ts";
 import own from "../parts/cases/cases.module.css";
 import { draftOf } from "../parts/drafts.ts";
 import { versionOf } from "../store/cases.ts";
@@ -113,7 +114,7 @@ function Reported(props: { one: MyReport }): JSX.Element {
       <div class={own.head}>
         <div>
           <h2>{(one.message_id ? text.ofMessage : text.ofPerson)({ name: one.names[0] ?? "" })}</h2>
-          <p class="soft small">{[one.guild_name, cases.categories[keyOf(one.category)], timeOf(one.created_at)].join(" · ")}</p>
+          <p class="soft small">{[one.guild_id ? one.guild_name : safety.report.place, cases.categories[keyOf(one.category)], timeOf(one.created_at)].join(" · ")}</p>
         </div>
         <State state={one.state} />
       </div>

@@ -18,6 +18,7 @@ import { PrivateList } from "../parts/PrivateList.tsx";
 import { ProfileHost } from "../parts/ProfileHost.tsx";
 import { guildPath, Rail } from "../parts/Rail.tsx";
 import { tellOfRemovals } from "../parts/removals.ts";
+import { AgeGate } from "../parts/safety/AgeGate.tsx";
 import { SelfBar } from "../parts/SelfBar.tsx";
 import { useShortcuts } from "../parts/shortcuts.ts";
 import { setSwitching, switching } from "../parts/switcher.ts";
@@ -212,26 +213,28 @@ export default function Shell(): JSX.Element {
                 <>
                   <Header title={channelName(one())} channel={one()} />
                   <Under>{isThread(one()) && <ThreadBar thread={one()} />}</Under>
-                  <Show
-                    when={isWritten(one()) && !isVoice(one())}
-                    fallback={
-                      <div class={styles.room} data-fills data-region={isForum(one()) || undefined}>
-                        <Suspense>{isForum(one()) ? <Forum forum={one()} /> : <VoiceChannel channel={one()} />}</Suspense>
+                  <AgeGate channel={one()}>
+                    <Show
+                      when={isWritten(one()) && !isVoice(one())}
+                      fallback={
+                        <div class={styles.room} data-fills data-region={isForum(one()) || undefined}>
+                          <Suspense>{isForum(one()) ? <Forum forum={one()} /> : <VoiceChannel channel={one()} />}</Suspense>
+                        </div>
+                      }
+                    >
+                      <div class={styles.timeline} data-region>
+                        <Show when={isPrivate(one()) && (calls[id] || own.channelId === id)}>
+                          <Suspense>
+                            <Room channel={one()} strip />
+                          </Suspense>
+                        </Show>
+                        <Timeline channel={one()} name={channelName(one())} />
                       </div>
-                    }
-                  >
-                    <div class={styles.timeline} data-region>
-                      <Show when={isPrivate(one()) && (calls[id] || own.channelId === id)}>
-                        <Suspense>
-                          <Room channel={one()} strip />
-                        </Suspense>
-                      </Show>
-                      <Timeline channel={one()} name={channelName(one())} />
-                    </div>
-                    <div data-region>
-                      <Composer channel={one()} name={channelName(one())} />
-                    </div>
-                  </Show>
+                      <div data-region>
+                        <Composer channel={one()} name={channelName(one())} />
+                      </div>
+                    </Show>
+                  </AgeGate>
                 </>
               );
             }}

@@ -5,6 +5,7 @@ import { CATEGORIES, type Category, keyOf } from "../../core/cases.ts";
 import { textOf } from "../../core/components.ts";
 import type { Id, Message } from "../../core/types.ts";
 import { cases } from "../../i18n/cases.ts";
+import { safety } from "../../i18n/safety.ts";
 import { authorName, nameIn } from "../../store/guilds.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
@@ -16,7 +17,7 @@ import styles from "./cases.module.css";
 
 const text = cases.report;
 
-export default function ReportDialog(props: { guildId: Id; userId: Id; message?: Message; onClose: () => void }): JSX.Element {
+export default function ReportDialog(props: { guildId?: Id; userId: Id; message?: Message; onClose: () => void }): JSX.Element {
   const [category, setCategory] = createSignal<Category>();
   const [comment, setComment] = createSignal("");
   const [unread, setUnread] = createSignal(false);
@@ -32,7 +33,7 @@ export default function ReportDialog(props: { guildId: Id; userId: Id; message?:
   return (
     <Dialog
       title={words.title({ name })}
-      intro={words.intro}
+      intro={props.guildId ? words.intro : safety.report.intro}
       cancel={!unread()}
       onClose={props.onClose}
       onSubmit={() => category() && void form.send()}
@@ -53,7 +54,7 @@ export default function ReportDialog(props: { guildId: Id; userId: Id; message?:
       <TextArea label={text.comment} rows="2" maxlength="1000" value={comment()} onInput={(event) => setComment(event.currentTarget.value)} />
       <Show when={form.error() || unread()}>
         <p class="bad" role="alert">
-          {form.error() || text.unread}
+          {form.error() || (props.guildId ? text.unread : safety.report.unread)}
         </p>
       </Show>
     </Dialog>

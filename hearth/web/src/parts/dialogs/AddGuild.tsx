@@ -2,7 +2,9 @@
 import { createSignal, type JSX, Show } from "solid-js";
 import { acceptInvite } from "../../actions/guilds.ts";
 import { myRequests } from "../../actions/welcome.ts";
+import { parseInvite } from "../../core/safety/invites.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
+import { safety } from "../../i18n/safety.ts";
 import { session } from "../../store/session.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
@@ -19,9 +21,20 @@ export default function AddGuild(props: { onClose: () => void }): JSX.Element {
   const [link, setLink] = createSignal("");
   const [asked, setAsked] = createSignal(false);
   myRequests().then((found) => setAsked(found.length > 0), () => {});
-  const code = () => (link().trim().split("?")[0] as string).split(/[/=#]/).filter(Boolean).at(-1) ?? "";
+  const invite = () => parseInvite(link(), location.origin);
+  const hint = () => {
+    const pasted = invite();
+    if (pasted.kind === "foreign") return safety.invite.foreign({ host: pasted.host });
+    return pasted.kind === "invalid" && link().trim() ? safety.invite.invalid : text.inviteHint;
+  };
   const { busy, error, send } = sending(async () => {
-    const joined = await acceptInvite(code());
+    const pasted = invite();
+    if (pasted.kind === "invalid") return;
+    if (pasted.kind === "foreign") {
+      window.open(pasted.url, "_blank", "noopener,noreferrer");
+      return props.onClose();
+    }
+    const joined = await acceptInvite(pasted.code);
     props.onClose();
     enter(joined);
   });
@@ -37,8 +50,8 @@ export default function AddGuild(props: { onClose: () => void }): JSX.Element {
       onClose={props.onClose}
       onSubmit={() => void send()}
       actions={
-        <Button type="submit" kind="primary" busy={busy()} disabled={!code()}>
-          {text.joinAction}
+        <Button type="submit" kind="primary" busy={busy()} disabled={invite().kind === "invalid"}>
+          {invite().kind === "foreign" ? safety.invite.open : text.joinAction}
         </Button>
       }
     >
@@ -46,7 +59,7 @@ export default function AddGuild(props: { onClose: () => void }): JSX.Element {
       <Show when={session.me?.operator}>
         <Way icon="download" title={text.bring} about={text.bringHint} onClick={() => go("/console/imports")} />
       </Show>
-      <TextField label={text.invite} placeholder={`${location.origin}/invite/…`} hint={text.inviteHint} error={error()} value={link()} onInput={(event) => setLink(event.currentTarget.value)} />
+      <TextField label={text.invite} placeholder={`${location.origin}/invite/…`} hint={hint()} error={invite().kind === "local" ? error() : undefined} value={link()} onInput={(event) => setLink(event.currentTarget.value)} />
       <Show when={asked()}>
         <Button icon="clock" onClick={() => openDialog({ kind: "requests" })}>
           {text.requests}

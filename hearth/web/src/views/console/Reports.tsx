@@ -6,6 +6,7 @@ import type { Id, User } from "../../core/types.ts";
 import { cases } from "../../i18n/cases.ts";
 import { consoleFrame } from "../../i18n/console.ts";
 import { consoleCommunities } from "../../i18n/consoleCommunities.ts";
+import { safety } from "../../i18n/safety.ts";
 import own from "../../parts/cases/cases.module.css";
 import { Button } from "../../ui/Button.tsx";
 import { Choice, TextArea, TextField } from "../../ui/Field.tsx";
@@ -92,7 +93,7 @@ function Head(props: { one: Placed<Case>; title: JSX.Element; children: JSX.Elem
     <div class={own.head}>
       <div>
         <h2>
-          {props.title} · <Link to={`communities/${props.one.guild_id}`}>{props.one.guild_name}</Link>
+          {props.title} · {props.one.guild_id ? <Link to={`communities/${props.one.guild_id}`}>{props.one.guild_name}</Link> : safety.report.place}
         </h2>
         {props.children}
       </div>
@@ -106,12 +107,16 @@ function Reported(props: { one: Placed<Report>; onChange: () => void }): JSX.Ele
   const words = cases.reports;
   const [banning, setBanning] = createSignal(false);
   const name = one.user ? <Name of={one.user} /> : <b>{one.names[0]}</b>;
+  const subject = () => {
+    if (!one.guild_id) return safety.report.message({ name });
+    return one.message_id ? words.ofMessage({ name, channel: `#${one.channel_name}` }) : words.ofPerson({ name });
+  };
   const fault = one.category === "automod_fault";
   return (
     <>
       <Head one={one} title={one.category === "automod_fault" ? words.fault.title({ name: one.names[0] ?? "" }) : cases.categories[keyOf(one.category)]}>
         <Show when={!fault}>
-          <p>{one.message_id ? words.ofMessage({ name, channel: `#${one.channel_name}` }) : words.ofPerson({ name })}</p>
+          <p>{subject()}</p>
         </Show>
         <p class="soft small">{words.by({ name: one.reporter ? <Name of={one.reporter} /> : text.server, time: timeOf(one.created_at) })}</p>
       </Head>
@@ -126,7 +131,7 @@ function Reported(props: { one: Placed<Report>; onChange: () => void }): JSX.Ele
               {cases.measures.delete}
             </Button>
           </Show>
-          <Show when={one.user && !(one.user as Named).imported}>
+          <Show when={one.guild_id && one.user && !(one.user as Named).imported}>
             <Button kind="quiet" icon="ban" onClick={() => setBanning(true)}>
               {cases.measures.ban}
             </Button>

@@ -17,6 +17,7 @@ const names = settings.tabs;
 
 const ACCOUNT_PAGES: UserPage[] = [
   { tab: "account", name: names.account, icon: "user", view: Account },
+  { tab: "privacy", name: names.privacy, icon: "lock", view: lazy(() => import("./Privacy.tsx")) },
   { tab: "security", name: names.security, icon: "key", view: Security },
   { tab: "sessions", name: names.sessions, icon: "device", view: Devices },
   { tab: "authorized", name: names.authorized, icon: "check", view: lazy(() => import("../Authorizations.tsx")) },
