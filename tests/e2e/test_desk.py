@@ -40,8 +40,10 @@ async def test_a_moderator_finds_people_and_checks_permissions(
         return page.get_by_role("button", name=name, exact=True)
 
     # From a name in a message to its permissions, and into that person's view.
-    await page.locator("[data-timeline]").get_by_role("button", name="bob").last.click()
-    await button("View bob's permissions").click()
+    await (
+        page.locator("[data-timeline]").get_by_role("button", name="bob").last.click(button="right")
+    )
+    await page.get_by_role("menuitem", name="View permissions").click()
     await page.get_by_label("Channel", exact=True).select_option(label="#plans")
     await button("View channels: Denied · Why?").click()
     await expect(page.get_by_text("This channel denies it for @everyone.")).to_be_visible()

@@ -37,8 +37,8 @@ async def test_an_owner_takes_back_what_a_moderator_did(
 
     # The offer works above the open panel, and the messages return to the open channel.
     timeline = page.locator("[data-timeline]")
-    await timeline.get_by_role("button", name="bob").last.click()
-    await button("Moderate").click()
+    await timeline.get_by_role("button", name="bob").last.click(button="right")
+    await page.get_by_role("menuitem", name="Open in mod view").click()
     await button("Delete messages from the last hour").click()
     await page.get_by_label("Reason").press("Enter")
     await expect(timeline.get_by_text("Cheap pots")).to_have_count(0)

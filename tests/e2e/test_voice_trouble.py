@@ -286,12 +286,10 @@ async def test_people_without_https_can_only_listen(
     await bob.hears(440)
     room = bob.page.get_by_role("region", name="Call in Kitchen")
     await expect(room.get_by_text("Speaking requires HTTPS.")).to_be_visible()
-    # Settings without an effect on this device are hidden. Muting still works.
+    # Muting works although this device ignores the volume of a player.
     await bob.voice("Kitchen", "ann").click()
     profile = bob.page.get_by_role("dialog", name="ann's profile")
-    await expect(profile.get_by_role("switch", name="Mute")).to_be_visible()
-    await expect(profile.get_by_role("slider")).to_have_count(0)
-    await profile.get_by_role("switch", name="Mute").check()
+    await profile.get_by_role("slider").fill("0")
     await bob.until("players.some((one) => one.muted)")
     await bob.page.goto(f"http://hearth.test:{server.port}/voice-check")
     verdict = bob.page.locator("[data-verdict]")

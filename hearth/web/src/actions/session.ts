@@ -204,8 +204,10 @@ export interface Profile {
   global_name?: string | null;
   /** A data URI, or null for none. */
   avatar?: string | null;
-  bio?: string;
-  pronouns?: string;
+  banner?: string | null;
+  accent_color?: number | null;
+  bio?: string | null;
+  pronouns?: string | null;
   email?: string | null;
   password?: string;
   new_password?: string;

@@ -75,15 +75,6 @@ export async function unfriend(userId: Id): Promise<void> {
   await request("DELETE", `/users/@me/relationships/${userId}`);
 }
 
-export interface ProfileObject {
-  user: User & { bio?: string };
-  user_profile?: { bio?: string; pronouns?: string };
-}
-
-export function profileOf(userId: Id): Promise<ProfileObject> {
-  return request<ProfileObject>("GET", `/users/${userId}/profile`);
-}
-
 /** Change the notification settings of a guild, or of DMs with "@me". */
 export async function changeNotifications(guildId: Id | "@me", change: Record<string, unknown>): Promise<void> {
   await request("PATCH", `/users/@me/guilds/${guildId}/settings`, { body: change });

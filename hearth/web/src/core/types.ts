@@ -29,6 +29,7 @@ export interface OwnUser extends User {
   bio: string;
   pronouns: string;
   accent_color: number | null;
+  banner?: string | null;
   locale: string;
 }
 
@@ -36,6 +37,7 @@ export interface Member {
   user: User;
   nick: string | null;
   avatar: string | null;
+  banner?: string | null;
   roles: Id[];
   joined_at: string;
   communication_disabled_until: string | null;

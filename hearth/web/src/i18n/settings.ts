@@ -53,7 +53,6 @@ export const settings = texts("settings", {
   account: {
     picture: "Change avatar",
     name: "Display name",
-    nameHint: "Shown above your messages.",
     username: "Username",
     usernameHint: "You use it to log in, and friends use it to find you.",
     passwordHint: "Required to change your username.",

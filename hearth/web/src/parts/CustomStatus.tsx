@@ -4,6 +4,7 @@ import type { Id } from "../core/types.ts";
 import { activities } from "../i18n/activities.ts";
 import { activitiesOf, customStatusOf } from "../store/users.ts";
 import styles from "./CustomStatus.module.css";
+import { EmojiText } from "./Markdown.tsx";
 import { EmojiImage } from "./Reactions.tsx";
 
 export function CustomStatus(props: { id: Id; otherwise?: string; whole?: boolean }): JSX.Element {
@@ -17,7 +18,7 @@ export function CustomStatus(props: { id: Id; otherwise?: string; whole?: boolea
       {(status) => (
         <span class={`soft small ${styles.status}`} classList={{ cut: !props.whole }}>
           <Show when={status().emoji}>{(emoji) => <EmojiImage emoji={{ ...emoji(), id: emoji().id ?? null }} />}</Show>
-          {status().state}
+          <EmojiText text={status().state} />
         </span>
       )}
     </Show>

@@ -14,12 +14,12 @@ import { Attachments } from "./Attachments.tsx";
 import { ComponentsHost } from "./ComponentsHost.tsx";
 import { MessageEditor } from "./editor/MessageEditor.tsx";
 import { Linked } from "./Linked.tsx";
-import { EmojiText, Markdown } from "./Markdown.tsx";
+import { Markdown } from "./Markdown.tsx";
 import styles from "./Message.module.css";
 import { actionsOf, isWrittenByPerson } from "./messageMenu.ts";
 import { Reactions } from "./Reactions.tsx";
 import { Stickers } from "./Stickers.tsx";
-import { systemText } from "./system.ts";
+import { SystemText } from "./people/SystemText.tsx";
 import { isLeaving, keepMessage } from "./undo.ts";
 
 const UnderMessage = lazy(() => import("./threads/UnderMessage.tsx"));
@@ -81,7 +81,7 @@ export function MessageBody(props: Place): JSX.Element {
         if (untrack(() => props.message.type) === MessageType.THREAD_STARTER) return <Threaded {...props} />;
         return (
           <p class={styles.system}>
-            <EmojiText text={systemText(props.message, props.name, props.channel)} />{" "}
+            <SystemText message={props.message} name={props.name} channel={props.channel} />{" "}
             <time class={styles.time} title={full(createdMs(id))}>
               {stamp(createdMs(id), today())}
             </time>

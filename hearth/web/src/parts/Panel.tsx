@@ -5,7 +5,7 @@ import { brief } from "../core/brief.ts";
 import { textOf } from "../core/components.ts";
 import { createdMs } from "../core/snowflake.ts";
 import { stamp } from "../core/time.ts";
-import { type Message, MessageFlag } from "../core/types.ts";
+import { isWebhook, type Message, MessageFlag } from "../core/types.ts";
 import { ageGate } from "../i18n/ageGate.ts";
 import { common } from "../i18n/common.ts";
 import { channels } from "../store/channels.ts";
@@ -90,11 +90,11 @@ export function MessageCard(
   const guildId = () => channels[own.message.channel_id]?.guild_id;
   const name = () => authorName(guildId(), author());
   return (
-    <article {...rest} class={`${styles.card} ${own.class ?? ""}`}>
+    <article {...rest} data-guild={guildId() ?? "@me"} class={`${styles.card} ${own.class ?? ""}`}>
       <Show when={own.where}>
         <p class="soft small cut">{own.where}</p>
       </Show>
-      <p class={styles.who}>
+      <p class={styles.who} data-user={isWebhook(author()) ? undefined : author().id}>
         <AuthorFace author={author()} guildId={guildId()} size={24} />
         <b class="cut">{name()}</b>
         <AppMark author={author()} />

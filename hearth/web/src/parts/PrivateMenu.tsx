@@ -6,7 +6,10 @@ import { shell } from "../i18n/shell.ts";
 import { channelName } from "../store/channels.ts";
 import { Menu, type MenuItem, type Spot } from "../ui/Menu.tsx";
 import { openDialog } from "./dialogs.ts";
+import { copyIdItem } from "./menus/copyId.ts";
+import { joinSections } from "./menus/sections.ts";
 import { muteItem } from "./muting.ts";
+import { userSections } from "./people/menuItems.ts";
 import { askToLeaveGroup } from "./questions.ts";
 import { readChannels } from "./reading.ts";
 
@@ -16,15 +19,18 @@ export default function PrivateMenu(props: { channel: Channel; at: Spot; onRemov
   const own = (): MenuItem[] =>
     channel.type === ChannelType.GROUP_DM
       ? [
-          { text: shell.header.group, icon: "gear", apart: true, run: () => openDialog({ kind: "group", channelId: channel.id }) },
+          { text: shell.header.group, icon: "gear", run: () => openDialog({ kind: "group", channelId: channel.id }) },
           { text: dialogs.confirm.group.action, icon: "logout", bad: true, run: () => askToLeaveGroup(channel) },
         ]
-      : [{ text: shell.direct.closeTalk, icon: "close", apart: true, run: props.onRemove }];
-  const items = (): MenuItem[] => [
-    ...readChannels([channel]),
-    muteItem(at, undefined, channel.id),
-    { text: shell.notifications, icon: "bell", run: () => openDialog({ kind: "notify", channelId: channel.id }) },
-    ...own(),
-  ];
+      : [{ text: shell.direct.closeTalk, icon: "close", run: props.onRemove }];
+  const userId = channel.type === ChannelType.DM ? channel.recipient_ids?.[0] : undefined;
+  const items = () =>
+    joinSections(
+      readChannels([channel]),
+      ...(userId ? userSections({ id: userId, at }) : []),
+      [muteItem(at, undefined, channel.id), { text: shell.notifications, icon: "bell", run: () => openDialog({ kind: "notify", channelId: channel.id }) }],
+      own(),
+      [userId !== undefined && copyIdItem("user", userId), copyIdItem("channel", channel.id)],
+    );
   return <Menu label={channelName(channel)} at={at} items={items()} onClose={props.onClose} />;
 }

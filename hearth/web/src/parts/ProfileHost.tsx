@@ -1,22 +1,45 @@
-// The place of the open profile in the page. The profile itself loads when the first one is opened.
-import { type JSX, lazy, Show, Suspense } from "solid-js";
-import { backCloses } from "../ui/back.ts";
+// The place of the open profile and the user menu in the page. Both load when they are first opened.
+import { createEffect, createMemo, type JSX, lazy, on, onCleanup, Show, Suspense } from "solid-js";
+import { place } from "../store/place.ts";
+import { dialog } from "./dialogs.ts";
 import { TopLayer } from "./people/TopLayer.tsx";
+import { listenForUserMenu, showUserMenu, userMenu } from "./people/userMenu.ts";
 import { hideProfile, shownProfile } from "./profile.ts";
+import { switching } from "./switcher.ts";
 
-const Profile = lazy(() => import("./Profile.tsx"));
+const Profile = lazy(() => import("./people/Profile.tsx"));
+const UserContextMenu = lazy(() => import("./people/UserContextMenu.tsx"));
+
+function closeBoth(): void {
+  showUserMenu(null);
+  hideProfile();
+}
 
 export function ProfileHost(): JSX.Element {
-  backCloses(() => shownProfile() !== null, hideProfile);
+  listenForUserMenu();
+  const channelId = createMemo(() => place().channel);
+  createEffect(on([channelId, dialog, switching], closeBoth, { defer: true }));
+  onCleanup(closeBoth);
   return (
-    <Show when={shownProfile()} keyed>
-      {(shown) => (
-        <Suspense>
+    <>
+      <Show when={shownProfile()} keyed>
+        {(shown) => (
           <TopLayer>
-            <Profile shown={shown} />
+            <Suspense>
+              <Profile shown={shown} />
+            </Suspense>
           </TopLayer>
-        </Suspense>
-      )}
-    </Show>
+        )}
+      </Show>
+      <Show when={userMenu()} keyed>
+        {(target) => (
+          <TopLayer>
+            <Suspense>
+              <UserContextMenu target={target} />
+            </Suspense>
+          </TopLayer>
+        )}
+      </Show>
+    </>
   );
 }

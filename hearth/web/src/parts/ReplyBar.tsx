@@ -1,6 +1,6 @@
 // The line above a reply that shows the original message.
 import { type JSX, Show } from "solid-js";
-import type { Message } from "../core/types.ts";
+import { isWebhook, type Message } from "../core/types.ts";
 import { messages as words } from "../i18n/messages.ts";
 import { authorName } from "../store/guilds.ts";
 import { messages } from "../store/messages.ts";
@@ -20,7 +20,7 @@ export function ReplyBar(props: { message: Message; guildId?: string; onJump: (i
             <button type="button" onClick={() => props.onJump(id())}>
               <span class="unseen">{words.replyTo}</span>
               <AuthorFace author={found().author} guildId={props.guildId} size={18} />
-              <bdi class={styles.by}>{name()}</bdi>
+              <bdi class={styles.by} data-user={isWebhook(found().author) ? undefined : found().author.id}>{name()}</bdi>
               <AppMark author={found().author} />
               <span class="cut" dir="auto">
                 <MessagePreview message={found()} guildId={props.guildId} />

@@ -3,6 +3,7 @@ import { createSignal, type JSX, Show } from "solid-js";
 import { type OwnStatus, setCustomStatus, setStatus } from "../actions/presence.ts";
 import { setDeafened, setMuted } from "../actions/voice.ts";
 import { people } from "../i18n/people.ts";
+import { profile } from "../i18n/profile.ts";
 import { shell } from "../i18n/shell.ts";
 import { me, myId, session } from "../store/session.ts";
 import { settings } from "../store/settings.ts";
@@ -17,6 +18,7 @@ import { createCallMenu } from "./call/menuTrigger.tsx";
 import { CustomStatus } from "./CustomStatus.tsx";
 import { openDialog } from "./dialogs.ts";
 import { Face } from "./Face.tsx";
+import { copyIdItem } from "./menus/copyId.ts";
 import styles from "./SelfBar.module.css";
 
 const text = shell.status;
@@ -32,8 +34,10 @@ export function SelfBar(): JSX.Element {
     ...STATUSES.map((status) => ({ text: text[status], sign: <StatusSign class={styles.sign} status={status === "invisible" ? "offline" : status} />, checked: now() === status, run: () => void attempt(() => setStatus(status)) })),
     { text: settings.custom_status ? people.status.change : people.status.set, icon: "smile" as const, apart: true, run: () => openDialog({ kind: "status" }) },
     ...(settings.custom_status ? [{ text: people.status.remove, icon: "close" as const, run: () => void attempt(() => setCustomStatus(null)) }] : []),
-    { text: shell.settings, icon: "gear" as const, apart: true, run: () => navigate("/settings") },
+    { text: profile.edit, icon: "pencil" as const, apart: true, run: () => navigate("/settings/profile") },
+    { text: shell.settings, icon: "gear" as const, run: () => navigate("/settings") },
     ...(me().operator ? [{ text: shell.console, icon: "shield" as const, run: () => navigate("/console") }] : []),
+    copyIdItem("user", myId()),
   ];
   return (
     <section class={styles.bar} aria-label={text.you}>

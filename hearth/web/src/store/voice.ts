@@ -102,11 +102,6 @@ export function voiceOf(home: Id | null | undefined, userId: Id): VoiceState | u
   return home ? states[home]?.[userId] : undefined;
 }
 
-/** Return whether somebody is in voice in a guild, or in the person's own call. */
-export function isHeard(guildId: Id | undefined, userId: Id): boolean {
-  return voiceOf(guildId, userId) !== undefined || (own.guildId === null && voiceOf(own.channelId, userId) !== undefined);
-}
-
 /** Return the channel that the person is in, or is joining. */
 export function myChannel(): Channel | undefined {
   return own.channelId ? channels[own.channelId] : undefined;

@@ -3,7 +3,6 @@ import { createSignal } from "solid-js";
 import { DEFAULT_STREAM_QUALITY } from "../core/call/quality.ts";
 import type { Id } from "../core/types.ts";
 import type { Noise } from "../voice/devices.ts";
-import { setsVolume } from "../voice/features.ts";
 import { remembered } from "./kept.ts";
 
 export type { Noise };
@@ -39,8 +38,6 @@ export const [deafened, setDeafened] = remembered<boolean>("voice.deafened", fal
 
 /** Settings that stay after a log-out, because they belong to the device. */
 export const VOICE_DEVICE = ["voice.mode", "voice.threshold", "voice.key", "voice.microphone", "voice.speaker", "voice.camera", "voice.echo", "voice.noise", "voice.gain", "voice.sounds", "voice.soundboard", "voice.streamQuality"];
-
-export { setsVolume };
 
 export function volumeOf(userId: Id): number {
   return volumes()[userId] ?? 100;

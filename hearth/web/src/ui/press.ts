@@ -4,10 +4,14 @@ const LONG_MS = 450;
 /** A finger that moves farther is swiping. */
 const STILL_PX = 10;
 
+/** A press opens one menu: that of the first handler that gets it. */
+const claimed = new WeakSet<Event>();
+
 /** Return a `pointerdown` handler that calls `open` after a long press. */
 export function longPress(open: (x: number, y: number) => void): (event: PointerEvent) => void {
   return (event) => {
-    if (event.pointerType !== "touch" || !event.isPrimary) return;
+    if (event.pointerType !== "touch" || !event.isPrimary || claimed.has(event)) return;
+    claimed.add(event);
     const { clientX: x, clientY: y } = event;
     const over = new AbortController();
     const end = () => over.abort();

@@ -1,19 +1,21 @@
-// The own account: its profile and data, and the ways to log in.
+// The own account: its username and data, and the ways to log in.
 import { createSignal, type JSX, lazy, Show, Suspense } from "solid-js";
 import { changeAccount, type Profile } from "../actions/session.ts";
 import { loadWaysIn } from "../actions/signIn.ts";
 import { Refusal, reasonOf } from "../core/refusal.ts";
+import { profile } from "../i18n/profile.ts";
 import { settings } from "../i18n/settings.ts";
 import { signIn } from "../i18n/signIn.ts";
 import { draftOf } from "../parts/drafts.ts";
 import { Face } from "../parts/Face.tsx";
 import { createProof, ProofField } from "../parts/Proof.tsx";
 import { me, myId } from "../store/session.ts";
+import { userName } from "../store/users.ts";
 import { waysIn } from "../store/waysIn.ts";
 import { Button } from "../ui/Button.tsx";
-import { TextArea, TextField } from "../ui/Field.tsx";
-import { ImagePicker } from "../parts/media/ImagePicker.tsx";
-import { attempt, say } from "../ui/toast.tsx";
+import { TextField } from "../ui/Field.tsx";
+import { navigate } from "../ui/router.ts";
+import { say } from "../ui/toast.tsx";
 import { DataExport, Deletion } from "./OwnData.tsx";
 import styles from "./Settings.module.css";
 import { OperatorResets, Passkeys, Providers } from "./WaysIn.tsx";
@@ -41,18 +43,12 @@ function useSaving(): [(change: Profile, done: string) => Promise<boolean>, () =
 
 export function Account(): JSX.Element {
   const text = settings.account;
-  const name = draftOf("account.name", () => me().global_name ?? "");
   const username = draftOf("account.username", () => me().username);
-  const pronouns = draftOf("account.pronouns", () => me().pronouns ?? "");
-  const bio = draftOf("account.bio", () => me().bio ?? "");
-  const fields = [name, username, pronouns, bio];
   const password = createProof();
   const [save, errors] = useSaving();
   const submit = async () => {
-    const change = { global_name: name().trim() || null, pronouns: pronouns().trim(), bio: bio().trim() };
-    const done = await save(username.changed() ? { ...change, username: username().trim(), password: password() } : change, settings.saved);
-    if (!done) return;
-    for (const field of fields) field.clear();
+    if (!(await save({ username: username().trim(), password: password() }, settings.saved))) return;
+    username.clear();
     password.set("");
   };
   return (
@@ -65,22 +61,17 @@ export function Account(): JSX.Element {
         }}
       >
         <h1>{settings.tabs.account}</h1>
-        <ImagePicker
-          label={text.picture}
-          present={me().avatar !== null}
-          onChoose={(avatar) => void attempt(() => changeAccount({ avatar })).then((done) => done && say(settings.saved))}
-        >
-          <Face id={myId()} size={80} />
-        </ImagePicker>
-        <TextField label={text.name} hint={text.nameHint} maxlength="32" error={errors().global_name} value={name()} onInput={(event) => name.set(event.currentTarget.value)} />
+        <div class={styles.saving}>
+          <Face id={myId()} size={64} />
+          <b class="grow cut">{userName(me())}</b>
+          <Button onClick={() => navigate("/settings/profile")}>{profile.edit}</Button>
+        </div>
         <TextField label={text.username} hint={text.usernameHint} autocapitalize="none" spellcheck={false} maxlength="32" error={errors().username} value={username()} onInput={(event) => username.set(event.currentTarget.value)} />
         <Show when={username.changed()}>
           <ProofField proof={password} hint={text.passwordHint} error={errors().password} />
         </Show>
-        <TextField label={text.pronouns} maxlength="40" error={errors().pronouns} value={pronouns()} onInput={(event) => pronouns.set(event.currentTarget.value)} />
-        <TextArea label={text.about} maxlength="190" error={errors().bio} value={bio()} onInput={(event) => bio.set(event.currentTarget.value)} />
         <div>
-          <Button type="submit" kind="primary" disabled={!fields.some((field) => field.changed())}>
+          <Button type="submit" kind="primary" disabled={!username.changed()}>
             {settings.save}
           </Button>
         </div>

@@ -4,6 +4,7 @@ import { logOut } from "../actions/session.ts";
 import { settings as text } from "../i18n/settings.ts";
 import { shell } from "../i18n/shell.ts";
 import { Dialogs } from "../parts/Dialogs.tsx";
+import { ProfileHost } from "../parts/ProfileHost.tsx";
 import { OPEN } from "../ui/open.ts";
 import { applicationOf } from "../store/applications.ts";
 import { guilds } from "../store/guilds.ts";
@@ -100,6 +101,7 @@ export default function Settings(): JSX.Element {
         </main>
       </SettingsLayout>
       <Dialogs />
+      <ProfileHost />
     </>
   );
 }

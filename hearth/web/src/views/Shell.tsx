@@ -255,7 +255,7 @@ export default function Shell(): JSX.Element {
             )}
           </Match>
           <Match when={path().startsWith("/discover")}>
-            <Header icon="globe" title={shell.discover} />
+            <Header icon="compass" title={shell.discover} />
             <Under />
             <Suspense>
               <Discover />

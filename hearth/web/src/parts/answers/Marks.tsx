@@ -25,7 +25,7 @@ export function Used(props: { message: Message; guildId?: Id }): JSX.Element {
   const { user } = about;
   learn(user);
   const who = (
-    <button type="button" class={styles.user} onClick={(event) => showProfile(user.id, props.guildId, event.currentTarget)}>
+    <button type="button" class={styles.user} data-user={user.id} onClick={(event) => showProfile(user.id, props.guildId, event.currentTarget)}>
       <Face id={user.id} guildId={props.guildId} size={18} />
       <bdi class="cut">{authorName(props.guildId, user)}</bdi>
     </button>

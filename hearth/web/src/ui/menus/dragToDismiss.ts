@@ -12,10 +12,10 @@ export function dismisses(distancePx: number, durationMs: number): boolean {
   return distancePx >= MIN_DRAG_PX || (distancePx >= MIN_FLICK_PX && distancePx / durationMs >= MIN_FLICK_PX_PER_MS);
 }
 
-/** Return whether the content needs a drag itself: for a slider, or to scroll back up. */
+/** Return whether the content needs a drag itself: for a slider or a nested sheet, or to scroll back up. */
 function contentHandlesDrag(target: Element, sheet: Element): boolean {
   for (let element: Element | null = target; element && element !== sheet; element = element.parentElement) {
-    if (element.scrollTop > 0 || element.matches("input")) return true;
+    if (element.scrollTop > 0 || element.matches("input, [popover]")) return true;
   }
   return false;
 }

@@ -2,6 +2,7 @@
 import { type Component, lazy } from "solid-js";
 import { navigation } from "../../i18n/navigation.ts";
 import { settings } from "../../i18n/settings.ts";
+import { userProfile } from "../../i18n/userProfile.ts";
 import { Account, Security } from "../Account.tsx";
 import { Appearance } from "../Appearance.tsx";
 import { Devices } from "../Devices.tsx";
@@ -13,10 +14,13 @@ interface UserPage extends PageLink {
   view?: Component;
 }
 
+const ProfileEditor = lazy(() => import("../profile/ProfileEditor.tsx"));
+
 const names = settings.tabs;
 
 const ACCOUNT_PAGES: UserPage[] = [
   { tab: "account", name: names.account, icon: "user", view: Account },
+  { tab: "profile", name: userProfile.editor.title, icon: "pencil", view: ProfileEditor },
   { tab: "privacy", name: names.privacy, icon: "lock", view: lazy(() => import("./Privacy.tsx")) },
   { tab: "security", name: names.security, icon: "key", view: Security },
   { tab: "sessions", name: names.sessions, icon: "device", view: Devices },

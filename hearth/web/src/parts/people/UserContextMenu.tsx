@@ -1,0 +1,18 @@
+// The context menu of a user.
+import type { JSX } from "solid-js";
+import { loadProfile } from "../../actions/people/profiles.ts";
+import { guilds, memberOf, nameIn } from "../../store/guilds.ts";
+import { Menu } from "../../ui/Menu.tsx";
+import { userMenuItems } from "./menuItems.ts";
+import { hasAccount } from "./rights.ts";
+import { showUserMenu, type UserTarget } from "./userMenu.ts";
+
+export default function UserContextMenu(props: { target: UserTarget }): JSX.Element {
+  const { target } = props;
+  const { id, guildId, at } = target;
+  if (guildId && guilds[guildId]?.large && !memberOf(guildId, id) && hasAccount(id)) {
+    // The profile brings the member's roles. If it fails, the items that depend on them stay hidden.
+    loadProfile(id, guildId).catch(() => {});
+  }
+  return <Menu label={nameIn(guildId, id)} at={at} items={userMenuItems(target)} onClose={() => showUserMenu(null)} />;
+}
