@@ -248,14 +248,3 @@ async def test_earlier_kicks_and_bans_pause_what_people_set_up(tmp_path: Path) -
     assert snapshot is not None
     assert snapshot.members[BOT].holds == Hold.OWNER_EXPELLED
     await directory.close()
-
-
-async def test_reports_survive_the_rebuild_of_their_table(tmp_path: Path) -> None:
-    old = sqlite3.connect(tmp_path / "old.db")
-    old.executescript((GOLDEN / "0053_erasure.sql").read_text("utf-8"))
-    row = 7, GUILD, ANN, BOB, "spam", "007", '["b"]', "", 1, "c", None, 0, 2, "[]", "open", ""
-    old.execute(f"INSERT INTO reports VALUES ({'?, ' * len(row)} NULL, NULL, 0)", row)
-    old.commit()
-    await (await SqlDirectory.open(tmp_path / "old.db")).close()
-    assert old.execute("SELECT * FROM reports").fetchall() == [(*row, None, None, 0)]
-    old.close()

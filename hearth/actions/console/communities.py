@@ -25,9 +25,9 @@ from hearth.actions.operator.operator_log import (
 )
 from hearth.actions.operator.statistics import GuildShown, guild_shown
 from hearth.core.console_errors import NOT_IN_CONSOLE
-from hearth.core.errors import UNKNOWN_CASE, Refused
+from hearth.core.errors import CASE_DECIDED, UNKNOWN_CASE, Refused
 from hearth.core.ids import MAX_ID
-from hearth.core.models.reports import QueueQuery, ReportDecision, ReportObject
+from hearth.core.models.reports import OPEN, QueueQuery, ReportDecision, ReportObject
 from hearth.core.models.users import UserObject, user_object
 from hearth.core.operations import OPERATIONS, OPERATOR, operation
 from hearth.core.ports.console import NamedInvite
@@ -203,6 +203,8 @@ async def decide_report_as_operator(here: AsOperator, body: ReportGiven) -> None
     report = await here.world.directory.report(body.report)
     if report is None or report.user_id == person_of(here):
         raise Refused(UNKNOWN_CASE)
+    if report.state != OPEN:
+        raise Refused(CASE_DECIDED)
     await write_down(here, "decide_report", report.user_id or 0)
     decision = ReportDecision(state=body.state, answer=body.answer)
     if report.guild_id is None:
