@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.packages.roots import NATIVE, Release, need, output
+from tests.packages.roots import NATIVE, RELEASE_URL, Release, need, output
 
 
 @pytest.fixture(scope="session")
@@ -20,10 +20,9 @@ def keys(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="session")
 def release(tmp_path_factory: pytest.TempPathFactory, keys: Path) -> Iterator[Release]:
-    """Build all files, with fast compression."""
+    """Build all files for this architecture."""
     folder = tmp_path_factory.mktemp("release")
-    page = "--release-url", "https://example.org/SHA256SUMS"
-    yield Release.build(folder, *page, "--arch", NATIVE, "--fast", "--key", keys / "secret")
+    yield Release.build(folder, *RELEASE_URL, "--arch", NATIVE, "--key", keys / "secret")
     shutil.rmtree(folder)
 
 

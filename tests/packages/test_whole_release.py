@@ -1,5 +1,6 @@
 """The release as `make dist` builds it: both architectures, sizes, and the same bytes twice."""
 
+import filecmp
 import shutil
 from collections.abc import Callable, Iterator
 from dataclasses import replace
@@ -7,7 +8,17 @@ from pathlib import Path
 
 import pytest
 
-from tests.packages.roots import NATIVE, PACKAGES, ROOT, Release, Root, Rooted, need, output
+from tests.packages.roots import (
+    NATIVE,
+    PACKAGES,
+    RELEASE_URL,
+    ROOT,
+    Release,
+    Root,
+    Rooted,
+    need,
+    output,
+)
 from tests.packages.test_contents import LOAD_EVERYTHING
 from tests.packages.test_forms import FORMS, use
 
@@ -15,12 +26,28 @@ pytestmark = pytest.mark.slow
 ARCHITECTURES = ("amd64", "arm64")
 
 
+def copy_sources(source: Path) -> None:
+    """Copy the checkout with other paths, times and modes, and rebuild the web client there."""
+    names = output("git", "ls-files", "--cached", "--others", "--exclude-standard", cwd=ROOT)
+    for name in names.splitlines():
+        (source / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(ROOT / name, source / name, follow_symlinks=False)
+    output("chmod", "--recursive", "g+w", source)
+    (source / ".git").write_text(
+        f"gitdir: {output('git', 'rev-parse', '--absolute-git-dir', cwd=ROOT)}"
+    )
+    (source / ".cache").symlink_to(ROOT / ".cache")
+    output("cp", "--archive", ROOT / "hearth/web/node_modules", source / "hearth/web")
+    output(ROOT / ".venv/bin/python", source / "packaging/build_web.py", "build")
+
+
 @pytest.fixture(scope="module")
 def whole(tmp_path_factory: pytest.TempPathFactory, keys: Path) -> Iterator[Release]:
-    """Build everything, with good compression."""
+    """Build everything from a copy of the sources."""
     need("aarch64-linux-gnu-gcc", "x86_64-linux-gnu-gcc")
     folder = tmp_path_factory.mktemp("whole")
-    yield Release.build(folder, "--key", keys / "secret")
+    copy_sources(source := folder / "source")
+    yield Release.build(folder / "dist", *RELEASE_URL, "--key", keys / "secret", source=source)
     shutil.rmtree(folder)
 
 
@@ -47,22 +74,10 @@ async def test_the_other_architecture_works_in_an_emulator(
     await use(install(replace(whole, architecture=other), root))
 
 
-def test_another_folder_builds_the_same_bytes(whole: Release, keys: Path, place: Path) -> None:
-    """The copy has other paths, times and modes, and builds the web client anew."""
-    source = place / "source"
-    names = output("git", "ls-files", "--cached", "--others", "--exclude-standard", cwd=ROOT)
-    for name in names.splitlines():
-        (source / name).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(ROOT / name, source / name, follow_symlinks=False)
-    output("chmod", "--recursive", "g+w", source)
-    (source / ".git").write_text(
-        f"gitdir: {output('git', 'rev-parse', '--absolute-git-dir', cwd=ROOT)}"
-    )
-    (source / ".cache").symlink_to(ROOT / ".cache")
-    output("cp", "--archive", ROOT / "hearth/web/node_modules", source / "hearth/web")
-    output(ROOT / ".venv/bin/python", source / "packaging/build_web.py", "build")
-    again = Release.build(place / "dist", "--key", keys / "secret", source=source)
-    output("diff", "--recursive", "--brief", whole.folder, again.folder)
+def test_another_folder_builds_the_same_bytes(whole: Release, release: Release) -> None:
+    names = sorted(file.name for file in release.folder.glob("hearth*"))
+    assert release.file().name in names
+    assert filecmp.cmpfiles(release.folder, whole.folder, names, shallow=False) == (names, [], [])
 
 
 def test_a_build_without_a_key_says_so(place: Path) -> None:
