@@ -101,11 +101,15 @@ def _command(folder: Path) -> list[str]:
         "cassandra.superuser_setup_delay_ms": 0,
         "cassandra.disable_tcactive_openssl": "true",
         "cassandra.jmx.local.port": 0,
+        "org.apache.cassandra.disable_mbean_registration": "true",
+        # Tests kill the process, but the machine keeps its page cache.
+        "cassandra.skip_sync": "true",
         "io.netty.tryReflectionSetAccessible": "true",
     }
     return [
         "java", "-Xms384M", "-Xmx384M", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
-        "-XX:MaxDirectMemorySize=128M", "-Xss512k", "-Xshare:auto",
+        "-XX:MaxDirectMemorySize=128M", "-Xss512k", "-Xshare:auto", "-XX:-UsePerfData",
+        "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote",
         *(f"--add-exports={each}=ALL-UNNAMED" for each in _EXPORTS.split()),
         *(f"--add-opens={each}=ALL-UNNAMED" for each in _OPENS.split()),
         f"-javaagent:{PROGRAMS}/jamm-0.4.0.jar",

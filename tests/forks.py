@@ -9,12 +9,14 @@ process.
 import atexit
 import contextlib
 import gc
+import importlib
 import json
 import os
 import signal
 import socket
 import subprocess
 import sys
+import threading
 from functools import cache
 from pathlib import Path
 from typing import IO
@@ -26,7 +28,11 @@ _BYTES = 8
 _INHERITED = str(Path(__file__).with_name("inherited"))
 """Folder whose `sitecustomize.py` keeps all processes of a server on this machine."""
 
+_LAZY_IMPORTS = "aiortc", "psycopg", "pywebpush", "regex"
+"""Large packages that many servers would import at first use."""
+
 _used = False
+_forge_lock = threading.Lock()
 _forge: "_Forge | None" = None
 
 
@@ -105,8 +111,8 @@ def start(
         return subprocess.Popen(
             command, stdin=stdin, stdout=out, stderr=stderr, text=True, env=env, pass_fds=passed
         )
-    if _forge is None:
-        _forge = _Forge()
+    with _forge_lock:
+        _forge = _forge or _Forge()
     return _forge.start(words, env, stdin, stdout, stderr)
 
 
@@ -183,6 +189,7 @@ def _forked(line: socket.socket) -> bool:
     os.environ.clear()
     os.environ.update(asked["env"])
     sys.argv = ["hearth", *asked["words"]]
+    sys.orig_argv = [sys.executable, "-m", *sys.argv]  # A server restarts itself with these.
     return True
 
 
@@ -202,10 +209,13 @@ def _main() -> None:
     import hearth.server.run  # noqa: F401
     from hearth.cli import main
     from hearth.net.rest import serve
-    from tests import cheap_hashes, killing, loopback
+    from tests import cheap_hashes, hanging, killing, loopback
 
     loopback.keep()
+    hanging.arm()
     cheap_hashes.use()
+    for name in _LAZY_IMPORTS:
+        importlib.import_module(name)
     # Read the thousand files of the web client once for all servers.
     serve.Static = cache(serve.Static)
     serve.Static(bucket=None)

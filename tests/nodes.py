@@ -19,7 +19,7 @@ from hearth.core.cluster.leases import Voters
 from hearth.core.cluster.nodes import Address
 from hearth.core.cluster.status import STATUS_SOCKET
 from hearth.store.sql.postgres_places import PostgresPlaces
-from tests import cassandra, postgres
+from tests import cassandra, hanging, postgres
 from tests.apart import Cables, Machine
 from tests.harness import Client, Server, own_port
 from tests.s3_server import S3Server, settings
@@ -31,17 +31,6 @@ LOOK_S, LOOK_LIMIT_S = 0.1, 3.0
 """Pause between two looks at the nodes, and the time for one look."""
 
 KEY = "the-secret-of-this-cluster"
-
-_HANG = """
-import runpy, signal, sys, time
-signal.signal(signal.SIGVTALRM, lambda *_: time.sleep(3600))
-sys.argv = sys.argv[3:]
-runpy.run_module("hearth", run_name="__main__")
-"""
-"""Runs `python -m hearth` with a signal that stops the event loop, but no other thread.
-
-Hearth must not use this signal itself.
-"""
 
 
 class Node(Server):
@@ -60,11 +49,10 @@ class Node(Server):
         """The address for other nodes."""
         self.machine: Machine | None = None
         """Its own network, if `put_apart` has made one."""
-        self.prefix = sys.executable, "-c", _HANG
 
     def install(self, checkout: Path) -> None:
         """Run the code of another checkout from the next start on."""
-        self.prefix = "env", "-C", str(checkout), sys.executable, "-c", _HANG
+        self.prefix = "env", "-C", str(checkout)
 
     async def status(self, query: str = "") -> tuple[int, str]:
         """Return the answer of `/readyz`, or 0 if there is none."""
@@ -94,7 +82,7 @@ class Node(Server):
 
     def hang(self) -> None:
         """Stop the event loop of the node's member for an hour."""
-        os.kill(self.member(), signal.SIGVTALRM)
+        os.kill(self.member(), hanging.SIGNAL)
 
     def member(self) -> int:
         """Return the ID of the process that can become the owner."""

@@ -35,8 +35,6 @@ class Den:
         self.set("disk")
         self.server = Server(folder / "data", HEARTH_SERVER_WORKERS=str(workers), **self.keys)
         self.server.words = ("--config", str(self.config))
-        if workers > 1:
-            self.server.prefix = ("env",)  # A program of its own, which SIGHUP can start again.
         self.ann = self.server.start().person("ann")
         _, self.channel = self.server.guild("Den", "ann")
         self.files: dict[str, bytes] = {}

@@ -4,6 +4,7 @@ import asyncio
 import json
 import re
 import signal
+import sys
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
@@ -340,9 +341,11 @@ async def test_a_node_with_a_wrong_storage_server_cannot_join(
 
 
 async def test_a_node_with_a_wrong_clock_cannot_join(fourth: Node, nodes: list[Node]) -> None:
-    prefix = fourth.prefix
-    early = "import time; wall = time.time; time.time = lambda: wall() + 120"
-    fourth.prefix = *prefix[:-1], f"{early}\n{prefix[-1]}"
+    early = (
+        "import runpy, sys, time; wall = time.time; time.time = lambda: wall() + 120\n"
+        "sys.argv = sys.argv[3:]; runpy.run_module('hearth', run_name='__main__')"
+    )
+    prefix, fourth.prefix = fourth.prefix, (*fourth.prefix, sys.executable, "-c", early)
     try:
         with pytest.raises(RuntimeError, match="no ready line"):
             await asyncio.to_thread(fourth.start)

@@ -187,7 +187,7 @@ async def test_a_restart_applies_the_settings_that_wait(
     file = tmp_path / "config.toml"
     file.touch()
     server = kind(tmp_path / "data", HEARTH_SERVER_WORKERS=str(workers))
-    server.prefix, server.words = server.prefix or ("env",), ("--config", str(file))
+    server.words = ("--config", str(file))
     server.start()
     try:
         change(server, {"voice.upload_kbps": 5000})

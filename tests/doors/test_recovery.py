@@ -36,6 +36,7 @@ from tests.earlier import FILES, TEXTS, history
 from tests.first_start import NewServer
 from tests.harness import Held, Server, until
 from tests.s3_server import S3Server, settings
+from tests.sizes import size
 
 Start = Callable[..., Server]
 
@@ -51,12 +52,11 @@ KINDS = pytest.mark.parametrize(
 
 @pytest.fixture
 def start(tmp_path: Path) -> Iterator[Start]:
-    """Return the function that starts a server as a program of its own, which can start anew."""
+    """Return the function that starts a server."""
     servers: list[Server] = []
 
     def started(name: str, kind: type[Server] = Server, **env: Any) -> Server:
         servers.append(server := kind(tmp_path / name, **env))
-        server.prefix = server.prefix or ("env",)
         return server.start()
 
     yield started
@@ -401,7 +401,7 @@ carry_out(config)
 """
 
 
-@pytest.mark.parametrize("stride", [25, pytest.param(1, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("stride", [25, pytest.param(size(3, 1), marks=pytest.mark.slow)])
 def test_a_killed_swap_leaves_the_old_or_the_new_data(tmp_path: Path, stride: int) -> None:
     ready, data, kept = tmp_path / "ready", tmp_path / "data", "upgrades/replaced-then"
     lost = earlier.from_dump(tmp_path / "lost", earlier.SCHEMAS[-1])
@@ -429,7 +429,7 @@ def test_a_killed_swap_leaves_the_old_or_the_new_data(tmp_path: Path, stride: in
         assert "present" in (people(data / kept) if is_new else names)
         assert (data / "key").read_bytes() == ((lost if is_new else ready) / "key").read_bytes()
         assert earlier.blob(data, FILES[0]).exists() == is_new
-        if code.returncode != -signal.SIGKILL or (is_torn and stride > 1):
+        if code.returncode != -signal.SIGKILL or (is_torn and stride == 25):
             break
     assert (outcomes[0], outcomes[-1], sorted(outcomes)) == (False, True, outcomes)
 

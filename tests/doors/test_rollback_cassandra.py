@@ -21,6 +21,7 @@ from tests.earlier import FILES, TEXTS, history
 from tests.harness import Server, until_yes
 from tests.nodes import Node, cluster, insist, linked, owner
 from tests.s3_server import S3Server
+from tests.sizes import size
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(1800)]
 
@@ -92,7 +93,7 @@ def kill_everywhere(data: Path, prefix: tuple[str, ...], env: dict[str, str]) ->
         if any(data.glob("upgrades/rolled-back-*")):
             step, late = step + 1 if late else 1, late + 1
         else:
-            step += 5
+            step += size(15, 5)
     return late
 
 

@@ -29,7 +29,6 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
     """Start a server with three workers."""
     data = tmp_path_factory.mktemp("workers") / "data"
     running = Server(data, HEARTH_SERVER_WORKERS=str(WORKERS))
-    running.prefix = ("env",)  # A program of its own, which can start itself anew.
     running.start()
     yield running
     assert running.stop() == 0
@@ -342,7 +341,7 @@ def started_with(settings: Path) -> Server:
     """Start two workers as a program of their own, which SIGHUP can start again."""
     settings.touch()
     server = Server(settings.with_name("data"), HEARTH_SERVER_WORKERS="2")
-    server.prefix, server.words = ("env",), ("--config", str(settings))
+    server.words = ("--config", str(settings))
     return server.start()
 
 

@@ -223,7 +223,6 @@ async def test_a_worker_that_stops_loses_no_session(server: Server) -> None:
 @pytest.mark.parametrize("seed", range(4))
 async def test_many_rounds(tmp_path: Path, seed: int) -> None:
     server = Server(tmp_path / "data", HEARTH_SERVER_WORKERS=str(WORKERS))
-    server.prefix = ("env",)  # A program of its own, which can start itself anew.
     server.start()
     await run(server, seed, ROUGH, 100)
     assert server.stop() == 0

@@ -79,7 +79,6 @@ async def test_a_failed_check_shows_its_steps(browser: Browser, den: Path, tmp_p
 
 async def test_the_keyboard_restores_a_backup(browser: Browser, den: Path, tmp_path: Path) -> None:
     server = Server(copytree(den, tmp_path / "data"))
-    server.prefix = ("env",)  # A program of its own, which can start itself anew.
     await asyncio.to_thread(server.start)
     try:
         first = await back_up(server, tmp_path / "place")

@@ -54,7 +54,6 @@ async def test_an_owner_restores_a_lost_server(
     first = await back_up(server, tmp_path / "place")
     (file := tmp_path / "hearth-backups.key").write_text(f"# A comment\n{first['key']}\n")
     new = Server(tmp_path / "new", HEARTH_SERVER_WORKERS="2")
-    new.prefix = ("env",)  # A program of its own, which can start itself anew.
     await asyncio.to_thread(new.start)
     try:
         new.person("newcomer", PASSWORD)

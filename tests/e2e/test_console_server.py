@@ -73,7 +73,6 @@ async def test_an_owner_sets_up_backups_and_restarts(
 ) -> None:
     assert await asyncio.to_thread(server.stop) == 0
     give_history(server)
-    server.prefix = ("env",)  # A program of its own, which can start itself anew.
     await asyncio.to_thread(server.start)
     page, inspector = await console(browser, server, ""), Inspector()
 

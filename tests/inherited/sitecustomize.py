@@ -6,8 +6,9 @@ from pathlib import Path
 _ROOT = str(Path(__file__).parents[2])
 sys.path.append(_ROOT)
 try:
-    from tests import loopback
+    from tests import hanging, loopback
 finally:
     sys.path.remove(_ROOT)
 
 loopback.keep()
+hanging.arm()
