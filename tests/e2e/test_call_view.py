@@ -59,6 +59,7 @@ async def test_one_click_watches_a_stream_that_follows_the_viewer(
     page, inspector = bob.page, Inspector()
     await ann.join("General")
     await ann.page.get_by_role("button", name="Share your screen").click()
+    await ann.page.get_by_role("link", name="general", exact=True).click()
     await page.get_by_role("button", name="Watch ann's stream").click()
     large = page.locator("li[data-large]")
     await bob.sees(large.locator("video"))

@@ -36,12 +36,13 @@ MEDIA = """hertz => {
   const devices = navigator.mediaDevices ?? {};
   // The CPU generates, encodes and draws every frame. A test of sizes sets a larger `videoSize`.
   window.videoSize = { width: 320, height: 180 };
-  const cheap = (wanted) => ({ ...wanted, video: { ...wanted.video, ...videoSize, frameRate: 8 } });
+  const cheap = (wanted, frameRate) =>
+    ({ ...wanted, video: { ...wanted.video, ...videoSize, frameRate } });
   const real = devices.getUserMedia?.bind(devices);
   const screen = devices.getDisplayMedia?.bind(devices);
-  devices.getDisplayMedia = (wanted) => screen(cheap(wanted));
+  devices.getDisplayMedia = (wanted) => screen(cheap(wanted, 3));
   devices.getUserMedia = async (wanted) => {
-    if (!wanted.audio) return real(cheap(wanted));
+    if (!wanted.audio) return real(cheap(wanted, 8));
     if (!hertz) throw new DOMException('no', 'NotAllowedError');
     const context = new AudioContext();
     const tone = new OscillatorNode(context, { frequency: hertz });
@@ -356,6 +357,7 @@ async def test_a_camera_is_sent_only_to_viewers(
     # Without viewers, no video is sent. A new viewer sees moving video.
     tree = bob.page.get_by_role("navigation", name="Channels")
     await tree.get_by_role("link", name="general", exact=True).click()
+    await bob.page.get_by_role("button", name="Hide video").click()
     await ann.until(f"{LAYERS_SENT} === 0")
     await bob.join("Kitchen")
     await ann.until(f"{LAYERS_SENT} > 0")
@@ -405,9 +407,7 @@ async def test_a_shared_screen_is_sent_only_to_people_who_watch(
         await bob.page.keyboard.press("F6")
     await bob.page.keyboard.press("Enter")
     await bob.sees(room.locator("video"))
-    await expect(room.get_by_role("button", name="ann's screen. Focus")).to_be_focused()
-    await bob.page.keyboard.press("Enter")
-    await expect(room.get_by_role("button", name="ann's screen. Show grid")).to_be_visible()
+    await expect(room.get_by_role("button", name="ann's screen. Show grid")).to_be_focused()
     await eye.look(bob.page, "screen")
     await ann.until(f"{LAYERS_SENT} > 0")
     # The presenter sees who watches, and everyone sees what is shared.
@@ -561,7 +561,7 @@ async def test_voice_reconnects_after_disconnects_and_restarts(
     await seen.get_by_role("button", name="Watch").click()
     for each in (ann, bob):
         await each.sees_again(0)
-    await seen.locator("video").last.hover(force=True)
+    await seen.locator("video").first.hover(force=True)
     await seen.get_by_role("button", name="Pop out").click()
     await ann.until(f"({APART})()")
     for each in (ann, bob):
