@@ -19,8 +19,8 @@ const MAX_STYLED_LENGTH = 5000;
 
 /** The first group of each pattern is its marker. */
 const PAIRS = {
-  bold: /(\*\*)[^]{1,500}?\*\*(?!\*)/g,
-  underline: /(__)[^]{1,500}?__(?!_)/g,
+  bold: /(\*\*)[^]{1,500}?\*{2,3}/g,
+  underline: /(__)[^]{1,500}?_{2,3}/g,
   strike: /(~~)[^]{1,500}?~~/g,
   spoiler: /(\|\|)[^]{1,500}?\|\|/g,
   italic: /(?<![\w*])([*_])[^\s*_][^*_\n]{0,500}\1(?![\w*])/g,
