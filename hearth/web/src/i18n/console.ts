@@ -5,8 +5,7 @@ export const consoleFrame = texts("consoleFrame", {
   title: "Server console",
   close: "Close console",
   skip: "Skip to content",
-  pages: "Pages",
-  groups: { start: "Start", people: "People", communities: "Communities", server: "Server" },
+  groups: { people: "People", communities: "Communities", server: "Server" },
   names: {
     people: "People",
     bots: "Bots",
