@@ -64,6 +64,7 @@ find_missing() {
     want apache2-bin apache2
     want caddy caddy
     want coturn turnserver
+    want dbus-x11 dbus-launch
     want debian-archive-keyring /usr/share/keyrings/debian-archive-keyring.gpg
     want firefox-esr firefox-esr
     want gcc gcc
@@ -79,6 +80,9 @@ find_missing() {
     want pgbouncer pgbouncer
     want skopeo skopeo
     want systemd systemd-analyze
+    want webkit2gtk-driver WebKitWebDriver
+    want xauth xauth
+    want xvfb xvfb-run
     # The packages for the other architecture are built too, and started in an emulator.
     want qemu-user-static qemu-aarch64-static
     case $(uname -m) in

@@ -79,6 +79,7 @@ async def test_an_invite_is_accepted_only_with_its_button(
     page = olga.page
     await page.goto(claim)
     await olga.log_in("olga")
+    await page.get_by_role("button", name="Cancel").click()
     await olga.connected()
     accepted: list[str] = []
 
@@ -134,7 +135,7 @@ async def test_links_create_accounts_and_set_passwords(
     await owner.page.get_by_label("Username").fill("olga")
     await owner.page.get_by_label("Password").fill("correct horse")
     await owner.page.keyboard.press("Enter")
-    await owner.connected()
+    await expect(owner.page.get_by_role("heading", name="Create your community")).to_be_visible()
     assert "claim" not in owner.page.url
     await bob.page.goto(reset)
     await bob.page.get_by_label("New password").fill("another horse")

@@ -40,6 +40,10 @@ async def test_a_starter_set_becomes_a_community_with_a_checklist(
     await ann.say("Hello")
     guild = (await bob.post(f"/invites/{code}", {})).body["guild"]["id"]
     await expect(steps).to_contain_text("2 of 4 done")
+    await page.get_by_role("link", name="best-moments").click()
+    await expect(steps).to_have_count(0)
+    await page.go_back()
+    await expect(steps).to_be_visible()
     other = await Reader.open(browser, server, "ann")
     elsewhere = other.page.get_by_role("region", name="First steps")
     await other.go("Raiders")
