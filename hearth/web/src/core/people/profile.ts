@@ -30,5 +30,10 @@ export function hexColor(color: number | null | undefined): string | undefined {
 
 /** Return the names to list under a profile's heading, without repeating any. */
 export function otherNames(heading: string, names: (string | null | undefined)[]): string[] {
-  return [...new Set(names)].filter((name): name is string => Boolean(name) && name !== heading);
+  const seen = new Set([heading.toLowerCase()]);
+  return names.flatMap((name) => {
+    if (!name || seen.has(name.toLowerCase())) return [];
+    seen.add(name.toLowerCase());
+    return name;
+  });
 }

@@ -1,5 +1,5 @@
 // The profile of a user, beside the clicked name.
-import { createResource, createSignal, type JSX, lazy, Show, Suspense } from "solid-js";
+import { createEffect, createResource, createSignal, type JSX, lazy, Show, Suspense } from "solid-js";
 import { loadProfile } from "../../actions/people/profiles.ts";
 import { bannerUrl, hexColor } from "../../core/people/profile.ts";
 import { reasonOf, Refusal } from "../../core/refusal.ts";
@@ -42,6 +42,10 @@ export default function Profile(props: { shown: Shown }): JSX.Element {
   const main = () => loaded(reply)?.user_profile;
   const inGuild = () => loaded(reply)?.guild_member_profile;
   const names = () => (isDeleted(users[id]) ? [] : [users[id]?.username, users[id]?.global_name, nicknameOf(id)]);
+  createEffect(() => {
+    // The loaded sections push the note down.
+    if (focusNote && loaded(reply)) document.activeElement?.scrollIntoView({ block: "nearest" });
+  });
   return (
     <ProfilePopover label={text.label({ name: nameIn(guildId, id) })} beside={beside} focusNote={focusNote}>
       <ProfileCard

@@ -39,8 +39,9 @@ function volumeItems(id: Id): Section {
     if (value) volumesBeforeMute.set(id, value);
     changeVolume(id, value ? 0 : (volumesBeforeMute.get(id) ?? 100));
   };
+  const note = text.percent({ number: value });
   return [
-    { text: userProfile.menu.volume, slider: { value, max: MAX_VOLUME, step: 5, onInput } },
+    { text: userProfile.menu.volume, note, slider: { value, max: MAX_VOLUME, step: 5, onInput } },
     { text: text.muteForYou, toggle: true, checked: value === 0, run: toggleMute },
   ];
 }

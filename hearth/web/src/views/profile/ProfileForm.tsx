@@ -21,7 +21,7 @@ import { ProfilePreview } from "./ProfilePreview.tsx";
 const text = userProfile.editor;
 const labels = settings.account;
 
-const BANNER_ASPECT = 2.5;
+const BANNER_ASPECT = 3;
 const BANNER_WIDTH_PX = 1024;
 /** A color input cannot be empty. */
 const PLACEHOLDER_COLOR = "#808080";
