@@ -34,7 +34,8 @@ def main(port: int) -> None:
         raise click.ClickException(
             f"Port {port} is not available. Choose another one: make demo ARGS='--port 9000'"
         ) from error
-    signal.signal(signal.SIGTERM, lambda *_: signal.raise_signal(signal.SIGINT))
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, signal.default_int_handler)
     click.echo("Creating the demo community...")
     with tempfile.TemporaryDirectory(prefix="hearth-demo-") as folder:
         server = Server(Path(folder, "data"), port=port).start()

@@ -7,6 +7,7 @@ from io import BytesIO
 from typing import Any
 
 import av
+import pillow_heif
 from PIL import ExifTags, Image, ImageDraw, ImageOps
 
 
@@ -73,6 +74,9 @@ def video(codec: str) -> bytes:
 def albums() -> Iterator[tuple[str, dict[str, bytes]]]:
     """Yield the text and the files of each message in the photo channel."""
     yield "Straight from my phone", {"IMG_0412.JPG": phone_photo()}
+    pillow_heif.register_heif_opener()
+    heic = encode(landscape(768, 1024, 0.5), "HEIF", tile_size=512, enc_params={"preset": "fast"})
+    yield "And from the other phone", {"IMG_0007.HEIC": heic}
     yield "The whole valley", {"PANO 1 (copy).jpg": encode(landscape(6000, 900, 0.6), "JPEG")}
     scan = landscape(900, 600).convert("L").convert("I").point(lambda value: value * 257)
     yield "A 16-bit scan", {"скан.png": encode(scan.convert("I;16"))}
