@@ -4,6 +4,7 @@ import { request } from "../api/client.ts";
 import type { Channel, Id } from "../core/types.ts";
 import { voice as text } from "../i18n/voice.ts";
 import { channels } from "../store/channels.ts";
+import { isAgeGated } from "../store/safety/ageGate.ts";
 import { myId, session } from "../store/session.ts";
 import * as store from "../store/voice.ts";
 import * as device from "../store/voiceDevice.ts";
@@ -67,6 +68,7 @@ function awaitMove(failure: Failure): void {
 
 /** Join a channel's voice, and leave the current one. */
 export function join(channel: Channel): void {
+  if (isAgeGated(channel.id)) return;
   if (store.own.channelId === channel.id && store.own.phase !== "failed") return;
   void loadTalk();
   const guildId = channel.guild_id ?? null;
