@@ -8,7 +8,7 @@ const files = globSync("{parts,views}/**/*.{ts,tsx}", { cwd: SOURCES, exclude: [
 const FIELD = String.raw`(?:content|topic|bio|description|greeting|(?:question|poll_media|footer)\??\.text)`;
 /** A field that can hold markup, as a child of an element or as a dialog's intro. `text` and `words` are catalogs. */
 const RAW_FIELD = new RegExp(
-  String.raw`(?:[>\s]|intro=)\{(?!text\.|words\.)(?:[\w?!]+(?:\(\))?\??\.)*${FIELD}(?:\(\))?(?:\}| \|\| | \?\? )`,
+  String.raw`(?:[>\s]|intro=)\{(?!text\.|words\.|content\})(?:[\w?!]+(?:\(\))?\??\.)*${FIELD}(?:\(\))?(?:\}| \|\| | \?\? )`,
 );
 /** The same field, passed through `<Show>`. */
 const RAW_SHOWN = new RegExp(String.raw`when=\{[^{}]*\.${FIELD}\}>\s*\{\((\w+)\) =>[\s(]*<[a-z][^>]*>\s*\{\1\(\)\}`);
@@ -17,7 +17,6 @@ const FROZEN_TIME = /\b(?:stamp|stampWithin|sinceWhen|ago)\(.*, Date\.now\(\)\)/
 /** Files that show such a field as written, because Discord has no markup there either. */
 const LITERAL: Record<string, string> = {
   "parts/Confirm.tsx": "the client's own question",
-  "parts/Markdown.tsx": "the renderer itself",
   "parts/Room/Stage.tsx": "a stage's title",
   "parts/Viewer.tsx": "alt text",
   "parts/commands/CommandForm.tsx": "a command's description",

@@ -4,6 +4,7 @@ import { remove } from "../../actions/messages.ts";
 import { brief } from "../../core/brief.ts";
 import type { Message } from "../../core/types.ts";
 import { dialogs as text } from "../../i18n/dialogs.ts";
+import { channels } from "../../store/channels.ts";
 import { myId } from "../../store/session.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
@@ -30,7 +31,7 @@ export default function DeleteMessage(props: { message: Message; onClose: () => 
         </>
       }
     >
-      <Markdown text={brief(props.message)} guildId={props.message.guild_id} />
+      <Markdown text={brief(props.message)} guildId={channels[props.message.channel_id]?.guild_id} />
     </Dialog>
   );
 }
