@@ -19,6 +19,7 @@ from tests.command import hearth
 from tests.doors.test_bucket import fetched, send, sent
 from tests.harness import Server, until
 from tests.s3_server import S3Server, settings
+from tests.sizes import size
 
 SEED = int(os.environ.get("HEARTH_SEED", "1"))
 
@@ -238,7 +239,7 @@ async def test_kills_at_random_moments_lose_no_file(s3: S3Server, tmp_path: Path
     """Repeat a failure with HEARTH_SEED."""
     den, chance = Den(s3, tmp_path), random.Random(SEED)
     old, new = "disk", den.place.name
-    for _ in range(6):
+    for _ in range(size(2, 6)):
         async with den.uploading():
             with (tmp_path / "copy.log").open("ab") as log:
                 command = forks.start(den.words(new), {**os.environ, **den.keys}, log, stdout=log)

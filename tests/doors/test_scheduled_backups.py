@@ -28,6 +28,7 @@ from tests.harness import Client, Server, runs, until
 from tests.nodes import cluster, owner
 from tests.requirements import missing, probe
 from tests.s3_server import S3Server, settings
+from tests.sizes import seeds
 
 ROOT = Path(__file__).parents[2]
 PICTURE = random.Random(1).randbytes(200_000)
@@ -259,7 +260,7 @@ async def test_a_backup_that_hangs_ends_with_its_server(home: Home) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize("seed", seeds(1, 4))
 async def test_kills_at_any_moment_leave_whole_backups(home: Home, seed: int) -> None:
     chance = random.Random(seed)
     await home.begin(HEARTH_BACKUPS_TEST_DAYS="7")
