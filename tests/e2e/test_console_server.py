@@ -74,7 +74,7 @@ async def test_an_owner_sets_up_backups_and_restarts(
     assert await asyncio.to_thread(server.stop) == 0
     give_history(server)
     await asyncio.to_thread(server.start)
-    page, inspector = await console(browser, server, ""), Inspector()
+    page, inspector = await console(browser, server, "overview"), Inspector()
 
     async def look(name: str) -> None:
         for width, scheme in ((390, "dark"), (1024, "light"), (1440, "dark")):

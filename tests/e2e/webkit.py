@@ -70,8 +70,7 @@ class WebKit:
 async def launch_webkit(home: Path) -> AsyncGenerator[WebKit]:
     """Run WebKit on a virtual display, with its files in `home`."""
     slow_only("WebKit")
-    driver = Path(require_program("WebKitWebDriver")).resolve()
-    binary = next(driver.parents[1].glob("lib/*/webkit*/MiniBrowser"), None) or missing("WebKit")
+    driver, binary = _find_programs()
     port = free_port()
     process = await asyncio.create_subprocess_exec(
         *(require_program("xvfb-run"), "-a", "-f", home / "xauth", "-s", "-screen 0 1500x1050x24"),
@@ -99,6 +98,12 @@ async def launch_webkit(home: Path) -> AsyncGenerator[WebKit]:
     finally:
         os.killpg(process.pid, signal.SIGTERM)
         await process.wait()
+
+
+def _find_programs() -> tuple[Path, Path]:
+    driver = Path(require_program("WebKitWebDriver")).resolve()
+    browsers = driver.parents[1].glob("lib/*/webkit*/MiniBrowser")
+    return driver, next(browsers, None) or missing("WebKit")
 
 
 async def _is_ready(http: aiohttp.ClientSession, port: int) -> bool:

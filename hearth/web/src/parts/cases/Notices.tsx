@@ -82,7 +82,7 @@ function Waiting(props: { guildId: Id; kind: keyof Queues | "imported"; needs: P
 export function CaseNotices(): JSX.Element {
   const mine = watched("mine", () => versionOf("mine"), myCases);
   const news = () => (mine()?.bans.some((one) => isNews(one.appeal)) ? text.appealDecided : mine()?.reports.some(isNews) && text.reportDecided);
-  const rename = (guildId: Id) => (mayIn(guildId, "CHANGE_NICKNAME") ? openDialog({ kind: "moderate", guildId, userId: myId(), what: "rename" }) : navigate("/settings"));
+  const rename = (guildId: Id) => (mayIn(guildId, "CHANGE_NICKNAME") ? openDialog({ kind: "moderate", guildId, userId: myId(), what: "rename" }) : navigate("/settings/profile"));
   return (
     <>
       <Show when={news()}>{(said) => <Notice text={said()} action={text.read} onClick={() => navigate("/settings/cases")} />}</Show>
