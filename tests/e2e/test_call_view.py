@@ -60,7 +60,7 @@ async def test_one_click_watches_a_stream_that_follows_the_viewer(
     await ann.join("General")
     await ann.page.get_by_role("button", name="Share your screen").click()
     await ann.page.get_by_role("link", name="general", exact=True).click()
-    await page.get_by_role("button", name="Watch ann's stream").click()
+    await page.get_by_role("button", name="Watch ann's live stream").click()
     large = page.locator("li[data-large]")
     await bob.sees(large.locator("video"))
 
@@ -133,7 +133,7 @@ async def test_volume_quality_and_reloads_on_a_phone(
     await ann.page.get_by_role("button", name="Share your screen").click()
     await bob.hears(SCREEN_HZ)
     await bob.until("peaks().length === 0")
-    await page.get_by_role("button", name="Watch ann's stream").click()
+    await page.get_by_role("button", name="Watch ann's live stream").click()
     await page.get_by_role("slider", name="Stream volume").fill("50")
     await hears_level(bob, 0.45, 0.55)
 

@@ -2,7 +2,7 @@
 import { texts } from "./index.ts";
 
 export const call = texts("call", {
-  watch: "Watch {name}'s stream",
+  watch: "Watch {name}'s live stream",
   hideChat: "Hide chat",
   fullScreen: "Full screen",
   exitFullScreen: "Exit full screen",

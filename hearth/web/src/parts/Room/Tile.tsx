@@ -43,7 +43,7 @@ export function Tile(props: { tile: OneTile; home: Id; guildId?: Id; focused: bo
     return props.focused ? text.shrink({ what }) : text.enlarge({ what });
   };
   return (
-    <li ref={element} class={styles.tile} data-user={props.tile.userId} data-large={props.focused || undefined} data-kind={props.tile.kind} data-small={props.small || undefined} data-ssrc={waits() ? undefined : props.tile.ssrc} data-speaking={(props.tile.kind !== "screen" && isSpeaking(props.tile.userId)) || undefined} style={{ "--hue": hueOf(props.tile.userId) }}>
+    <li ref={element} class={styles.tile} data-large={props.focused || undefined} data-kind={props.tile.kind} data-small={props.small || undefined} data-ssrc={waits() ? undefined : props.tile.ssrc} data-speaking={(props.tile.kind !== "screen" && isSpeaking(props.tile.userId)) || undefined} style={{ "--hue": hueOf(props.tile.userId) }}>
       <Switch>
         <Match when={waits()}>
           <div class={styles.waits}>
@@ -68,7 +68,7 @@ export function Tile(props: { tile: OneTile; home: Id; guildId?: Id; focused: bo
           </span>
         </Match>
       </Switch>
-      <button type="button" class={styles.enlarge} aria-label={label()} data-enlarges={props.tile.key} onClick={toggleSpotlight} />
+      <button type="button" class={styles.enlarge} data-user={props.tile.userId} aria-label={label()} data-enlarges={props.tile.key} onClick={toggleSpotlight} />
       <span class={styles.plate} data-quiet={(waits() && !props.small) || undefined}>
         <Show when={props.tile.kind === "screen"} fallback={
           <Show when={voice()}>{(state) => <Show when={isDeaf(state()) || isMuted(state())}><Icon name={isDeaf(state()) ? "earsOff" : "micOff"} size={14} /></Show>}</Show>
