@@ -14,5 +14,10 @@ export default function UserContextMenu(props: { target: UserTarget }): JSX.Elem
     // The profile brings the member's roles. If it fails, the items that depend on them stay hidden.
     loadProfile(id, guildId).catch(() => {});
   }
-  return <Menu label={nameIn(guildId, id)} at={at} items={userMenuItems(target)} onClose={() => showUserMenu(null)} />;
+  // Unlike other menus, this one is outside all landmarks of the page.
+  return (
+    <section aria-label={nameIn(guildId, id)} style={{ display: "contents" }}>
+      <Menu label={nameIn(guildId, id)} at={at} items={userMenuItems(target)} onClose={() => showUserMenu(null)} />
+    </section>
+  );
 }
