@@ -1,9 +1,11 @@
 """Photos, videos and text files in the browser: previews, cropping, and failures."""
 
+import re
 from collections.abc import Callable
 from io import BytesIO
 from typing import Any
 
+import av
 import pytest
 from playwright.async_api import Browser, Page, Route, expect
 
@@ -23,6 +25,22 @@ PHONE: dict[str, Any] = {
     "is_mobile": True,
     "device_scale_factor": 3,
 }
+
+
+def hevc_with_sound() -> bytes:
+    output = BytesIO()
+    with av.open(BytesIO(video("libx265"))) as source, av.open(output, "w", "mov") as movie:
+        picture = movie.add_stream_from_template(source.streams.video[0])
+        sound = movie.add_stream("aac", 48_000, layout="mono")
+        for packet in source.demux():
+            if packet.size:
+                packet.stream = picture
+                movie.mux(packet)
+        silence = av.AudioFrame("s16", "mono", 48_000)
+        silence.planes[0].update(bytes(silence.planes[0].buffer_size))
+        silence.sample_rate, silence.pts = 48_000, 0
+        movie.mux([*sound.encode(silence), *sound.encode()])
+    return output.getvalue()
 
 
 async def post(client: Client, files: dict[str, bytes]) -> None:
@@ -46,6 +64,7 @@ async def test_files_show_a_preview_or_the_reason_for_none(
         "photo.heic": heic(quadrants(200, 120), exif=camera_exif(6)),
         "h264.mov": video("libx264"),
         "hevc.mov": video("libx265"),
+        "blank.mov": hevc_with_sound(),
         "cut.png": still()[:-30],
         "bot.py": code.encode("utf-16"),
     }
@@ -58,7 +77,8 @@ async def test_files_show_a_preview_or_the_reason_for_none(
     await expect(avatar).to_have_js_property("naturalHeight", 90)
     assert await avatar.evaluate("image => image.offsetWidth === image.offsetHeight")
     await expect(message.locator("video[src*=h264]")).to_have_js_property("videoWidth", 360)
-    await expect(message.get_by_role("link", name="hevc.mov")).to_contain_text("can't")
+    await expect(message.get_by_role("link", name="hevc.mov")).to_contain_text("can't play")
+    await expect(message.get_by_role("link", name="blank.mov")).to_contain_text("can't display")
     await expect(message.get_by_role("link", name="cut.png")).to_contain_text("damaged")
 
     preview = message.get_by_role("group", name="Contents of bot.py")
@@ -68,6 +88,23 @@ async def test_files_show_a_preview_or_the_reason_for_none(
     await expect(preview).to_contain_text("import café1000  # <b>")
     await expect(preview).not_to_contain_text("café2999")
     assert ann.faults == []
+
+
+@pytest.mark.slow
+async def test_expired_urls_are_renewed(server: Server, browser: Browser, clients: Clients) -> None:
+    await post(clients("bob"), {"old.png": still()})
+    ann = await Reader.open(browser, server, "ann")
+
+    async def expire(route: Route) -> None:
+        response = await route.fetch()
+        await route.fulfill(
+            response=response, body=re.sub(r"ex=\w+", "ex=1", await response.text())
+        )
+
+    await ann.page.route("**/messages?*", expire)
+    async with ann.page.expect_request("**/refresh-urls"):
+        await ann.go("Den")
+    await expect(ann.page.get_by_alt_text("old.png")).to_have_js_property("naturalWidth", 40)
 
 
 @pytest.mark.slow
@@ -83,11 +120,13 @@ async def test_twenty_photos_load_under_five_megabytes(
         image = page.get_by_alt_text(f"photo-{number}.jpg")
         await image.evaluate("image => { image.scrollIntoView(); return image.decode(); }")
         assert await image.evaluate("image => image.naturalWidth > image.width")
-    resources = await page.evaluate(
-        "performance.getEntriesByType('resource').map(entry => [entry.name, entry.encodedBodySize])"
-    )
-    assert len([url for url, size in resources if "/attachments/" in url and size]) == 20
-    assert sum(size for _, size in resources) < 5_000_000
+    resources = await page.evaluate("performance.getEntriesByType('resource').map(r => r.toJSON())")
+    photos = [entry for entry in resources if "/attachments/" in entry["name"]]
+    client_bytes = sum(entry["encodedBodySize"] for entry in resources if entry not in photos)
+    # The offline copy requests the same URLs, so that the HTTP cache answers.
+    assert len({entry["name"] for entry in photos}) == 20
+    total_bytes = client_bytes + sum(entry["transferSize"] for entry in photos)
+    assert 1_000_000 < total_bytes < 5_000_000
 
 
 @pytest.mark.slow
