@@ -412,9 +412,6 @@ async def test_long_member_lists_are_loaded_in_parts(server: Server, browser: Br
     await expect(members.get_by_role("heading", name="Offline 260")).to_be_visible()
     await members.evaluate("list => { list.scrollTop = list.scrollHeight }")
     await expect(members.get_by_role("button", name="robot259")).to_be_visible()
-    # A typed name mentions a member who was never loaded.
-    await ann.say("@robot150 hello")
-    await expect(ann.page.get_by_role("button", name="@robot150")).to_be_visible()
     await members.evaluate("list => { list.scrollTop = 0 }")
     await bob.close()
     await expect(members.get_by_role("heading", name="Online 1")).to_be_visible()

@@ -56,7 +56,7 @@ async def test_custom_emojis_are_created_used_and_deleted(
     await expect(page.get_by_label("Search emoji")).to_be_focused()
     await keys.type("ember")
     await keys.press("Enter")
-    await expect(page.locator("[data-composer]")).to_have_value(re.compile("ember"))
+    await expect(page.locator("[data-mirror] img")).to_have_count(2)
     await page.locator("[data-composer]").press("Enter")
     shown = bob.page.locator("article").last.locator("img")
     await expect(shown).to_have_count(2)

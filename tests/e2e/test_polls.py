@@ -34,7 +34,7 @@ class Glance(Inspector):
 async def choose(page: Page, text: str, item: str) -> None:
     """Choose an item in the menu of the newest message with a text."""
     message = page.get_by_role("article").filter(has_text=text).last
-    await message.click(button="right", position={"x": 30, "y": 8})
+    await message.click(button="right", position={"x": 4, "y": 8})
     await page.get_by_role("menuitem", name=item).click()
 
 
