@@ -8,7 +8,7 @@ export type PastedInvite =
 const CODE = /^[\w-]+$/;
 const FULL_URL = /https?:\/\/[^\s<>"“”]+/i;
 const BARE_URL = /^[^\s/]+\/\S+$/;
-const TRAILING_PUNCTUATION = /[.,;:!?)\]'’]+$/;
+const TRAILING_PUNCTUATION = /[.,;:!?)\]'’]{1,8}$/;
 
 function findUrl(text: string, home: URL): URL | undefined {
   const scheme = text.toLowerCase().startsWith(`${home.host}/`) ? home.protocol : "https:";
