@@ -103,7 +103,8 @@ async def test_a_long_press_opens_the_menu(
     assert await page.evaluate("getSelection().toString()") == ""
     await menu.get_by_role("menuitem", name="Reply").tap()
     await expect(page.get_by_text("Replying to ann")).to_be_visible()
-    # The same on a name, where a tap opens the profile.
+    # A name has the menu of its user, and a tap opens the profile.
+    menu = page.get_by_role("menu", name="ann")
     await page.evaluate("document.querySelector('[data-timeline]').scrollTop = 0")
     name = page.get_by_role("button", name="ann", exact=True).first
     await finger.down(name)

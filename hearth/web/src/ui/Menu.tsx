@@ -71,6 +71,7 @@ export function Menu(props: MenuProps & { at: Spot }): JSX.Element {
     <div
       ref={menu}
       class={styles.menu}
+      data-menu
       onPointerDown={(event) => event.stopPropagation()}
       onContextMenu={(event) => {
         event.preventDefault();

@@ -1,0 +1,18 @@
+// Rules that hold for every style sheet.
+import { globSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+
+const SOURCES = join(import.meta.dirname, "../..");
+
+const sheetsWith = (pattern: RegExp) =>
+  globSync("**/*.css", { cwd: SOURCES }).filter((path) => pattern.test(readFileSync(join(SOURCES, path), "utf8")));
+
+test("phone styles use (--phone), which includes landscape", () => {
+  expect(sheetsWith(/@media \(--phone\)/)).not.toEqual([]);
+  expect(sheetsWith(/@media[^{]*76[89]px/)).toEqual([]);
+});
+
+test("focus rings do not use the accent color", () => {
+  expect(sheetsWith(/:focus[^{}]*\{[^{}]*2px (solid )?var\(--ember/)).toEqual([]);
+});
