@@ -14,8 +14,9 @@ from hearth.core.errors import Error, Refused
 from hearth.core.models.attachments import IS_ANIMATED, VALID_S
 from hearth.core.permissions import P
 from hearth.net.rest.files import Files
-from hearth.server.gifs import configure_gifs
+from hearth.server.gifs import configure_gifs, start_gifs
 from hearth.server.previews import reader_of
+from hearth.server.stored_settings import LiveSettings
 from tests.actions.house import ANN, BOB, GUILD, TEXT, House
 from tests.actions.test_attachments import post, sent
 from tests.actions.test_previews import Shown
@@ -174,6 +175,19 @@ async def test_search(house: House, site: GifSite, provider: str, rating: str) -
     await house.call("add_favorite_gif", BOB, gif)
     assert await served_type(house, (await favorites(house))[0]["src"]) == "image/gif"
     assert site.requests[-1].path == "/media/0/small.gif"
+
+
+async def test_a_key_from_the_console_applies_at_once(house: House, site: GifSite) -> None:
+    config = Config(outside=Outside(allowed_hosts=(site.host,)), gifs=Gifs(api_url=site.url))
+    house.owner.server_settings = live = await LiveSettings.open(config, house.owner)
+    start_gifs(house.owner)
+    await live.change({"gifs.api_key": API_KEY})
+    assert (await house.call("list_my_gifs", BOB))["provider"] == "KLIPY"
+    assert API_KEY not in str(live.show())
+    with pytest.raises(Refused):  # The key must not go to another provider.
+        await live.change({"gifs.provider": "giphy"})
+    await live.change({"previews.enabled": False})
+    assert (await house.call("list_my_gifs", BOB))["provider"] is None
 
 
 async def test_provider_errors_are_named(house: House, caplog: pytest.LogCaptureFixture) -> None:

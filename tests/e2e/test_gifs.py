@@ -58,6 +58,7 @@ async def test_search_star_and_send_without_third_parties(
     await last.get_by_role("button", name="Add to favorites").press("Enter")
     await expect(last.get_by_role("button", name="Remove from favorites")).to_be_attached()
 
+    await last.press("r")
     await composer.fill("my draft")
     await composer.press("Control+g")
     picker = page.get_by_role("dialog", name="GIFs")
@@ -77,7 +78,9 @@ async def test_search_star_and_send_without_third_parties(
     await picker.get_by_label("Search KLIPY").press("ArrowDown")
     await page.keyboard.press("ArrowRight")
     await expect(picker.get_by_role("button", name="cat 1")).to_be_focused()
-    await page.keyboard.press("Enter")
+    async with page.expect_request("**/messages") as sent:
+        await page.keyboard.press("Enter")
+    assert "message_reference" in ((await sent.value).post_data or "")
     await expect(last.locator("[data-gif] img")).to_have_js_property("naturalWidth", 240)
     await expect(composer).to_have_value("my draft")
     await expect(composer).to_be_focused()
