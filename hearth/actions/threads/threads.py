@@ -1,6 +1,7 @@
 """Starts threads, from a message or without one (Discord reference, "Channel resource")."""
 
 from hearth.actions.messages.automod import screen_title
+from hearth.actions.messages.in_threads import can_join
 from hearth.actions.messages.reading import load_named, message_of, referenced_by
 from hearth.actions.threads.changes import mark_message
 from hearth.actions.threads.posts import compose_post, open_post
@@ -82,7 +83,7 @@ async def create_thread(here: InMessages, body: ThreadOrPostBody) -> ThreadObjec
 async def create_thread_from_message(
     here: InMessages, message_id: int, body: ThreadFromMessage
 ) -> ThreadObject:
-    """Start a public thread from a message. The thread gets the ID of the message."""
+    """Start a public thread from a message. The thread gets its ID, and its author joins."""
     world, parent = here.world, here.channel
     kind = _type_for(here, ChannelType.PUBLIC_THREAD)
     source = message_of(here, message_id)
@@ -93,6 +94,9 @@ async def create_thread_from_message(
         raise Refused(THREAD_EXISTS)
     await load_named(world, [source])
     thread = new_thread(here, message_id, kind, body)
+    authors = await world.ties.not_blocking(
+        here.who.user_id, can_join(here.snapshot, thread, [source.author_id])
+    )
     starter = Message(
         id=world.make_id(),
         channel_id=thread.id,
@@ -104,7 +108,7 @@ async def create_thread_from_message(
     require_turn(here)
     world.require_log_room()
     await screen_title(here, thread)
-    await start_thread(here, thread, starter_id=starter.id)
+    await start_thread(here, thread, starter_id=starter.id, user_ids=authors)
     await _post(here, starter)
     with best_effort("thread flag"):
         await mark_message(here, parent.id, message_id, has_thread=True)

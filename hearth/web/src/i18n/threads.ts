@@ -36,6 +36,7 @@ export const threads = texts("threads", {
   },
   pin: "Pin post",
   unpin: "Unpin post",
+  fullView: "Open in full view",
   copyLink: "Copy link",
   deleteTitle: "Delete “{name}”?",
   deleteText: "All its messages will be deleted too.",

@@ -7,7 +7,7 @@ import { shell } from "../i18n/shell.ts";
 import { threadLinks } from "../i18n/threadLinks.ts";
 import { type Branch, channelName, channels, channelTree, isRestricted, isVoice, isWritten, may, mayIn } from "../store/channels.ts";
 import { mutedChannel } from "../store/notify.ts";
-import { place, setPane } from "../store/place.ts";
+import { isOnScreen, place, setPane } from "../store/place.ts";
 import { plannedIn } from "../store/planned.ts";
 import { folded, setFolded } from "../store/prefs.ts";
 import { isUnread, mentionsIn } from "../store/reads.ts";
@@ -47,11 +47,11 @@ export function ChannelTree(props: { guildId: string }): JSX.Element {
   const threads = createMemo(() => {
     const found: Record<Id, Channel[]> = {};
     for (const one of Object.values(channels)) {
-      if (isThread(one) && one.guild_id === props.guildId && (!isAside(one) || mentionsIn(one) || one.id === place().channel)) (found[one.parent_id as Id] ??= []).push(one);
+      if (isThread(one) && one.guild_id === props.guildId && (!isAside(one) || mentionsIn(one) || isOnScreen(one.id))) (found[one.parent_id as Id] ??= []).push(one);
     }
     return found;
   });
-  const matters = (one: Channel) => isUnread(one) || one.id === place().channel;
+  const matters = (one: Channel) => isUnread(one) || isOnScreen(one.id);
   const shown = (list: Channel[], category: Channel | null) =>
     category && folded().includes(category.id)
       ? list.filter((one) => matters(one) || voicesIn(one).length > 0 || threads()[one.id]?.some(matters))

@@ -9,7 +9,7 @@ import { people } from "../i18n/people.ts";
 import { shell } from "../i18n/shell.ts";
 import { threadLinks } from "../i18n/threadLinks.ts";
 import { channels, isPrivate, isVoice, may, signedName } from "../store/channels.ts";
-import { chatting, pane, panel, setChatting, setPane, setPanel } from "../store/place.ts";
+import { chatting, pane, panel, place, setChatting, setPane, setPanel } from "../store/place.ts";
 import { shortcut } from "../store/keys.ts";
 import { membersOpen, setMembersOpen } from "../store/prefs.ts";
 import { totalMentions } from "../store/reads.ts";
@@ -27,6 +27,7 @@ import { follow } from "../ui/router.ts";
 import { TitleWithTopic } from "./markup/Topic.tsx";
 import { openSwitcher } from "./switcher.ts";
 import { attempt } from "../ui/toast.tsx";
+import { closeThread } from "./threads/navigation.ts";
 
 const text = shell.header;
 
@@ -36,7 +37,8 @@ export function Header(props: { title: string; channel?: Channel; icon?: IconNam
   const toggleMembers = () => {
     if (tight()) setPane(pane() === "members" ? "none" : "members");
     else {
-      setMembersOpen(panel() !== "none" || chatting() || !membersOpen());
+      setMembersOpen(panel() !== "none" || chatting() || Boolean(place().thread) || !membersOpen());
+      if (place().thread) closeThread();
       setChatting(false);
     }
     setPanel("none");
@@ -97,7 +99,7 @@ export function Header(props: { title: string; channel?: Channel; icon?: IconNam
         {(group) => <IconButton class={styles.go} icon="gear" label={text.group} onClick={() => openDialog({ kind: "group", channelId: group().id })} />}
       </Show>
       <Show when={props.channel && !personal()}>
-        <IconButton icon="people" label={text.members} class={styles.people} pressed={tight() ? pane() === "members" : membersOpen() && !chatting() && panel() === "none"} onClick={toggleMembers} />
+        <IconButton icon="people" label={text.members} class={styles.people} pressed={tight() ? pane() === "members" : membersOpen() && !place().thread && !chatting() && panel() === "none"} onClick={toggleMembers} />
       </Show>
       <Show when={props.channel}>
         <button type="button" class={styles.find} data-find data-tip={shortcut("search") ? text.searchTip({ keys: keysFor("search") }) : text.searchLabel} aria-label={text.searchLabel} aria-pressed={panel() === "search"} onClick={() => setPanel(panel() === "search" ? "none" : "search")}>

@@ -7,7 +7,7 @@ import { markup } from "../i18n/markup.ts";
 import { messages as words } from "../i18n/messages.ts";
 import { authorName, colourIn } from "../store/guilds.ts";
 import { messages } from "../store/messages.ts";
-import { editing } from "../store/place.ts";
+import { editing } from "../store/conversation/targets.ts";
 import { density } from "../store/prefs.ts";
 import { standsOut } from "../store/reads.ts";
 import { today } from "../store/time/clock.ts";
@@ -176,7 +176,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
         {silentMark}
       </div>
       <MessageBody id={id} message={message()} channel={props.channel} name={name()} />
-      {(over() || menu()) && editing() !== id ? (
+      {(over() || menu()) && editing(message().channel_id) !== id ? (
         <MessageTools message={message()} channel={props.channel} onMore={(button) => open(below(button, true))} open={menu() !== null} />
       ) : null}
       {menu() ? (

@@ -5,13 +5,14 @@ import { createdMs } from "../core/snowflake.ts";
 import { full, stamp } from "../core/time.ts";
 import { type Channel, type Message, MessageFlag, MessageType } from "../core/types.ts";
 import { messages as words } from "../i18n/messages.ts";
-import { editing, setEditing } from "../store/place.ts";
+import { editing, setEditing } from "../store/conversation/targets.ts";
 import { isBlocked } from "../store/relationships.ts";
 import { today } from "../store/time/clock.ts";
 import { Button } from "../ui/Button.tsx";
 import { AutomodAlert, later, OnlyYou, Thinking } from "./AnswerHosts.tsx";
 import { Attachments } from "./Attachments.tsx";
 import { ComponentsHost } from "./ComponentsHost.tsx";
+import { focusComposer } from "./Composer/active.ts";
 import { MessageEditor } from "./editor/MessageEditor.tsx";
 import { Linked } from "./Linked.tsx";
 import { Markdown } from "./Markdown.tsx";
@@ -39,20 +40,21 @@ type Form = "text" | "leaving" | "editor" | "blocked" | "thinking" | "alert" | "
 
 export function MessageBody(props: Place): JSX.Element {
   const { id } = props;
+  const channelId = untrack(() => props.channel.id);
   const [blockedShown, setBlockedShown] = createSignal(false);
   const written = untrack(() => isWrittenByPerson(props.message));
   const form = createMemo<Form>(() => {
     if (isLeaving(id)) return "leaving";
-    if (editing() === id) return "editor";
+    if (editing(channelId) === id) return "editor";
     if (props.message.type === 24) return "alert";
     if (isBlocked(props.message.author.id) && !blockedShown()) return "blocked";
     if (props.message.flags & MessageFlag.LOADING) return "thinking";
     return written ? "text" : "system";
   });
   const edited = () => {
-    setEditing(null);
+    setEditing(channelId, null);
     // Saving takes a moment. A person who has moved on keeps the focus.
-    if (document.activeElement === document.body) document.querySelector<HTMLElement>("[data-composer]")?.focus();
+    if (document.activeElement === document.body) focusComposer(channelId);
   };
   const shown = (what: Form): JSX.Element => {
     switch (what) {

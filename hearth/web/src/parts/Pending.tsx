@@ -13,6 +13,7 @@ import { myId } from "../store/session.ts";
 import { today } from "../store/time/clock.ts";
 import { uploadsOf } from "../store/uploads.ts";
 import { secondsLeft } from "../ui/countdown.ts";
+import { focusComposer } from "./Composer/active.ts";
 import { Face } from "./Face.tsx";
 import { Markdown } from "./Markdown.tsx";
 import styles from "./Message.module.css";
@@ -38,7 +39,7 @@ export function Pending(props: {
     const text = [found?.content, draftOf(props.channelId)].filter(Boolean).join("\n");
     draft(props.channelId, text);
     takeBack(props.nonce);
-    document.querySelector<HTMLElement>("[data-composer]")?.focus();
+    focusComposer();
   };
   return (
     <Show when={found}>

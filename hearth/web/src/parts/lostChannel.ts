@@ -55,7 +55,7 @@ export function lostChannel(current: Accessor<Channel | undefined>, onward: (gui
     on(
       () => session.sessionId,
       () => {
-        const open = channels[place().channel ?? ""];
+        const open = channels[place().thread ?? place().channel ?? ""];
         if (open && isAside(open)) void loadThread(open.id);
       },
       { defer: true },

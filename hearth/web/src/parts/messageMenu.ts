@@ -8,12 +8,13 @@ import { messages as words } from "../i18n/messages.ts";
 import { threadLinks } from "../i18n/threadLinks.ts";
 import { channels, isReadOnly, may } from "../store/channels.ts";
 import { dismissMessage } from "../store/ephemeral.ts";
-import { setEditing, setReplyingTo } from "../store/place.ts";
+import { setEditing, setReplyingTo } from "../store/conversation/targets.ts";
 import { myId } from "../store/session.ts";
 import { copy } from "../ui/clipboard.ts";
 import type { MenuItem } from "../ui/Menu.tsx";
 import { attempt, say } from "../ui/toast.tsx";
 import { commandHooks } from "./commands/hooks.ts";
+import { focusComposer } from "./Composer/active.ts";
 import { openDialog } from "./dialogs.ts";
 import { openPicker } from "./EmojiPickerHost.tsx";
 import { copyIdItem } from "./menus/copyId.ts";
@@ -85,14 +86,14 @@ export function actionsOf(message: Message, of: Channel): MessageActions {
   }
   if (written && may(channel, "SEND_MESSAGES")) {
     found.reply = () => {
-      setReplyingTo(message);
-      document.querySelector<HTMLElement>("[data-composer]")?.focus();
+      setReplyingTo(message.channel_id, message);
+      focusComposer(message.channel_id);
     };
   }
   if (written && hasThreads(channel) && !(message.flags & MessageFlag.HAS_THREAD) && may(channel, "CREATE_PUBLIC_THREADS")) {
     found.thread = () => openDialog({ kind: "thread", channelId: of.id, message });
   }
-  if (open && own && written && isEditable(message)) found.edit = () => void setEditing(message.id);
+  if (open && own && written && isEditable(message)) found.edit = () => void setEditing(message.channel_id, message.id);
   if (open && written && may(channel, "PIN_MESSAGES")) found.pin = () => void attempt(() => actions.pin(message, !message.pinned));
   const { poll, flags } = message;
   const copiable = written && !poll && !(flags & MessageFlag.LOADING);

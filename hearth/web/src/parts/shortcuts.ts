@@ -13,6 +13,7 @@ import { deafened, muted } from "../store/voiceDevice.ts";
 import { OPEN } from "../ui/open.ts";
 import { navigate } from "../ui/router.ts";
 import { attempt } from "../ui/toast.tsx";
+import { isPanelActive } from "./Composer/active.ts";
 import { openDialog } from "./dialogs.ts";
 import { guildPath } from "./Rail.tsx";
 import { setSwitching, switching } from "./switcher.ts";
@@ -65,7 +66,7 @@ export function useShortcuts(guildId: () => Id | null, channel: () => Channel | 
     nextUnread: () => step(guildId(), 1, true),
     previousCommunity: () => stepCommunity(guildId(), -1),
     nextCommunity: () => stepCommunity(guildId(), 1),
-    read: () => channel() && void read(channel()?.id as string),
+    read: () => channel() && void read((isPanelActive() ? place().thread : channel()?.id) as string),
     readAll: () => void (guildId() ? attempt(() => readGuild(guildId() as string)) : commands.read?.()),
     region: () => nextRegion(false),
     regionBack: () => nextRegion(true),

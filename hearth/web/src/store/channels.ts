@@ -222,7 +222,7 @@ export const reducers: Reducers = {
   READY(d: { guilds: Whole[]; private_channels: Told[] }) {
     const all = [...d.guilds.flatMap(ofGuild), ...d.private_channels.map((one) => shown(one))];
     // The thread on screen stays until the server has said whether it is still there.
-    const open = channels[place().channel ?? ""];
+    const open = channels[place().thread ?? place().channel ?? ""];
     if (open && isThread(open) && all.some((one) => one.id === open.parent_id)) all.unshift({ ...open });
     setChannels(reconcile(Object.fromEntries(all.map((one) => [one.id, one]))));
   },

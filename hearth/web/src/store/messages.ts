@@ -30,7 +30,7 @@ export { messages, stretches };
 const [changes, setChanges] = createSignal(0);
 export { changes };
 
-let viewed: Id | null = null;
+const viewed = new Set<Id>();
 /** Messages that were deleted a short time ago. A page that was already on its way must not bring them back. */
 const gone = new Set<Id>();
 
@@ -41,11 +41,10 @@ const changed = new Map<Id, number>();
 /** Return the present moment, for a page that is requested now. */
 export const moment = (): number => events;
 
-/** Note the channel on screen. Its timeline trims it; all others are trimmed here. */
-export function view(channelId: Id | null): void {
-  const before = viewed;
-  viewed = channelId;
-  if (before && before !== channelId && stretches[before]?.atEnd) trim(before, "old", UNSEEN);
+/** Note whether a channel is on screen. Its timeline then trims it; all others are trimmed here. */
+export function view(channelId: Id, visible = true): void {
+  if (visible) viewed.add(channelId);
+  else if (viewed.delete(channelId) && stretches[channelId]?.atEnd) trim(channelId, "old", UNSEEN);
 }
 
 const sorted = (ids: Iterable<Id>) => [...new Set(ids)].sort(compare);
@@ -123,7 +122,7 @@ function drop(channelId: Id): void {
 /** Have a channel's history loaded again. The one on screen stays meanwhile. */
 function outdate(channelId: Id): void {
   const stretch = stretches[channelId];
-  if (stretch && channelId === viewed) setStretches(channelId, { stale: true, missed: stretch.ids.at(-1) });
+  if (stretch && viewed.has(channelId)) setStretches(channelId, { stale: true, missed: stretch.ids.at(-1) });
   else drop(channelId);
 }
 
@@ -135,7 +134,7 @@ function change(id: Id, how: (message: Message) => void): void {
 }
 
 function remove(channelId: Id, ids: Id[]): void {
-  if (channelId === viewed) setChanges((count) => count + 1);
+  if (viewed.has(channelId)) setChanges((count) => count + 1);
   for (const id of ids) gone.add(id);
   if (gone.size > 5000) for (const id of [...gone].slice(0, 2500)) gone.delete(id);
   const lost = new Set(ids);
@@ -204,14 +203,14 @@ export const reducers: Reducers = {
     outdate(d.channel_id);
   },
   MESSAGE_CREATE(d: Message) {
-    if (d.channel_id === viewed) setChanges((count) => count + 1);
+    if (viewed.has(d.channel_id)) setChanges((count) => count + 1);
     const stretch = stretches[d.channel_id];
     if (!stretch?.atEnd || gone.has(d.id)) return;
     // An own message arrives twice, as event and as reply. The second adds fields and undoes no event in between.
     const was = messages[d.id];
     put([was ? { ...d, ...was } : d]);
     if (!stretch.ids.includes(d.id)) setStretches(d.channel_id, "ids", (ids) => sorted([...ids, d.id]));
-    if (d.channel_id !== viewed) trim(d.channel_id, "old", UNSEEN);
+    if (!viewed.has(d.channel_id)) trim(d.channel_id, "old", UNSEEN);
   },
   MESSAGE_UPDATE(d: Partial<Message> & { id: Id }) {
     change(d.id, (message) => {

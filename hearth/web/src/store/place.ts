@@ -1,16 +1,15 @@
 // The channel on screen, and what is open around it.
 import { createSignal } from "solid-js";
-import type { Id, Message } from "../core/types.ts";
-
-export interface Place {
-  /** "@me" for DMs and friends. */
-  guild: Id | "@me" | null;
-  channel: Id | null;
-  message: Id | null;
-}
+import type { Place } from "../core/channels/route.ts";
+import type { Id } from "../core/types.ts";
 
 const [place, setPlace] = createSignal<Place>({ guild: null, channel: null, message: null });
 export { place, setPlace };
+
+/** Return whether a channel is on screen, in full view or beside its parent. */
+export function isOnScreen(channelId: Id): boolean {
+  return place().channel === channelId || (place().thread === channelId && panel() === "none");
+}
 
 const left = new Set<Id>();
 
@@ -24,10 +23,6 @@ export function hasLeft(id: Id): boolean {
   return left.has(id);
 }
 
-/** The message that the composer replies to. */
-export const [replyingTo, setReplyingTo] = createSignal<Message | null>(null);
-/** The message that is being edited. */
-export const [editing, setEditing] = createSignal<Id | null>(null);
 /** The pane that lies over the messages on small screens. */
 export const [pane, setPane] = createSignal<"none" | "nav" | "members">("none");
 /** Whether a voice channel shows its chat. */

@@ -92,15 +92,16 @@ export function readAgain(channelId: Id): void {
   if (isKeptUnread(channelId)) setReads(channelId, "manual", false);
 }
 
-let reading: (channelId: Id) => boolean = () => false;
+const reading = new Map<Id, () => boolean>();
 
 /** Set how to find out whether a channel is being read at this moment; the timeline knows. */
-export function readingIs(check: (channelId: Id) => boolean): void {
-  reading = check;
+export function readingIs(channelId: Id, check: (() => boolean) | null): void {
+  if (check) reading.set(channelId, check);
+  else reading.delete(channelId);
 }
 
 export function isBeingRead(channelId: Id): boolean {
-  return reading(channelId);
+  return reading.get(channelId)?.() ?? false;
 }
 
 /** Return whether a message mentions the person, and is highlighted. */

@@ -49,8 +49,9 @@ const id = (n: number) => String(1100000000000000000n + BigInt(n));
 const page = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => message(id(to - 1 - i)));
 
 beforeEach(() => {
-  readingIs(() => false);
-  view(null);
+  readingIs(ROOM, null);
+  view(ROOM, false);
+  view("4", false);
   apply("CHANNEL_DELETE", { id: ROOM });
   ready();
 });
@@ -151,10 +152,10 @@ test("badges count mentions, except in muted channels and in the one on screen",
   expect(mentionsIn(room())).toBe(2);
   apply("MESSAGE_ACK", { channel_id: ROOM, message_id: id(3) });
   expect(guildBadge(GUILD)).toEqual({ unread: false, mentions: 0 });
-  readingIs((channel) => channel === ROOM);
+  readingIs(ROOM, () => true);
   apply("MESSAGE_CREATE", message(id(4), { mentions: [me] }));
   expect(mentionsIn(room())).toBe(0);
-  readingIs(() => false);
+  readingIs(ROOM, null);
   apply("USER_GUILD_SETTINGS_UPDATE", { guild_id: GUILD, muted: true, channel_overrides: [], message_notifications: 3 });
   apply("MESSAGE_ACK", { channel_id: ROOM, message_id: id(4) });
   apply("MESSAGE_CREATE", message(id(5), { mention_everyone: true }));

@@ -1,10 +1,12 @@
 // The main window: communities, channels, the conversation, and what stands beside it.
 import { createEffect, createSignal, on, type JSX, lazy, Match, onCleanup, Show, Suspense, Switch, untrack } from "solid-js";
 import { lookForCall } from "../actions/voice.ts";
+import { parsePlace } from "../core/channels/route.ts";
 import { isForum, isThread } from "../core/threads.ts";
 import { common } from "../i18n/common.ts";
 import { navigation } from "../i18n/navigation.ts";
 import { shell } from "../i18n/shell.ts";
+import { trackActiveConversation } from "../parts/Composer/active.ts";
 import { Composer } from "../parts/Composer/Composer.tsx";
 import { ModalHost } from "../parts/ComponentsHost.tsx";
 import { ChannelTree } from "../parts/ChannelTree.tsx";
@@ -31,6 +33,7 @@ import { guilds } from "../store/guilds.ts";
 import { chatting, pane, panel, place, setChatting, setPane, setPanel, setPlace } from "../store/place.ts";
 import { membersOpen, places, setPlaces } from "../store/prefs.ts";
 import { totalMentions } from "../store/reads.ts";
+import { isAgeGated } from "../store/safety/ageGate.ts";
 import { search } from "../store/search.ts";
 import { session } from "../store/session.ts";
 import { painted, whenSettled } from "../store/settled.ts";
@@ -39,9 +42,9 @@ import { backCloses } from "../ui/back.ts";
 import { Button } from "../ui/Button.tsx";
 import { keepFocus } from "../ui/focus.ts";
 import { Flame } from "../ui/Icon.tsx";
-import { narrow, touch } from "../ui/media.ts";
+import { narrow, tight, touch } from "../ui/media.ts";
 import { OPEN } from "../ui/open.ts";
-import { match, navigate, path } from "../ui/router.ts";
+import { navigate, path } from "../ui/router.ts";
 import { onSwipe } from "../ui/swipe.ts";
 import styles from "./Shell.module.css";
 
@@ -55,6 +58,7 @@ const Search = lazy(loadSearch);
 const Inbox = lazy(() => import("../parts/Inbox.tsx"));
 const Forum = lazy(() => import("../parts/forum/Forum.tsx"));
 const ThreadBar = lazy(() => import("../parts/threads/ThreadBar.tsx"));
+const ThreadPanel = lazy(() => import("../parts/threads/ThreadPanel.tsx"));
 const ThreadList = lazy(() => import("../parts/threads/ThreadList.tsx"));
 const ThreadMembers = lazy(() => import("../parts/threads/Members.tsx"));
 const loadMembers = () => import("../parts/MemberList.tsx");
@@ -73,11 +77,7 @@ const Switcher = lazy(() => import("../parts/Switcher.tsx"));
 if (/^\/channels\/@me\/?$/.test(path())) loadFriends().catch(() => {});
 
 export default function Shell(): JSX.Element {
-  const where = () => match("/channels/:guild/:channel?/:message?", path());
-  createEffect(() => {
-    const at = where();
-    setPlace({ guild: at?.guild ?? null, channel: at?.channel ?? null, message: at?.message ?? null });
-  });
+  createEffect(() => setPlace(parsePlace(path(), () => !tight())));
   const guildId = () => (place().guild === "@me" ? null : place().guild);
   const guild = () => (guildId() ? guilds[guildId() as string] : undefined);
   const channel = () => {
@@ -86,6 +86,8 @@ export default function Shell(): JSX.Element {
   };
   /** The place that the search covers: the community, or the private conversation. */
   const searchScope = () => channel()?.guild_id ?? channel()?.id ?? null;
+  /** The thread beside the channel. It gives way to other panels, and waits for its channel's age gate. */
+  const sideThread = () => (channel() && panel() === "none" && !isAgeGated(place().channel as string) ? place().thread : undefined);
   const withMembers = () => channel()?.guild_id !== undefined;
   /** Narrow screens show the lists of communities and channels only on request. Messages come first. */
   const withNav = () => painted() || !narrow() || !channel();
@@ -128,6 +130,7 @@ export default function Shell(): JSX.Element {
 
   // Ctrl F must find the search box at once, and what takes the place of a channel must not blink.
   whenSettled(() => Promise.all([loadSearch(), loadFriends(), loadLost()]));
+  whenSettled(async () => tight() || ThreadPanel.preload());
   whenSettled(showHints);
   whenSettled(() => import("../parts/share/arrivals.ts").then((arrivals) => arrivals.askForPlace()));
   // The member list follows the first messages, also without a server. After a failure it waits for a connection.
@@ -135,6 +138,7 @@ export default function Shell(): JSX.Element {
   createEffect(() => painted() && showMembers().catch(() => {}));
   whenSettled(showMembers);
   useShortcuts(guildId, channel);
+  trackActiveConversation();
   tellOfRemovals();
 
   backCloses(() => pane() !== "none", () => setPane("none"));
@@ -154,7 +158,8 @@ export default function Shell(): JSX.Element {
       ref={(element) => onCleanup(onSwipe(element, swiped))}
       class={styles.shell}
       data-pane={pane()}
-      data-members={membersOpen() && !chatting() && withMembers() && panel() === "none" ? "open" : undefined}
+      data-members={membersOpen() && !sideThread() && !chatting() && withMembers() && panel() === "none" ? "open" : undefined}
+      data-split={sideThread() && ""}
       data-panel={panel() !== "none" || undefined}
     >
       <Show when={pane() !== "none"}>
@@ -273,6 +278,13 @@ export default function Shell(): JSX.Element {
           </Match>
         </Switch>
       </main>
+      <Show when={sideThread()} keyed>
+        {(id) => (
+          <Suspense>
+            <ThreadPanel threadId={id} />
+          </Suspense>
+        )}
+      </Show>
       <Show when={channel()?.guild_id ? channel() : undefined}>
         {(one) => (
           <div class={styles.members} data-region>

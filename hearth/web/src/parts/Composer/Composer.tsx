@@ -1,5 +1,5 @@
 // The composer of a channel: it writes, replies, attaches files, and says why a person can't post.
-import { batch, createEffect, createMemo, createSignal, type JSX, lazy, on, Show, Suspense } from "solid-js";
+import { batch, createMemo, createSignal, type JSX, lazy, Show, Suspense } from "solid-js";
 import type { Planned } from "../../actions/scheduled.ts";
 import * as actions from "../../actions/messages.ts";
 import { send, type Written } from "../../actions/send.ts";
@@ -13,10 +13,11 @@ import { gifs } from "../../i18n/gifs.ts";
 import { messages as words } from "../../i18n/messages.ts";
 import { carried } from "../../store/carried.ts";
 import { channels, hasMessageAccess, isPrivate, may, signedName, stickerGuilds } from "../../store/channels.ts";
+import { editing, replyingTo, replyPings, setEditing, setReplyingTo } from "../../store/conversation/targets.ts";
 import { hasStickerPacks } from "../../store/guilds.ts";
 import { messages, stretches } from "../../store/messages.ts";
 import { draft, draftOf } from "../../store/outbox.ts";
-import { editing, replyingTo, setEditing, setReplyingTo } from "../../store/place.ts";
+import { place } from "../../store/place.ts";
 import { emoticons } from "../../store/prefs.ts";
 import { whenSettled } from "../../store/settled.ts";
 import { uploadsIn } from "../../store/uploads.ts";
@@ -35,7 +36,7 @@ import { withNames } from "../editor/labels.ts";
 import type { EditorModel } from "../editor/model.ts";
 import type { PickerTab } from "../pickers/ExpressionPicker.tsx";
 import { onShortcut } from "../pickers/shortcut.ts";
-import { activeComposer, registerComposer } from "./active.ts";
+import { isPanelActive, registerComposer } from "./active.ts";
 import { lastEditable, runAction } from "./builtins.ts";
 import { Closed } from "./Closed.tsx";
 import styles from "./Composer.module.css";
@@ -76,11 +77,12 @@ const [commandsLoaded, setCommandsLoaded] = createSignal(false);
 export function Composer(props: { channel: Channel; name: string }): JSX.Element {
   const id = props.channel.id;
   const text = () => draftOf(id);
-  const before = carried("composer", (): Open => ({ id, reply: replyingTo(), ping: ping(), editing: editing() }));
-  const [ping, setPing] = createSignal(before?.ping ?? true);
+  const inPanel = place().thread === id;
+  const before = carried(inPanel ? "threadComposer" : "composer", (): Open => ({ id, reply: replyingTo(id), ping: ping(), editing: editing(id) }));
+  const ping = () => replyPings(id);
   if (before?.id === id) {
-    setReplyingTo(before.reply);
-    setEditing(before.editing);
+    setReplyingTo(id, before.reply, before.ping);
+    setEditing(id, before.editing);
   }
   const [recording, setRecording] = createSignal(false);
   const [planned, setPlanned] = createSignal<Planned | null>(null);
@@ -104,8 +106,8 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   const ready = () => text().trim() !== "" || uploadsIn(id).length > 0;
   const parsed = createMemo(() => parseMessage(text(), emoticons()));
   const left = () => MAX_MESSAGE_LENGTH - [...parsed().content].length;
-  const reply = () => (replyingTo()?.channel_id === id && replyingTo()) || undefined;
-  const isActive = () => activeComposer() === editor || !activeComposer();
+  const reply = () => replyingTo(id) ?? undefined;
+  const isActive = () => isPanelActive() === inPanel;
 
   const canSendGifs = () => canAttach() || may(channels[id], "EMBED_LINKS");
   const hasStickers = () => hasStickerPacks() || stickerGuilds(props.channel).length > 0;
@@ -134,8 +136,6 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   whenSettled(() => loadScheduledLine().then(() => setLineLoaded(true)));
   whenSettled(() => loadCommands().then(() => setCommandsLoaded(true)));
 
-  createEffect(on(replyingTo, () => setPing(true), { defer: true }));
-
   const input = (value: string) => {
     write(value);
     const now = Date.now();
@@ -147,7 +147,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   const dispatch = (written: Written, attached = false) => {
     const to = reply();
     send(id, { ...written, ...(to ? { replyTo: to.id, ping: ping() } : {}) }, attached);
-    if (to) setReplyingTo(null);
+    if (to) setReplyingTo(id, null);
   };
   /** Return whether the message can be sent, and tell the user if it is too long. */
   const validate = () => {
@@ -159,7 +159,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
     write("");
     const succeeded = await attempt(() => runAction(action, props.channel, to));
     if (!succeeded) write([source, text()].filter(Boolean).join("\n"));
-    else if (to && to === reply()) setReplyingTo(null);
+    else if (to && to === reply()) setReplyingTo(id, null);
   };
   const submit = () => {
     if (!ready() || commandHooks()?.refuses()) return;
@@ -185,17 +185,17 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   const held = longPress(() => ready() && planText());
   // The person may have closed the dialog and gone on writing, also in another channel.
   const sentLater = (message: Planned) => {
-    if (replyingTo()?.id === message.replyTo) setReplyingTo(null);
+    if (replyingTo(id)?.id === message.replyTo) setReplyingTo(id, null);
     if (message.attached && scheduledText() === message.content) write("");
   };
   const editLast = () => {
     const last = lastEditable(stretches[id]?.ids.flatMap((messageId) => messages[messageId] ?? []) ?? []);
-    if (last) setEditing(last.id);
+    if (last) setEditing(id, last.id);
   };
   const keys = (event: KeyboardEvent) => {
     if (commandHooks()?.key(event)) return true;
     if (pressed(event) === FIXED.last && !text()) editLast();
-    else if (event.key === "Escape" && reply()) setReplyingTo(null);
+    else if (event.key === "Escape" && reply()) setReplyingTo(id, null);
     else return false;
     return true;
   };
@@ -217,7 +217,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   return (
     <div class={styles.composer} onMouseDown={keepFocus}>
       <Show when={reply()}>
-        <Replying guildId={guildId()} ping={ping()} onPing={setPing} />
+        <Replying guildId={guildId()} channelId={id} />
       </Show>
       <Show when={commandsLoaded()}>
         <Suspense>
@@ -354,9 +354,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
         </Show>
         <SlowMode channelId={id} />
       </div>
-      <Show when={isActive()}>
-        <DropFiles channel={label()} onFiles={(files) => add([...files])} />
-      </Show>
+      <DropFiles channel={label()} inPanel={inPanel} onFiles={(files) => add([...files])} />
     </div>
   );
 }

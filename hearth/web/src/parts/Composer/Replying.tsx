@@ -3,26 +3,27 @@ import { type JSX, Show } from "solid-js";
 import { type Id, isWebhook } from "../../core/types.ts";
 import { composer } from "../../i18n/composer.ts";
 import { authorName } from "../../store/guilds.ts";
-import { replyingTo, setReplyingTo } from "../../store/place.ts";
+import { replyingTo, replyPings, setReplyingTo } from "../../store/conversation/targets.ts";
 import { myId } from "../../store/session.ts";
 import { IconButton } from "../../ui/Button.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import styles from "./Composer.module.css";
 
-export function Replying(props: { guildId?: Id; ping: boolean; onPing: (on: boolean) => void }): JSX.Element {
+export function Replying(props: { guildId?: Id; channelId: Id }): JSX.Element {
+  const ping = () => replyPings(props.channelId);
   return (
-    <Show when={replyingTo()}>
+    <Show when={replyingTo(props.channelId)}>
       {(message) => {
         const name = () => authorName(props.guildId, message().author);
         return (
           <div class={styles.replying}>
             <span class="cut grow">{composer.reply.to({ name: <bdi>{name()}</bdi> })}</span>
             <Show when={message().author.id !== myId() && !isWebhook(message().author)}>
-              <button type="button" class={styles.ping} aria-pressed={props.ping} aria-label={composer.reply.mentions({ name: name() })} onClick={() => props.onPing(!props.ping)}>
-                <Icon name="at" size={16} /> {props.ping ? composer.reply.on : composer.reply.off}
+              <button type="button" class={styles.ping} aria-pressed={ping()} aria-label={composer.reply.mentions({ name: name() })} onClick={() => setReplyingTo(props.channelId, message(), !ping())}>
+                <Icon name="at" size={16} /> {ping() ? composer.reply.on : composer.reply.off}
               </button>
             </Show>
-            <IconButton icon="close" size={16} label={composer.reply.cancel} onClick={() => setReplyingTo(null)} />
+            <IconButton icon="close" size={16} label={composer.reply.cancel} onClick={() => setReplyingTo(props.channelId, null)} />
           </div>
         );
       }}

@@ -9,11 +9,11 @@ import { editor } from "../../i18n/editor.ts";
 import { may, mayIn } from "../../store/channels.ts";
 import { outgoingIn } from "../../store/outbox.ts";
 import { myId } from "../../store/session.ts";
-import { navigate } from "../../ui/router.ts";
 import { say } from "../../ui/toast.tsx";
 import { openDialog } from "../dialogs.ts";
 import { withNames } from "../editor/labels.ts";
 import { isEditable } from "../messageMenu.ts";
+import { openThread } from "../threads/navigation.ts";
 
 /** Default messages and replies. */
 const WRITTEN_TYPES = [0, 19];
@@ -56,7 +56,7 @@ async function runCommand(command: "nick" | "thread", name: string, channel: Cha
   } else if (name) {
     const { startThread } = await import("../../actions/threads.ts");
     const thread = await startThread(channel, name);
-    navigate(`/channels/${guildId}/${thread.id}`);
+    openThread(thread);
   } else openDialog({ kind: "thread", channelId: channel.id });
 }
 

@@ -20,7 +20,7 @@ export function typeAnywhere(area: () => HTMLElement | undefined): void {
   const pressed = (event: KeyboardEvent) => {
     if (event.defaultPrevented || !writes(event) || document.querySelector("dialog[open]")) return;
     const at = document.activeElement;
-    const nowhere = !at || at === document.body || at.matches("[data-timeline]");
+    const nowhere = !at || at === document.body || at.matches("[data-timeline], [data-thread]");
     // A space presses a button or opens a link's menu, wherever the focus came from.
     const clicked = at && !reachedByKey() && !at.matches(FIELDS) && !at.closest(OWN_KEYS) && event.key !== " ";
     if (nowhere || clicked) area()?.focus();

@@ -11,7 +11,7 @@ import { interacting, withEphemeral } from "../../store/ephemeral.ts";
 import { isIdle } from "../../store/idle.ts";
 import { stretches, view } from "../../store/messages.ts";
 import { outgoingIn } from "../../store/outbox.ts";
-import { place, setReplyingTo } from "../../store/place.ts";
+import { place } from "../../store/place.ts";
 import { hasNews, isBeingRead, isKeptUnread, lastRead, readAgain, readingIs } from "../../store/reads.ts";
 import { session } from "../../store/session.ts";
 import { Button } from "../../ui/Button.tsx";
@@ -54,9 +54,10 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
   readAgain(id);
   // New messages stay marked as long as the channel is on screen.
   const [newAfter, setNewAfter] = createSignal(hasNews(props.channel) ? lastRead(props.channel) : null);
-  const was = place().message ? undefined : spotIn(id);
+  const linked = () => (place().channel === id ? place().message : null);
+  const was = linked() ? undefined : spotIn(id);
   /** Whether the channel opens elsewhere than at its end: at the last position, or at the first unread message. */
-  let away = !place().message && (was !== undefined || newAfter() !== null);
+  let away = !linked() && (was !== undefined || newAfter() !== null);
   const [stuck, setStuck] = createSignal(!away);
   const focused = attention();
   const [failure, setFailure] = createSignal("");
@@ -238,15 +239,14 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
     view(id);
     onCleanup(oneStopEach(feed));
     rememberSpot(id, anchor);
-    readingIs((channelId) => channelId === id && stuck() && focused() && !isIdle());
+    readingIs(id, () => stuck() && focused() && !isIdle());
     const sizes = new ResizeObserver(() => anchor.settle());
     sizes.observe(content);
     sizes.observe(scroller);
     onCleanup(() => {
       sizes.disconnect();
-      readingIs(() => false);
-      view(null);
-      setReplyingTo(null);
+      readingIs(id, null);
+      view(id, false);
     });
     // Posting shows the new message.
     createEffect(
@@ -273,7 +273,7 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
     });
     createEffect(
       on(
-        () => place().message,
+        linked,
         (message) => {
           if (message) void jump(message);
         },

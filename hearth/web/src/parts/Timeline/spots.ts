@@ -5,9 +5,14 @@ import { carried } from "../../store/carried.ts";
 import type { Anchor, Spot } from "./anchor.ts";
 
 /** Where the reader left each channel, unless at its end. */
-const left: Map<Id, Spot> = new Map(carried("spots", () => [...noteSpot()]));
-/** Notes where the reader is in the open channel, and returns the places in all channels. */
-let noteSpot = () => left;
+const left: Map<Id, Spot> = new Map(carried("spots", currentSpots));
+/** Each open timeline has a function here that notes where its reader is. */
+const recorders = new Set<() => void>();
+
+function currentSpots(): [Id, Spot][] {
+  for (const record of recorders) record();
+  return [...left];
+}
 
 /** Return where the reader left a channel, or undefined if that was its end. */
 export const spotIn = (channelId: Id): Spot | undefined => left.get(channelId);
@@ -18,11 +23,10 @@ export function rememberSpot(channelId: Id, anchor: Anchor): void {
     const spot = anchor.place();
     if (spot && !spot.key.startsWith("~")) left.set(channelId, spot);
     else left.delete(channelId);
-    return left;
   };
-  noteSpot = note;
+  recorders.add(note);
   onCleanup(() => {
     note();
-    noteSpot = () => left;
+    recorders.delete(note);
   });
 }

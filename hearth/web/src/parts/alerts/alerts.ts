@@ -11,11 +11,12 @@ import { notifications as text } from "../../i18n/notifications.ts";
 import { messageSound, wanted } from "../../store/alertPrefs.ts";
 import { alertOf, isHeldBack, preferences } from "../../store/alerts.ts";
 import { channelName, channels, isPrivate } from "../../store/channels.ts";
+import { setReplyingTo } from "../../store/conversation/targets.ts";
 import { authorName, guilds } from "../../store/guilds.ts";
 import { addStore } from "../../store/index.ts";
 import { messages } from "../../store/messages.ts";
 import type { SavedMessage } from "../../store/saved.ts";
-import { place, setReplyingTo } from "../../store/place.ts";
+import { isOnScreen } from "../../store/place.ts";
 import { isBeingRead, lastRead, totalMentions } from "../../store/reads.ts";
 import { myId, session, token } from "../../store/session.ts";
 import { users } from "../../store/users.ts";
@@ -56,7 +57,7 @@ const plain = new Map<string, Notification>();
 
 /** Return whether the person has a channel before their eyes. */
 const isOpen = (channelId: Id): boolean =>
-  isBeingRead(channelId) || (place().channel === channelId && document.hasFocus() && document.visibilityState === "visible");
+  isBeingRead(channelId) || (isOnScreen(channelId) && document.hasFocus() && document.visibilityState === "visible");
 
 /** Return the title and text of a channel's notification, for its newest message and the number of unread ones. */
 function wordsOf(message: Message, channel: Channel, kind: "mention" | "message", count: number): { title: string; body: string } {
@@ -233,7 +234,7 @@ function follow(event: MessageEvent<{ open?: string; reply?: boolean } | null>):
   if (!open) return;
   navigate(open);
   const message = messages[open.split("/").at(-1) ?? ""];
-  if (reply && message) setReplyingTo(message);
+  if (reply && message) setReplyingTo(message.channel_id, message);
 }
 
 let started = false;

@@ -10,6 +10,7 @@ import { isFuture } from "../../store/time/clock.ts";
 import { learn } from "../../store/users.ts";
 import { Icon } from "../../ui/Icon.tsx";
 import { touch } from "../../ui/media.ts";
+import { focusComposer } from "../Composer/active.ts";
 import { Face } from "../Face.tsx";
 import { showProfile } from "../profile.ts";
 import styles from "./answers.module.css";
@@ -77,5 +78,5 @@ export function OnlyYou(props: { message: Message }): JSX.Element {
 
 /** Give the focus to the composer, because the pressed button is gone. On a phone, that would open the keyboard. */
 export function keepFocus(): void {
-  if (!touch()) document.querySelector<HTMLElement>("[data-composer]")?.focus();
+  if (!touch()) focusComposer();
 }

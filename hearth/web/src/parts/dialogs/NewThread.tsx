@@ -9,10 +9,10 @@ import { authorName } from "../../store/guilds.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { Switch, TextField } from "../../ui/Field.tsx";
-import { navigate } from "../../ui/router.ts";
 import { sending } from "../../ui/sending.ts";
 import { firstLine } from "../plainText.ts";
-import { mayStartPrivate, pathOf } from "../threads/rights.ts";
+import { openThread } from "../threads/navigation.ts";
+import { mayStartPrivate } from "../threads/rights.ts";
 
 /** Maximum characters of a message that are proposed as the name. */
 const PROPOSED = 60;
@@ -26,8 +26,9 @@ export default function NewThread(props: { channel: Channel; message?: Message; 
   const [invitable, setInvitable] = createSignal(true);
   const { busy, error, send } = sending(async () => {
     const made = await (message ? startFromMessage(message, name().trim()) : startThread(channel, name().trim(), secret() ? invitable() : undefined));
-    navigate(pathOf(made));
+    // An open dialog would keep the focus from the thread's composer.
     props.onClose();
+    openThread(made);
   });
   return (
     <Dialog

@@ -13,14 +13,14 @@ import { emoticons } from "../../store/prefs.ts";
 import { uploadsIn } from "../../store/uploads.ts";
 import { Button } from "../../ui/Button.tsx";
 import { TextField } from "../../ui/Field.tsx";
-import { navigate } from "../../ui/router.ts";
 import { sending } from "../../ui/sending.ts";
+import { focusComposer } from "../Composer/active.ts";
 import { DropFiles } from "../Composer/DropFiles.tsx";
 import UploadTray from "../Composer/UploadTray.tsx";
 import type { Draft } from "../drafts.ts";
 import { attachFiles, attachPaste } from "../editor/attachments.ts";
 import { EditorField } from "../editor/EditorField.tsx";
-import { pathOf } from "../threads/rights.ts";
+import { openThread } from "../threads/navigation.ts";
 import styles from "./Forum.module.css";
 import { existing, PostTags, requiresTag } from "./Tags.tsx";
 
@@ -51,9 +51,10 @@ export function NewPost(props: { forum: Channel; title: Draft; onClose: () => vo
     const made = await createPost(forum, title().trim(), message(), existing(forum, tags()));
     draft(id, "");
     title.clear();
-    navigate(pathOf(made));
+    props.onClose();
+    openThread(made);
     // The form is gone, and the composer of the post follows it.
-    document.querySelector<HTMLElement>("main textarea")?.focus();
+    focusComposer(made.id);
   });
   return (
     <form

@@ -11,7 +11,6 @@ import { authorName } from "../../store/guilds.ts";
 import { messages } from "../../store/messages.ts";
 import { isBlocked } from "../../store/relationships.ts";
 import { Icon } from "../../ui/Icon.tsx";
-import { follow } from "../../ui/router.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { AppMark } from "../Face.tsx";
 import { MessagePreview } from "../Markdown.tsx";
@@ -20,6 +19,7 @@ import { EmojiImage } from "../Reactions.tsx";
 import { lastActive } from "../threads/lastActive.ts";
 import { Marks } from "../threads/Marks.tsx";
 import { menuAt } from "../threads/menuAt.tsx";
+import { followThread } from "../threads/navigation.ts";
 import { pathOf } from "../threads/rights.ts";
 import card from "../threads/threads.module.css";
 import styles from "./Forum.module.css";
@@ -38,7 +38,7 @@ export function Post(props: { post: Channel; forum: Channel; gallery: boolean })
     <li class={`${card.card} ${styles.post}`}>
       <div class={styles.words}>
         <h3>
-          <a class={card.title} href={pathOf(props.post)} onClick={follow} {...menu.handlers}>
+          <a class={card.title} href={pathOf(props.post)} onClick={(event) => followThread(event, props.post)} {...menu.handlers}>
             {channelName(props.post)}
           </a>
         </h3>

@@ -6,7 +6,7 @@ import { shell } from "../../i18n/shell.ts";
 import { threads as text } from "../../i18n/threads.ts";
 import { channelName, may } from "../../store/channels.ts";
 import { mutedChannel } from "../../store/notify.ts";
-import { place, setPane } from "../../store/place.ts";
+import { isOnScreen, place, setPane } from "../../store/place.ts";
 import { isUnread, mentionsIn } from "../../store/reads.ts";
 import { viewing } from "../../store/viewAs.ts";
 import { Badge } from "../../ui/Badge.tsx";
@@ -26,7 +26,7 @@ export default function Joined(props: { threads: Channel[] }): JSX.Element {
   const visible = createMemo(() => (viewing() ? props.threads.filter((one) => may(one, "VIEW_CHANNEL")) : props.threads));
   // Importance decides which threads are shown. Their order is that of their creation, so that no row jumps.
   const shown = createMemo(() => {
-    const weight = (one: Channel) => (one.id === place().channel ? 3 : mentionsIn(one) ? 2 : Number(isUnread(one)));
+    const weight = (one: Channel) => (isOnScreen(one.id) ? 3 : mentionsIn(one) ? 2 : Number(isUnread(one)));
     const ranked = visible().map((one) => ({ one, weight: weight(one), last: one.last_message_id ?? one.id }));
     ranked.sort((a, b) => b.weight - a.weight || compare(b.last, a.last));
     return ranked.slice(0, all() ? undefined : MOST).map(({ one }) => one).sort((a, b) => compare(b.id, a.id));

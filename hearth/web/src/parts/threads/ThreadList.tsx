@@ -6,7 +6,6 @@ import { threads as text } from "../../i18n/threads.ts";
 import { channelName, may } from "../../store/channels.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Choice } from "../../ui/Field.tsx";
-import { follow } from "../../ui/router.ts";
 import { openDialog } from "../dialogs.ts";
 import { Panel } from "../Panel.tsx";
 import panel from "../Panel.module.css";
@@ -16,6 +15,7 @@ import { lastActive } from "./lastActive.ts";
 import { ListEnd } from "./ListEnd.tsx";
 import { Marks } from "./Marks.tsx";
 import { menuAt } from "./menuAt.tsx";
+import { followThread } from "./navigation.ts";
 import { mayStartPrivate, pathOf } from "./rights.ts";
 import styles from "./threads.module.css";
 
@@ -49,7 +49,7 @@ function Card(props: { thread: Channel }): JSX.Element {
   const menu = menuAt(() => props.thread, styles.more);
   return (
     <li class={styles.card}>
-      <a class={styles.title} href={pathOf(props.thread)} onClick={follow} {...menu.handlers}>
+      <a class={styles.title} href={pathOf(props.thread)} onClick={(event) => followThread(event, props.thread)} {...menu.handlers}>
         {channelName(props.thread)}
       </a>
       <p class={styles.meta}>

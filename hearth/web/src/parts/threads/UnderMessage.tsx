@@ -7,6 +7,7 @@ import { type Channel, type Message, MessageType } from "../../core/types.ts";
 import { threads as text } from "../../i18n/threads.ts";
 import { channelName, channels, signedName } from "../../store/channels.ts";
 import { authorName } from "../../store/guilds.ts";
+import { place } from "../../store/place.ts";
 import { isUnread, mentionsIn } from "../../store/reads.ts";
 import { isBlocked } from "../../store/relationships.ts";
 import { messages as words } from "../../i18n/messages.ts";
@@ -17,6 +18,7 @@ import { Attachments } from "../Attachments.tsx";
 import { AppMark, AuthorFace } from "../Face.tsx";
 import { Markdown } from "../Markdown.tsx";
 import { lastActive } from "./lastActive.ts";
+import { followThread } from "./navigation.ts";
 import { isLocked, parentOf, pathOf } from "./rights.ts";
 import styles from "./threads.module.css";
 
@@ -35,7 +37,7 @@ function Link(props: Props): JSX.Element {
   return (
     <Show when={channels[id()]}>
       {(thread) => (
-        <a class={styles.link} href={pathOf(thread())} data-unread={isUnread(thread()) || undefined} onClick={follow}>
+        <a class={styles.link} href={pathOf(thread())} data-unread={isUnread(thread()) || undefined} onClick={(event) => followThread(event, thread())}>
           <Icon name={isLocked(thread()) ? "lock" : isArchived(thread()) ? "archive" : "thread"} size={18} />
           <b class="cut">{channelName(thread())}</b>
           <span class={styles.count}>{text.messages({ count: thread().message_count ?? 0 })}</span>
@@ -59,7 +61,7 @@ function Starter(props: Props): JSX.Element {
             <AppMark author={first().author} />
             <Show when={parentOf(props.channel)}>
               {(parent) => (
-                <a class="small cut" href={`${pathOf(parent())}/${first().id}`} onClick={follow}>
+                <a class="small cut" href={`${pathOf(parent())}/${first().id}${place().thread ? `/threads/${place().thread}` : ""}`} onClick={follow}>
                   {text.toStarter({ channel: signedName(parent()) })}
                 </a>
               )}

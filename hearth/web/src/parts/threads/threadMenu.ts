@@ -25,7 +25,7 @@ export const change = (thread: Channel, to: ThreadChange): void => void attempt(
 /** Run an action that takes a thread away. If the thread is on screen, its channel takes its place. */
 async function part(thread: Channel, action: () => Promise<void>): Promise<void> {
   const { id, guild_id, parent_id } = thread;
-  if (place().channel === id) navigate(`/channels/${guild_id}/${parent_id}`, { replace: true });
+  if (place().channel === id || place().thread === id) navigate(`/channels/${guild_id}/${parent_id}`, { replace: true });
   await action();
   apply("THREAD_DELETE", { id });
 }
