@@ -64,13 +64,12 @@ SETTINGS = {
         },
     ),
     "update_guild_role": Effects(
-        "name color colors",
+        "name color colors icon unicode_emoji",
         {
             "core/permissions.py": "permissions",
             "net/gateway/lists.py": "hoist",
             "core/mentions.py": "mentionable",
         },
-        {OTHER_CLIENTS: "icon unicode_emoji"},
     ),
     "update_guild_emoji": Effects("name", {"actions/messages/emoji_access.py": "roles"}),
     "create_channel_invite": Effects(
@@ -133,8 +132,9 @@ SETTINGS = {
             "core/notifying.py": "message_notifications muted:muted_at mute_config:mute_until_ms "
             "suppress_everyone suppress_roles mobile_push channel_overrides:overrides",
             "actions/community/event_clock.py": "mute_scheduled_events",
+            "web/src/store/notify.ts": "hide_muted_channels",
         },
-        inert={NO_FEATURE: "notify_highlights", OTHER_CLIENTS: "hide_muted_channels flags"},
+        inert={NO_FEATURE: "notify_highlights", OTHER_CLIENTS: "flags"},
     ),
     "update_notification_preferences": Effects(
         applied={
@@ -143,6 +143,39 @@ SETTINGS = {
         }
     ),
 }
+
+CONTROLS = {
+    "update_guild": {
+        "views/GuildSettings.tsx": "name description icon",
+        "views/Defaults.tsx": "verification_level default_message_notifications "
+        "system_channel_id system_channel_flags",
+        "views/community/MoreSettings.tsx": "banner preferred_locale afk_channel_id afk_timeout "
+        "rules_channel_id public_updates_channel_id features",
+        "views/desk/Raids.tsx": "safety_alerts_channel_id",
+        "views/welcome/Greeting.tsx": "home_header",
+        "views/Transfer.tsx": "owner_id",
+    },
+    "set_guild_mfa_level": {"views/community/MoreSettings.tsx": "level:setMfaLevel"},
+    "update_guild_bots": {"views/Bots.tsx": "capped"},
+    "update_guild_widget_settings": {"views/outside/Widget.tsx": "enabled channel_id"},
+    "update_channel": {
+        "parts/dialogs/EditChannel.tsx": "name topic type parent_id permission_overwrites nsfw "
+        "rate_limit_per_user user_limit bitrate video_quality_mode rtc_region link_previews",
+        "parts/ChannelTree.tsx": "position:moveStep",
+        "parts/dialogs/EditGroup.tsx": "icon owner",
+        "parts/forum/ThreadSettings.tsx": "available_tags flags default_auto_archive_duration "
+        "default_thread_rate_limit_per_user default_tag_setting default_reaction_emoji "
+        "default_sort_order default_forum_layout",
+        "parts/dialogs/EditThread.tsx": "applied_tags auto_archive_duration invitable",
+        "parts/threads/threadMenu.ts": "archived locked",
+    },
+    "update_guild_role": {
+        "views/Roles.tsx": "name color colors:color permissions hoist mentionable",
+        "views/roles/RoleIconField.tsx": "icon unicode_emoji",
+    },
+    "update_guild_emoji": {"views/Emojis.tsx": "name", "views/community/EmojiRoles.tsx": "roles"},
+}
+"""The files below `hearth/web/src/` with the controls for channel and community settings."""
 
 INERT_PERMISSIONS = (
     "USE_EMBEDDED_ACTIVITIES",
@@ -153,7 +186,6 @@ INERT_PERMISSIONS = (
 
 INERT_PARTS = (
     ("update_guild", "`system_channel_flags`, except `SUPPRESS_JOIN_NOTIFICATIONS`", NO_FEATURE),
-    ("update_channel", "`HIDE_MEDIA_DOWNLOAD_OPTIONS` in `flags`", OTHER_CLIENTS),
     ("update_guild_role", "`secondary_color` and `tertiary_color` in `colors`", OTHER_CLIENTS),
     ("update_guild_role", ", ".join(f"`{name}`" for name in INERT_PERMISSIONS), NO_FEATURE),
     ("update_notification_settings", "`collapsed` and `flags` of a channel", OTHER_CLIENTS),

@@ -1,5 +1,6 @@
 """The order of roles and channels, in one World and in two."""
 
+from itertools import pairwise, permutations
 from typing import Any
 
 from hearth.actions.guilds.channels import MOST_CHANNELS
@@ -165,3 +166,26 @@ async def test_moving_many_channels_cannot_overfill_a_category(house: House) -> 
     await house.call(name, ANN, [{"id": ids[0], "parent_id": None}], **where)
     house.told()
     await house.call(name, ANN, body[50:], **where)
+
+
+async def test_a_moderator_reorders_roles_that_share_a_position(house: House) -> None:
+    body = {"permissions": str(int(P.MANAGE_ROLES))}
+    created = [await house.call("create_guild_role", ANN, body, guild_id=GUILD) for _ in range(6)]
+    order = [int(role["id"]) for role in created]
+    own = order[1]
+    await house.call("add_guild_member_role", ANN, guild_id=GUILD, user_id=BOB, role_id=own)
+    for start, end in permutations(range(2, 6), 2):
+        move = {"target_id": str(order[end])}
+        roles = await house.call("move_guild_role", BOB, move, guild_id=GUILD, role_id=order[start])
+        order.insert(end, order.pop(start))
+        positions = {int(role["id"]): role["position"] for role in roles}
+        assert all(positions[high] > positions[low] for high, low in pairwise([*order, GUILD]))
+    for error, role_id, target_id in (
+        (MISSING_PERMISSIONS, order[2], own),
+        (MISSING_PERMISSIONS, own, order[2]),
+        (INVALID_FORM, order[2], GUILD),
+        (INVALID_FORM, GUILD, order[2]),
+        (UNKNOWN_ROLE, order[2], own + 10**15),
+    ):
+        move = {"target_id": str(target_id)}
+        await house.refused(error, "move_guild_role", BOB, move, guild_id=GUILD, role_id=role_id)

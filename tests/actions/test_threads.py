@@ -52,6 +52,16 @@ async def test_a_thread_from_a_message_has_its_id_and_opens_with_it(house: House
     await house.refused(errors.UNKNOWN_CHANNEL, "get_channel", ANN, channel_id=source)
 
 
+@pytest.mark.parametrize("blocks", [False, True])
+async def test_the_author_of_the_starting_message_joins(house: House, blocks: bool) -> None:
+    source = await say(house, ANN, TEXT, "Tea?")
+    if blocks:
+        await house.call("create_relationship", ANN, {"type": 2}, user_id=BOB)
+    at = {"channel_id": TEXT, "message_id": source}
+    await house.call("create_thread_from_message", BOB, {"name": "Tea"}, **at)
+    assert {*await member_ids(house, source)} == ({BOB} if blocks else {ANN, BOB})
+
+
 async def test_only_public_threads_are_announced_in_their_channel(house: House) -> None:
     made = await house.call("create_thread", BOB, {"name": "secret"}, channel_id=TEXT)
     assert (made["type"], made["thread_metadata"]["invitable"]) == (PRIVATE, True)

@@ -368,6 +368,11 @@ async def an_order(house: House) -> dict[str, Any]:
     return {"json": [{"id": await house.target(), "position": 1}]}
 
 
+async def a_role_move(house: House) -> dict[str, Any]:
+    role_id = await house.target()
+    return {"role_id": role_id, "json": {"target_id": role_id}}
+
+
 async def a_ban(house: House) -> dict[str, Any]:
     await house.do("PUT", f"/guilds/{house.guild}/bans/{house.bad.id}")
     return {"user_id": house.bad.id}
@@ -989,6 +994,7 @@ REST: dict[str, Row] = {
         in_guild(404), P.KICK_MEMBERS, {"action": "APPROVED"}, no_request
     ),
     "bulk_update_guild_roles": Row(in_guild(200, below=50013), P.MANAGE_ROLES, prepare=an_order),
+    "move_guild_role": Row(in_guild(200, below=50013), P.MANAGE_ROLES, prepare=a_role_move),
     "guild_role_member_counts": Row(in_guild(200, 200)),
     "bulk_update_guild_channels": Row(
         in_guild(204) | {"blind": 50013}, P.MANAGE_CHANNELS, prepare=a_place

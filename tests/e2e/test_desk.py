@@ -138,6 +138,7 @@ async def test_each_change_of_permissions_has_a_dry_run(
     await expect(link).to_be_visible()
 
     await page.goto(f"{server.url}/settings/guild/{guild}/roles#{role}")
+    await page.get_by_role("radio", name="Permissions").check()
     await page.get_by_role("switch", name="Administrator").check()
     await button("Save").click()
     await expect(page.get_by_text("1 member will gain access to Staff")).to_be_visible()

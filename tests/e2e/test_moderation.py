@@ -174,6 +174,7 @@ async def test_unsaved_role_changes_are_kept(
     await wardens.click()
     # A role without a colour says so, and is not black.
     await expect(page.get_by_role("switch", name="Role color")).not_to_be_checked()
+    await page.get_by_role("radio", name="Permissions").check()
     await page.get_by_role("switch", name="Ban members").check()
     await page.get_by_role("button", name="Keepers").click()
     await expect(page.get_by_role("switch", name="Ban members")).not_to_be_checked()

@@ -29,6 +29,7 @@ async def use_threads(ann: Reader, bob: Client, channel: str, look: Look) -> Non
     await expect(page.get_by_label("Thread name")).to_have_value("Glaze day")
     await page.keyboard.press("Enter")
     await expect(page.get_by_role("link", name="Show in #general")).to_be_visible()
+    await page.get_by_role("button", name="Open in full view").click()
     thread = page.url.rpartition("/")[2]
     await ann.say("Saturday?")
     await expect(page.get_by_role("article").filter(has_text="Saturday?")).to_be_visible()
@@ -107,7 +108,8 @@ async def use_a_forum(page: Page, bob: Client, forum: str, look: Look) -> None:
     await look(page, "new post")
     await page.get_by_role("button", name="Post", exact=True).click()
     await expect(page.get_by_role("article").get_by_role("img", name="a.png")).to_be_visible()
-    await expect(page.get_by_role("main").locator("textarea")).to_be_focused()
+    await expect(page.locator("[data-thread] textarea")).to_be_focused()
+    await page.get_by_role("button", name="Open in full view").click()
     await choose(page, "Post options", "Pin post")
     await look(page, "post")
 

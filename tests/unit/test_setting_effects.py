@@ -12,7 +12,7 @@ from hearth.config.sections import Config
 from hearth.core.deferred import ROWS
 from hearth.core.operations import OPERATIONS
 from hearth.core.permissions import BITS
-from tests.setting_effects import INERT_PERMISSIONS, SETTINGS
+from tests.setting_effects import CONTROLS, INERT_PERMISSIONS, SETTINGS
 
 assert MODULES
 
@@ -38,10 +38,24 @@ def test_every_field_is_decided(operation: str) -> None:
     assert decided == {*OPERATIONS[operation].body.__struct_fields__}
 
 
+@pytest.mark.parametrize(
+    "operation", [name for name in SETTINGS if re.match(r"(update|set)_(guild|channel)", name)]
+)
+def test_every_effective_setting_has_a_control(operation: str) -> None:
+    shown, applied, _ = SETTINGS[operation]
+    effective = " ".join([shown, *(applied or {}).values()]).split()
+    controlled: set[str] = set()
+    for path, names in CONTROLS[operation].items():
+        for name in names.split():
+            controlled.add(name.partition(":")[0])
+            assert name.rpartition(":")[2] in words_in(f"web/src/{path}"), f"{path} lacks {name}"
+    assert controlled == {name.partition(":")[0] for name in effective}
+
+
 def test_screens_offer_no_inert_setting() -> None:
     lists = (names for each in SETTINGS.values() for names in (each.inert or {}).values())
     inert = {*" ".join(lists).split(), *INERT_PERMISSIONS}
-    homonyms = {"flags", "icon", "mode", "region", "splash", "tags", "theme"}
+    homonyms = {"afk_timeout", "flags", "mode", "region", "splash", "tags", "theme"}
     screens = words_in("web/src/**/*.tsx", "web/src/parts/permissionWords.ts")
     assert (inert - homonyms) & screens == set()
 

@@ -154,6 +154,7 @@ BEYOND = {
     "get_my_verification": "members see what they lack for the verification level",
     "get_guild_bot": "members see what one bot may do",
     "take_over_guild_bot": "managers answer for a bot in place of the person who added it",
+    "move_guild_role": "reorders roles that share a position",
     "update_guild_bots": "administrators cap bots at the people who added them",
     "find_guild_members": "moderators search and filter members",
     "act_on_guild_members": "act on many at once",

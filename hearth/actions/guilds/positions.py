@@ -27,11 +27,14 @@ from hearth.core.events.base import Event
 from hearth.core.events.guilds import ChannelUpdate, GuildRoleUpdate
 from hearth.core.models.audit import AuditAction
 from hearth.core.models.channels import MOST_CHANNELS, MOST_CHANNELS_PER_CATEGORY, Channel
-from hearth.core.models.positions import ChannelPosition, RolePosition
+from hearth.core.models.positions import ChannelPosition, RoleMove, RolePosition
 from hearth.core.models.roles import MOST_ROLES, Role, RoleObject, role_object
 from hearth.core.operations import operation
-from hearth.core.permissions import P, outranks
+from hearth.core.permissions import P, outranks, rank
 from hearth.world.scopes import Audit, InGuild
+
+MAX_KEPT_POSITION = 1 << 30
+"""A move lowers greater role positions, so that spreading them out cannot overflow 32 bits."""
 
 
 @operation("PATCH", "/guilds/{guild_id}/roles", needs=P.MANAGE_ROLES, commits=True)
@@ -57,6 +60,38 @@ async def bulk_update_guild_roles(
         if here.member is not None and not outranks(here.snapshot, here.member, after):
             raise Refused(MISSING_PERMISSIONS)
         moved[each.id] = after
+    return await _commit_positions(here, moved)
+
+
+@operation("POST", "/guilds/{guild_id}/roles/{role_id}/move", needs=P.MANAGE_ROLES, commits=True)
+async def move_guild_role(here: InGuild, role_id: int, body: RoleMove) -> list[RoleObject]:
+    """Move a role to the place of another, and return all roles.
+
+    New roles share one position, so even roles above the caller may need new numbers. Their order
+    stays the same.
+    """
+    role, target = here.role(role_id, UNKNOWN_ROLE), here.role(body.target_id, UNKNOWN_ROLE)
+    may_change(here, role)
+    may_change(here, target)
+    if here.guild.id in (role.id, target.id):
+        text = "@everyone is always the lowest role."
+        raise invalid_form((("target_id",), "ROLE_POSITION_INVALID", text))
+    if role == target:
+        return await _commit_positions(here, {})
+    before = sorted(here.snapshot.roles.values(), key=rank)[1:]
+    after = [other for other in before if other != role]
+    after.insert(before.index(target), role)
+    moved: dict[int, Role] = {}
+    position = 0
+    for previous, current in zip(before, after, strict=True):
+        position = max(position + 1, min(previous.position, MAX_KEPT_POSITION))
+        moved[current.id] = replace(current, position=position)
+    return await _commit_positions(here, moved)
+
+
+async def _commit_positions(here: InGuild, moved: dict[int, Role]) -> list[RoleObject]:
+    """Commit the roles whose position has changed, and return all roles."""
+    roles = here.snapshot.roles
     changed = [role for role in moved.values() if role != roles[role.id]]
     if changed:
         await here.commit(

@@ -16,6 +16,12 @@ class RolePosition(Struct, kw_only=True):
     position: Position | None = None
 
 
+class RoleMove(Struct, kw_only=True):
+    """Body of move_guild_role: the role whose place the moved role takes."""
+
+    target_id: Snowflake
+
+
 class ChannelPosition(Struct, kw_only=True):
     """The new place of a channel, and whether it copies the overwrites of its category."""
 

@@ -16,6 +16,10 @@ export async function renameEmoji(guildId: Id, emojiId: Id, name: string): Promi
   await request("PATCH", `/guilds/${guildId}/emojis/${emojiId}`, { body: { name } });
 }
 
+export async function setEmojiRoles(guildId: Id, emojiId: Id, roles: Id[]): Promise<void> {
+  await request("PATCH", `/guilds/${guildId}/emojis/${emojiId}`, { body: { roles } });
+}
+
 export async function deleteEmoji(guildId: Id, emojiId: Id): Promise<void> {
   await request("DELETE", `/guilds/${guildId}/emojis/${emojiId}`);
 }

@@ -1,6 +1,6 @@
 // Actions on guilds: join them, and change their channels, invites, roles and members.
 // The first page does not load this file.
-import { createEffect, createRoot } from "solid-js";
+import { batch, createEffect, createRoot } from "solid-js";
 import { request } from "../api/client.ts";
 import { followers } from "../core/sync.ts";
 import type { ThreadDefaults } from "../core/threads.ts";
@@ -30,6 +30,11 @@ export function arrival(guildId: Id): Promise<void> {
 
 export async function changeGuild(guildId: Id, change: Record<string, unknown>): Promise<void> {
   await request("PATCH", `/guilds/${guildId}`, { body: change });
+}
+
+/** Set whether moderators need two-factor authentication. */
+export async function setMfaLevel(guildId: Id, level: number): Promise<void> {
+  await request("POST", `/guilds/${guildId}/mfa`, { body: { level } });
 }
 
 export async function leaveGuild(guildId: Id): Promise<void> {
@@ -75,8 +80,14 @@ export interface ChannelForm {
   topic?: string | null;
   parent_id?: Id | null;
   rate_limit_per_user?: number;
+  nsfw?: boolean;
+  bitrate?: number;
+  user_limit?: number;
+  video_quality_mode?: number;
   rtc_region?: string | null;
   link_previews?: boolean;
+  /** The new owner of a group. */
+  owner?: Id;
   /** Picture of a group, as a data URI. */
   icon?: string | null;
   permission_overwrites?: Overwrite[];
@@ -159,8 +170,10 @@ export async function deleteRole(guildId: Id, roleId: Id): Promise<void> {
   await request("DELETE", `/guilds/${guildId}/roles/${roleId}`);
 }
 
-export async function moveRole(guildId: Id, roleId: Id, position: number): Promise<void> {
-  await request("PATCH", `/guilds/${guildId}/roles`, { body: [{ id: roleId, position }] });
+/** Move a role to the place of another. The roles between them shift by one. */
+export async function moveRole(guildId: Id, roleId: Id, targetId: Id): Promise<void> {
+  const roles = await request<Role[]>("POST", `/guilds/${guildId}/roles/${roleId}/move`, { body: { target_id: targetId } });
+  batch(() => roles.forEach((role) => apply("GUILD_ROLE_UPDATE", { guild_id: guildId, role })));
 }
 
 export async function giveRole(guildId: Id, userId: Id, roleId: Id, on: boolean): Promise<void> {

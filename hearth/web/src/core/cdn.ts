@@ -40,6 +40,10 @@ export function iconUrl(guild: Pick<Guild, "id" | "icon">): string | undefined {
   return guild.icon ? `/cdn/icons/${guild.id}/${guild.icon}.${format(guild.icon)}?size=${SIZE}` : undefined;
 }
 
+export function guildBannerUrl(guild: Pick<Guild, "id" | "banner">): string | undefined {
+  return guild.banner ? `/cdn/banners/${guild.id}/${guild.banner}.webp?size=512` : undefined;
+}
+
 export function groupIconUrl(channel: Pick<Channel, "id" | "icon">): string | undefined {
   return channel.icon ? `/cdn/channel-icons/${channel.id}/${channel.icon}.${format(channel.icon)}?size=${SIZE}` : undefined;
 }

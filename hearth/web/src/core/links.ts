@@ -9,6 +9,8 @@ export interface LinkedPlace {
 }
 
 const DISCORD = /^(?:(?:www|ptb|canary)\.)?discord(?:app)?\.com$/;
+/** A URL copied while a thread is open beside its channel links to the thread. */
+const SPLIT_VIEW = /^(\/channels\/\d+)(?:\/\d+){1,2}\/threads(?=\/\d)/;
 const PLACE = /^\/channels\/(@me|\d{1,20})(?:\/(\d{1,20}))?(?:\/(\d{1,20}))?\/?$/;
 
 /** Return the place that an address names, or null; `origin` is the address of this server. */
@@ -16,7 +18,7 @@ export function linkedPlace(url: string, origin: string): LinkedPlace | null {
   if (!URL.canParse(url)) return null;
   const { hostname, pathname, origin: from } = new URL(url);
   // Bot libraries write Discord's address into the links to messages.
-  const found = from === origin || DISCORD.test(hostname) ? PLACE.exec(pathname) : null;
+  const found = from === origin || DISCORD.test(hostname) ? PLACE.exec(pathname.replace(SPLIT_VIEW, "$1")) : null;
   return found && { guild: found[1] as Id, channel: found[2] ?? null, message: found[3] ?? null };
 }
 

@@ -55,6 +55,8 @@ export interface Role {
   permissions: string;
   managed: boolean;
   mentionable: boolean;
+  icon?: string | null;
+  unicode_emoji?: string | null;
 }
 
 export interface Overwrite {
@@ -150,6 +152,8 @@ export interface Emoji {
   animated?: boolean;
   /** False beyond the limit, after an import. Only old messages show such an emoji. */
   available?: boolean;
+  /** If not empty, only members with one of these roles can use the emoji. */
+  roles?: Id[];
   /** The creator, sent only to people who can manage it. */
   user?: User;
 }
@@ -218,6 +222,12 @@ export interface Guild {
   mfa_level: number;
   verification_level?: number;
   features?: string[];
+  banner?: string | null;
+  preferred_locale?: string;
+  afk_channel_id?: Id | null;
+  afk_timeout?: number;
+  rules_channel_id?: Id | null;
+  public_updates_channel_id?: Id | null;
   home_header?: string | null;
   safety_alerts_channel_id?: Id | null;
   incidents_data?: { invites_disabled_until: string | null; dms_disabled_until: string | null; raid_detected_at?: string } | null;
@@ -394,6 +404,7 @@ export interface NotificationSettings {
   message_notifications: number;
   suppress_everyone: boolean;
   suppress_roles: boolean;
+  hide_muted_channels?: boolean;
   mute_scheduled_events?: boolean;
   mute_config?: MuteConfig | null;
   channel_overrides: { channel_id: Id; muted: boolean; message_notifications: number; mute_config?: MuteConfig | null }[];

@@ -76,7 +76,7 @@ export const dialogs = texts("dialogs", {
     newTitle: "Create channel",
     newCategory: "Create category",
     kind: "Type",
-    kinds: { text: "Text", voice: "Voice", stage: "Stage", news: "Announcement", forum: "Forum", media: "Media", category: "Category" },
+    kinds: { text: "Text", voice: "Voice", stage: "Stage", news: "Announcement", forum: "Forum", media: "Media" },
     purposes: {
       text: "Send messages, images and files.",
       voice: "Hang out with voice, video and screen sharing.",
@@ -84,7 +84,6 @@ export const dialogs = texts("dialogs", {
       news: "Post updates that other communities can follow.",
       forum: "Each topic is a post with its own replies.",
       media: "Posts with images and videos, shown as a gallery.",
-      category: "A heading that groups channels in the list.",
     },
     examples: { text: "ideas", voice: "Lounge", stage: "Town hall", news: "announcements", forum: "help", media: "photos", category: "Projects" },
     category: "Category",

@@ -3,6 +3,8 @@ import { texts } from "./index.ts";
 
 export const guildMenu = texts("guildMenu", {
   events: "Events",
+  hideMuted: "Hide muted channels",
+  createCategory: "Create category",
   createEvent: "Create event",
   claim: "Your old messages",
   viewAs: "View as…",

@@ -92,6 +92,8 @@ export const shell = texts("shell", {
     none: "No channels yet. Create the first one from the menu above.",
     hidden: "You can't see any channels here.",
     private: "{name}, private",
+    duplicate: "Duplicate channel",
+    ageMark: "18+",
     adults: "{name}, age-restricted",
     unreadAbove: "Unread above",
     unreadBelow: "Unread below",

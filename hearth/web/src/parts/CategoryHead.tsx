@@ -9,6 +9,7 @@ import { atPointer, Menu, type MenuItem, type Spot } from "../ui/Menu.tsx";
 import { canStep, dragging, moveKeys, moveStep, over } from "./channelMoves.ts";
 import styles from "./ChannelTree.module.css";
 import { openDialog } from "./dialogs.ts";
+import { copyIdItem } from "./menus/copyId.ts";
 import { MoreButton } from "./MoreButton.tsx";
 import { muteItem } from "./muting.ts";
 import { readChannels } from "./reading.ts";
@@ -57,7 +58,7 @@ export function CategoryHead(props: { category: Channel; open: boolean; onFold: 
       <Show when={manage()}>
         <IconButton icon="plus" size={16} label={text.addIn({ name: name() })} onClick={add} />
       </Show>
-      <Show when={menu()}>{(at) => <Menu label={name()} at={at()} items={items()} onClose={() => setMenu(null)} />}</Show>
+      <Show when={menu()}>{(at) => <Menu label={name()} at={at()} items={[...items(), copyIdItem("category", props.category.id)]} onClose={() => setMenu(null)} />}</Show>
     </div>
   );
 }

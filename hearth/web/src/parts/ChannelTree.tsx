@@ -1,12 +1,14 @@
 // The channels of a community by category. A folded category shows only channels with something new.
 import { createMemo, createSignal, For, type JSX, lazy, Show, Suspense } from "solid-js";
 import { join } from "../actions/voice.ts";
+import { guildBannerUrl } from "../core/cdn.ts";
 import { isAside, isForum, isThread } from "../core/threads.ts";
 import { type Channel, ChannelType, type Id } from "../core/types.ts";
 import { shell } from "../i18n/shell.ts";
 import { threadLinks } from "../i18n/threadLinks.ts";
 import { type Branch, channelName, channels, channelTree, isRestricted, isVoice, isWritten, may, mayIn } from "../store/channels.ts";
-import { mutedChannel } from "../store/notify.ts";
+import { guilds } from "../store/guilds.ts";
+import { isHiddenByMute, mutedChannel } from "../store/notify.ts";
 import { isOnScreen, place, setPane } from "../store/place.ts";
 import { plannedIn } from "../store/planned.ts";
 import { folded, setFolded } from "../store/prefs.ts";
@@ -21,6 +23,7 @@ import styles from "./ChannelTree.module.css";
 import { CategoryHead } from "./CategoryHead.tsx";
 import { canStep, dragged, dragging, moveKeys, moveStep, over, told } from "./channelMoves.ts";
 import { openDialog } from "./dialogs.ts";
+import { copyIdItem } from "./menus/copyId.ts";
 import { MoreButton } from "./MoreButton.tsx";
 import { muteItem } from "./muting.ts";
 import { readChannels } from "./reading.ts";
@@ -33,6 +36,7 @@ const EventsEntry = lazy(() => import("./events/EventsEntry.tsx"));
 const text = shell.channels;
 
 export function channelIcon(channel: Channel): IconName {
+  if (guilds[channel.guild_id ?? ""]?.rules_channel_id === channel.id) return "rules";
   if (channel.type === ChannelType.STAGE) return "stage";
   if (isVoice(channel)) return "volume";
   if (channel.type === ChannelType.ANNOUNCEMENT) return "megaphone";
@@ -52,6 +56,9 @@ export function ChannelTree(props: { guildId: string }): JSX.Element {
     return found;
   });
   const matters = (one: Channel) => isUnread(one) || isOnScreen(one.id);
+  const needsAttention = (channel: Channel) => isOnScreen(channel.id) || own.channelId === channel.id || mentionsIn(channel) > 0;
+  const listed = (channel: Channel | null) =>
+    channel !== null && (!isHiddenByMute(channel) || needsAttention(channel) || threads()[channel.id]?.some(needsAttention));
   const shown = (list: Channel[], category: Channel | null) =>
     category && folded().includes(category.id)
       ? list.filter((one) => matters(one) || voicesIn(one).length > 0 || threads()[one.id]?.some(matters))
@@ -65,6 +72,9 @@ export function ChannelTree(props: { guildId: string }): JSX.Element {
   return (
     <nav ref={nav} class={styles.tree} aria-label={text.label}>
       <UnreadPill list={() => nav} side="above" />
+      <Show when={guildBannerUrl({ id: props.guildId, banner: guilds[props.guildId]?.banner })}>
+        {(url) => <img class={styles.banner} src={url()} alt="" />}
+      </Show>
       <Show when={plannedIn(props.guildId).length}>
         <Suspense>
           <EventsEntry guildId={props.guildId} />
@@ -75,7 +85,7 @@ export function ChannelTree(props: { guildId: string }): JSX.Element {
           // A branch that disappears is still asked for its channels once.
           const branch = createMemo<Branch>((before) => find(key) ?? before, find(key) as Branch);
           return (
-            <Show when={branch().category || branch().channels.length}>
+            <Show when={listed(branch().category) || branch().channels.some(listed)}>
               <section>
                 <Show when={branch().category}>
                   {(category) => (
@@ -83,7 +93,7 @@ export function ChannelTree(props: { guildId: string }): JSX.Element {
                   )}
                 </Show>
                 <ul>
-                  <For each={shown(branch().channels, branch().category)}>
+                  <For each={shown(branch().channels.filter(listed), branch().category)}>
                     {(channel) => (
                       <>
                         <Entry channel={channel} />
@@ -138,24 +148,32 @@ function Entry(props: { channel: Channel }): JSX.Element {
     if (manage() || may(props.channel, "MANAGE_ROLES") || may(props.channel, "MANAGE_WEBHOOKS")) {
       list.push({ text: text.edit, icon: "gear", apart: true, run: () => openDialog({ kind: "edit", channelId: props.channel.id }) });
     }
-    return list;
+    const { id, guild_id: guildId } = props.channel;
+    if (guildId && mayIn(guildId, "MANAGE_CHANNELS")) {
+      list.push({ text: text.duplicate, icon: "plus", run: () => openDialog({ kind: "channel", guildId, sourceId: id }) });
+    }
+    return [...list, copyIdItem("channel", id)];
   };
   /** The label for screen readers: the name, the type, and what is new. */
   const spoken = () => {
     const kind = stages[props.channel.id] ? text.stage : voice() ? text.voice : isForum(props.channel) ? threadLinks.forum : undefined;
     const typed = kind ? kind({ name: name() }) : name();
-    const named = props.channel.nsfw ? text.adults({ name: typed }) : isRestricted(props.channel) ? text.private({ name: typed }) : typed;
+    const locked = isRestricted(props.channel) ? text.private({ name: typed }) : typed;
+    const named = props.channel.nsfw ? text.adults({ name: locked }) : locked;
     return count() ? text.mentions({ name: named, count: count() }) : unread() ? text.unread({ name: named }) : named;
   };
   const inside = () => (
     <>
       <span class={styles.icon}>
         <Icon name={voice() && !enterable() ? "lock" : channelIcon(props.channel)} size={18} />
-        <Show when={props.channel.nsfw || (isRestricted(props.channel) && (!voice() || enterable()))}>
-          <Icon name={props.channel.nsfw ? "warning" : "lock"} size={12} class={styles.mark} />
+        <Show when={isRestricted(props.channel) && (!voice() || enterable())}>
+          <Icon name="lock" size={14} class={styles.mark} />
         </Show>
       </span>
       <span class="cut grow">{name()}</span>
+      <Show when={props.channel.nsfw}>
+        <span class={styles.age} aria-hidden="true">{text.ageMark}</span>
+      </Show>
       <Show when={stages[props.channel.id]}>
         {(stage) => (
           <span class={styles.live} title={stage().topic}>

@@ -62,7 +62,7 @@ export function Dialogs(): JSX.Element {
           <AddGuild onClose={closeDialog} />
         </Match>
         <Match when={of("channel")}>
-          {(asked) => <NewChannel guildId={asked().guildId} parentId={asked().parentId ?? null} onClose={closeDialog} />}
+          {(asked) => <NewChannel {...asked()} onClose={closeDialog} />}
         </Match>
         <Match when={of("edit")}>{(asked) => <EditChannel channelId={asked().channelId} onClose={closeDialog} />}</Match>
         <Match when={of("invite")}>{(asked) => <InvitePeople channelId={asked().channelId} onClose={closeDialog} />}</Match>

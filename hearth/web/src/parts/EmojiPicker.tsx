@@ -4,7 +4,7 @@ import { emojiTable as all, loadEmoji } from "../actions/emojiNames.ts";
 import { emojiUrl } from "../core/cdn.ts";
 import type { Emoji } from "../core/types.ts";
 import { pickers } from "../i18n/pickers.ts";
-import { emojiGuilds } from "../store/channels.ts";
+import { allowedEmojis, emojiGuilds } from "../store/channels.ts";
 import { remembered } from "../store/kept.ts";
 import { skinTone } from "../store/prefs.ts";
 import { attempt } from "../ui/toast.tsx";
@@ -45,7 +45,7 @@ export function EmojiGrid(props: { asked: Omit<Asked, "at">; onClose: () => void
   const own = createMemo(() =>
     emojiGuilds(props.asked.guildId).map((guild): Group => [
       guild.id === props.asked.guildId ? pickers.thisCommunity : guild.name,
-      guild.emojis.filter((one) => one.available !== false).map(({ id, name, animated }) => tile({ id, name, animated }, name ?? "")),
+      allowedEmojis(guild).filter((one) => one.available !== false).map(({ id, name, animated }) => tile({ id, name, animated }, name ?? "")),
     ]),
   );
   const groups = createMemo((): Group[] => [

@@ -1,9 +1,11 @@
 // The menu of the community on screen.
 import type { JSX } from "solid-js";
+import { changeNotifications } from "../actions/social.ts";
 import type { Guild } from "../core/types.ts";
 import { guildMenu } from "../i18n/guildMenu.ts";
 import { shell } from "../i18n/shell.ts";
 import { mayIn } from "../store/channels.ts";
+import { notifications } from "../store/notify.ts";
 import { myId } from "../store/session.ts";
 import { Menu, type MenuItem, type Spot } from "../ui/Menu.tsx";
 import { attempt } from "../ui/toast.tsx";
@@ -20,12 +22,15 @@ export default function GuildMenu(props: { guild: Guild; at: Spot; onClose: () =
     const list = inviteItems(id());
     list.push(...readGuilds([id()]), muteItem(props.at, id()));
     list.push({ text: shell.notifications, icon: "bell", run: () => openDialog({ kind: "notify", guildId: id() }) });
+    const hidden = notifications[id()]?.hide_muted_channels ?? false;
+    list.push({ text: guildMenu.hideMuted, icon: "bellOff", toggle: true, checked: hidden, run: () => void attempt(() => changeNotifications(id(), { hide_muted_channels: !hidden })) });
     const has = (feature: RegExp) => props.guild.features?.some((one) => feature.test(one));
     if (has(/WELCOME|GUIDE/)) list.push({ text: guildMenu.welcome, icon: "compass", run: () => openDialog({ kind: "welcome", guildId: id(), step: "guide" }) });
     if (has(/ONBOARDING/)) list.push({ text: guildMenu.roles, icon: "shield", run: () => openDialog({ kind: "welcome", guildId: id(), step: "roles" }) });
     if (has(/^IMPORTED$/)) list.push({ text: guildMenu.claim, icon: "archive", run: () => openDialog({ kind: "claim", guildId: id() }) });
     if (mayIn(id(), "CHANGE_NICKNAME")) list.push({ text: guildMenu.nickname, icon: "pencil", run: () => openDialog({ kind: "moderate", guildId: id(), userId: myId(), what: "rename" }) });
     if (mayIn(id(), "MANAGE_CHANNELS")) list.push({ text: shell.channels.add, icon: "plus", apart: true, run: () => openDialog({ kind: "channel", guildId: id() }) });
+    if (mayIn(id(), "MANAGE_CHANNELS")) list.push({ text: guildMenu.createCategory, icon: "folder", run: () => openDialog({ kind: "channel", guildId: id(), isCategory: true }) });
     if (mayIn(id(), "CREATE_EVENTS") || mayIn(id(), "MANAGE_EVENTS")) {
       list.push({ text: guildMenu.createEvent, icon: "calendar", run: () => openDialog({ kind: "events", guildId: id(), create: true }) });
     }

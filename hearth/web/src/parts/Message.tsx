@@ -26,6 +26,7 @@ import { isWrittenByPerson, menuOf, runKey } from "./messageMenu.ts";
 import { MessageTools } from "./MessageTools.tsx";
 import { showProfile } from "./profile.ts";
 import { ReplyBar } from "./ReplyBar.tsx";
+import { memberRoleIcon } from "./roles/RoleIcon.tsx";
 import { systemSign } from "./system.ts";
 import { leave, menuIsAt, reach } from "./toolbar.ts";
 
@@ -168,6 +169,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
         >
           <bdi>{name()}</bdi>
         </button>{" "}
+        {named() && memberRoleIcon(guildId, author().id)}
         {botMark}
         {author().imported && <span class={styles.bot}>{words.imported}</span>}
         <time class={styles.time} datetime={message().timestamp} title={over() ? full(at) : undefined}>

@@ -18,6 +18,7 @@ import { Face } from "./Face.tsx";
 import { Markdown } from "./Markdown.tsx";
 import styles from "./Message.module.css";
 import { plainText } from "./plainText.ts";
+import { memberRoleIcon } from "./roles/RoleIcon.tsx";
 import { Stickers } from "./Stickers.tsx";
 
 export function Pending(props: {
@@ -61,6 +62,7 @@ export function Pending(props: {
             <span class={styles.name} data-colour={colourIn(guildId(), myId()) ? "" : undefined} style={{ "--role": colourIn(guildId(), myId()) }}>
               <bdi>{nameIn(guildId(), myId())}</bdi>
             </span>
+            {memberRoleIcon(guildId(), myId())}
             <time class={styles.time}>{stamp(one().at, today())}</time>
           </div>
           <div class={styles.body}>

@@ -6,7 +6,7 @@ import type { Spot } from "../ui/Menu.tsx";
 
 export type Asked =
   | { kind: "add" }
-  | { kind: "channel"; guildId: Id; parentId?: Id | null }
+  | { kind: "channel"; guildId: Id; parentId?: Id | null; isCategory?: boolean; sourceId?: Id }
   | { kind: "edit"; channelId: Id }
   | { kind: "invite"; channelId: Id }
   | { kind: "notify"; guildId?: Id; channelId?: Id }

@@ -4,7 +4,7 @@ import { permissions as text } from "../i18n/permissions.ts";
 
 export const GROUPS: [group: string, permissions: Permission[]][] = [
   [text.groups.community, [
-    "ADMINISTRATOR", "VIEW_CHANNEL", "MANAGE_CHANNELS", "MANAGE_ROLES", "CREATE_GUILD_EXPRESSIONS",
+    "VIEW_CHANNEL", "MANAGE_CHANNELS", "MANAGE_ROLES", "CREATE_GUILD_EXPRESSIONS",
     "MANAGE_GUILD_EXPRESSIONS", "VIEW_AUDIT_LOG", "MANAGE_WEBHOOKS", "MANAGE_GUILD", "CREATE_EVENTS", "MANAGE_EVENTS",
   ]],
   [text.groups.members, [
@@ -21,6 +21,7 @@ export const GROUPS: [group: string, permissions: Permission[]][] = [
     "USE_VAD", "PRIORITY_SPEAKER", "REQUEST_TO_SPEAK", "SET_VOICE_CHANNEL_STATUS",
     "MUTE_MEMBERS", "DEAFEN_MEMBERS", "MOVE_MEMBERS",
   ]],
+  [text.groups.advanced, ["ADMINISTRATOR"]],
 ];
 
 type Known = keyof typeof text.names;

@@ -160,6 +160,12 @@ function lenders(guildId: Id | undefined, theirs: boolean): Guild[] {
 /** Return the guilds whose emoji the person can use in a guild or, without one, in DMs. */
 export const emojiGuilds = (guildId: Id | undefined): Guild[] => lenders(guildId, mayIn(guildId, "USE_EXTERNAL_EMOJIS"));
 
+/** Return a guild's emoji without those that are limited to other roles. */
+export function allowedEmojis(guild: Guild): Guild["emojis"] {
+  const held = [guild.id, ...(memberOf(guild.id, myId())?.roles ?? [])];
+  return guild.emojis.filter((emoji) => !emoji.roles?.length || emoji.roles.some((id) => held.includes(id)));
+}
+
 /** Return the guilds with stickers that the person can send in a channel. */
 export const stickerGuilds = (channel: Channel): Guild[] =>
   lenders(channel.guild_id, may(channel, "USE_EXTERNAL_STICKERS")).filter((one) => one.stickers.some((each) => each.available));

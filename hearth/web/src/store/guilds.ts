@@ -43,6 +43,12 @@ function shown(d: Whole): Guild {
     verification_level: d.verification_level ?? 0,
     mfa_level: d.mfa_level ?? 0,
     features: d.features ?? [],
+    banner: d.banner,
+    preferred_locale: d.preferred_locale,
+    afk_channel_id: d.afk_channel_id,
+    afk_timeout: d.afk_timeout,
+    rules_channel_id: d.rules_channel_id,
+    public_updates_channel_id: d.public_updates_channel_id,
     home_header: d.home_header,
     safety_alerts_channel_id: d.safety_alerts_channel_id,
     incidents_data: d.incidents_data,
@@ -88,7 +94,7 @@ export function colourIn(guildId: Id | undefined, userId: Id): string | undefine
   let best: Role | undefined;
   for (const id of member.roles) {
     const role = roles[guildId]?.[id];
-    if (role?.color && (!best || role.position > best.position)) best = role;
+    if (role?.color && (!best || (role.position - best.position || compare(best.id, role.id)) > 0)) best = role;
   }
   return best && `#${best.color.toString(16).padStart(6, "0")}`;
 }

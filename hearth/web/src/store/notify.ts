@@ -42,6 +42,13 @@ export function mutedChannel(channel: Channel): boolean {
   return of.channel_overrides.some((one) => places.includes(one.channel_id) && isMuted(one));
 }
 
+/** Return whether "Hide muted channels" applies to a channel. Muting the whole guild hides nothing. */
+export function isHiddenByMute(channel: Channel): boolean {
+  const guild = settings[keyOf(channel.guild_id)];
+  if (!guild?.hide_muted_channels) return false;
+  return guild.channel_overrides.some((override) => placesOf(channel).includes(override.channel_id) && isMuted(override));
+}
+
 /** The levels of guilds and channels. `INHERIT` stands for the level above. */
 export const Level = { ALL: 0, MENTIONS: 1, NOTHING: 2, INHERIT: 3 } as const;
 

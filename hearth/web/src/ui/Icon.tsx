@@ -6,6 +6,7 @@ const PATHS = {
   volume: "M11 5 6.5 9H3v6h3.5L11 19zM15 9.5a3.5 3.5 0 0 1 0 5M17.8 6.5a8 8 0 0 1 0 11",
   megaphone: "M4 10v4l11 4V6zM15 9.5a3 3 0 0 1 0 5M7 15.5 8.5 20",
   thread: "M5 4h14v8.5H9.5L5 16zM9 16.5h6.5L20 20V15",
+  rules: "M5 3.5h14v17H5zM9 9.5l2 2 4-4M9 16h6",
   forum: "M4 4.5h16v15H4zM4 12h16M7.5 8.3h6M7.5 15.8h9",
   picture: "M3.5 5h17v14h-17zM4 16.5l5-5 4.5 4.5 2.5-2.5 4 4M15.5 9.2v.01",
   archive: "M3.5 5h17v4h-17zM5 9v10.5h14V9M10 13h4",

@@ -5,10 +5,9 @@ import { getVerification } from "../actions/verification.ts";
 import { ChannelType, type Guild } from "../core/types.ts";
 import { community } from "../i18n/community.ts";
 import { verification } from "../i18n/verification.ts";
-import { channelTree, mayIn } from "../store/channels.ts";
-import { SelectField } from "../ui/Field.tsx";
+import { mayIn } from "../store/channels.ts";
 import { loaded } from "../ui/loaded.ts";
-import { attempt, say } from "../ui/toast.tsx";
+import { channelOptions, SettingSelect } from "./community/fields.tsx";
 import styles from "./Settings.module.css";
 
 const text = community.defaults;
@@ -19,21 +18,12 @@ const NO_JOIN_MESSAGES = 1;
 export function Defaults(props: { guild: Guild }): JSX.Element {
   /** A menu that saves at once. It shows the saved value again if the server refuses. */
   const menu = (label: string, hint: string, saved: () => string, options: () => [string, string][], change: (value: string) => Record<string, unknown>) => {
-    const save = async (field: HTMLSelectElement) => {
-      if (await attempt(() => changeGuild(props.guild.id, change(field.value)))) say(community.saved);
-      else field.value = saved();
-    };
-    return <SelectField label={label} hint={hint} value={saved()} options={options()} disabled={!mayIn(props.guild.id, "MANAGE_GUILD")} onChange={(event) => void save(event.currentTarget)} />;
+    return <SettingSelect label={label} hint={hint} value={saved()} options={options()} disabled={!mayIn(props.guild.id, "MANAGE_GUILD")} onSave={(value) => changeGuild(props.guild.id, change(value))} />;
   };
   const flags = () => props.guild.system_channel_flags;
   const welcome = () => (flags() & NO_JOIN_MESSAGES ? "" : (props.guild.system_channel_id ?? ""));
   const choose = (id: string) => (id ? { system_channel_id: id, system_channel_flags: flags() & ~NO_JOIN_MESSAGES } : { system_channel_id: null });
-  const channels = (): [string, string][] => {
-    const seen = channelTree(props.guild.id).flatMap((branch) => branch.channels).filter((one) => WRITTEN.includes(one.type));
-    const chosen = welcome();
-    const hidden: [string, string][] = chosen && !seen.some((one) => one.id === chosen) ? [[chosen, text.hidden]] : [];
-    return [["", text.none], ...hidden, ...seen.map((one): [string, string] => [one.id, `#${one.name}`])];
-  };
+  const channels = () => channelOptions(props.guild.id, WRITTEN, welcome(), text.none);
   const level = () => props.guild.verification_level ?? 0;
   const [status] = createResource(() => level() || false, () => getVerification(props.guild.id));
   const levels = (): [string, string][] => {

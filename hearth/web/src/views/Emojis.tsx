@@ -17,6 +17,7 @@ import { Button, IconButton } from "../ui/Button.tsx";
 import { TextField } from "../ui/Field.tsx";
 import { Rows, steady } from "../ui/Rows.tsx";
 import { attempt, say } from "../ui/toast.tsx";
+import { EmojiRoles } from "./community/EmojiRoles.tsx";
 import styles from "./Settings.module.css";
 import own from "./Emojis.module.css";
 
@@ -56,6 +57,7 @@ export default function Emojis(props: { guildId: Id }): JSX.Element {
         canAdd={canAdd()}
         can={(one) => mayIn(props.guildId, "MANAGE_GUILD_EXPRESSIONS") || (canAdd() && one.user?.id === myId())}
         create={(name, image) => createEmoji(props.guildId, name, image)}
+        tools={(emoji) => mayIn(props.guildId, "MANAGE_GUILD_EXPRESSIONS") && <EmojiRoles guildId={props.guildId} emoji={emoji} />}
         rename={(id, name) => renameEmoji(props.guildId, id, name)}
         remove={(one) => askToDeleteEmoji(one, () => deleteEmoji(props.guildId, one.id as Id))}
       />

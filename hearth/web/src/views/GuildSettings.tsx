@@ -20,6 +20,7 @@ import { Rows } from "../ui/Rows.tsx";
 import { attempt, say } from "../ui/toast.tsx";
 import { draftOf } from "../parts/drafts.ts";
 import { copy } from "../ui/clipboard.ts";
+import { MoreSettings } from "./community/MoreSettings.tsx";
 import { Defaults } from "./Defaults.tsx";
 import { deskPage } from "./desk/pages.ts";
 import styles from "./Settings.module.css";
@@ -171,6 +172,7 @@ function Overview(props: { guildId: Id }): JSX.Element {
         </Show>
       </div>
       <Show when={guild()}>{(one) => <Defaults guild={one()} />}</Show>
+      <Show when={guild()}>{(one) => <MoreSettings guild={one()} />}</Show>
     </form>
   );
 }

@@ -1,11 +1,12 @@
 // Roles of a community: their order, look and permissions.
 import { createSignal, For, type JSX, Show } from "solid-js";
-import { changeRole, createRole, moveRole } from "../actions/guilds.ts";
-import { P } from "../core/permissions.ts";
+import { changeRole, createRole } from "../actions/guilds.ts";
+import { P, type Permission } from "../core/permissions.ts";
 import { changes, type Look, lookOf } from "../core/roleDraft.ts";
 import type { Id, Role } from "../core/types.ts";
 import { fold } from "../core/words.ts";
 import { community } from "../i18n/community.ts";
+import { roleSettings } from "../i18n/roleSettings.ts";
 import { sight } from "../i18n/sight.ts";
 import { afterDryRun, effectsOf } from "../parts/desk/dryRun.tsx";
 import { isBelowMe } from "../parts/desk/rights.ts";
@@ -13,16 +14,19 @@ import { startViewing } from "../parts/desk/viewing.ts";
 import { GROUPS, hintOf, wordsOf } from "../parts/permissionWords.ts";
 import { askToDeleteRole } from "../parts/questions.ts";
 import { discard, drafts, edit } from "../parts/roleDrafts.ts";
+import { hexColor } from "../parts/roles/RoleDot.tsx";
 import { mayIn, permissionsIn } from "../store/channels.ts";
 import { nameIn, roles, rolesOf } from "../store/guilds.ts";
 import { myId } from "../store/session.ts";
 import { Button, IconButton } from "../ui/Button.tsx";
-import { Switch, TextField } from "../ui/Field.tsx";
-import { Gradual } from "../ui/Gradual.tsx";
-import { Icon } from "../ui/Icon.tsx";
+import { Choice, Switch, TextField } from "../ui/Field.tsx";
 import { hash } from "../ui/router.ts";
 import { attempt, say } from "../ui/toast.tsx";
 import own from "./Roles.module.css";
+import { movableRoles, stepRole } from "./roles/order.ts";
+import { RoleIconField } from "./roles/RoleIconField.tsx";
+import { RoleList } from "./roles/RoleList.tsx";
+import { RoleMembers } from "./roles/RoleMembers.tsx";
 import styles from "./Settings.module.css";
 
 const text = community.roles;
@@ -32,18 +36,28 @@ const MANY = 12;
 /** The colour that a role gets when its colour is switched on. */
 const EMBER = 0xe0793b;
 
-const css = (colour: number) => `#${colour.toString(16).padStart(6, "0")}`;
+type Tab = "display" | "permissions" | "members";
+
+const TABS = (["display", "permissions", "members"] as const).map((tab): [Tab, string] => [tab, roleSettings[tab]]);
 
 export default function Roles(props: { guildId: Id }): JSX.Element {
-  const [chosen, setChosen] = createSignal<Id>(/^\d+$/.test(hash()) ? hash() : props.guildId);
+  const highest = () => movableRoles(props.guildId)[0]?.id ?? "";
+  const [tab, setTab] = createSignal<Tab>("display");
+  const [chosen, setChosen] = createSignal<Id>(/^\d+$/.test(hash()) ? hash() : highest());
   const [query, setQuery] = createSignal("");
-  const role = () => roles[props.guildId]?.[chosen()] ?? roles[props.guildId]?.[props.guildId];
+  const role = () => roles[props.guildId]?.[chosen()];
   const nameOf = (one: Role) => (one.id === props.guildId ? "@everyone" : one.name);
   const found = () => {
     const wanted = fold(query().trim());
     return rolesOf(props.guildId).filter((one) => fold(nameOf(one)).includes(wanted));
   };
-  const add = () => attempt(async () => setChosen((await createRole(props.guildId, { name: text.fresh })).id));
+  const selectAnother = () => setChosen(movableRoles(props.guildId).find(({ id }) => id !== chosen())?.id ?? "");
+  const add = () => attempt(async () => {
+    const created = await createRole(props.guildId, { name: text.fresh });
+    setQuery("");
+    setTab("display");
+    setChosen(created.id);
+  });
   return (
     <div class={styles.section}>
       <h1>{text.title}</h1>
@@ -52,31 +66,22 @@ export default function Roles(props: { guildId: Id }): JSX.Element {
           <Show when={rolesOf(props.guildId).length > MANY}>
             <TextField label={text.find} type="search" value={query()} onInput={(event) => setQuery(event.currentTarget.value)} />
           </Show>
-          <Gradual class={own.list} each={found()} fallback={<li class="soft">{text.none}</li>}>
-            {(one) => (
-              <button type="button" aria-current={role()?.id === one.id ? "true" : undefined} onClick={() => setChosen(one.id)}>
-                <i data-none={one.color ? undefined : ""} style={{ "--role": css(one.color) }} />
-                <span class="cut grow">{nameOf(one)}</span>
-                <Show when={drafts[one.id]}>
-                  <Icon name="pencil" size={14} />
-                  <span class="unseen">{text.unsaved}</span>
-                </Show>
-              </button>
-            )}
-          </Gradual>
+          <RoleList guildId={props.guildId} roles={found()} selectedId={role()?.id} onSelect={setChosen} />
           <Show when={mayIn(props.guildId, "MANAGE_ROLES")}>
             <Button icon="plus" kind="quiet" onClick={() => void add()}>
               {text.add}
             </Button>
           </Show>
         </div>
-        <Show when={role()}>{(one) => <Editor guildId={props.guildId} role={one()} onDeleted={() => setChosen(props.guildId)} />}</Show>
+        <Show when={role()} fallback={<p class="soft">{roleSettings.empty}</p>}>
+          {(one) => <Editor guildId={props.guildId} role={one()} tab={tab()} onTab={setTab} onDeleted={selectAnother} />}
+        </Show>
       </div>
     </div>
   );
 }
 
-function Editor(props: { guildId: Id; role: Role; onDeleted: () => void }): JSX.Element {
+function Editor(props: { guildId: Id; role: Role; tab: Tab; onTab: (tab: Tab) => void; onDeleted: () => void }): JSX.Element {
   const draft = () => drafts[props.role.id];
   const look = (): Look => draft()?.look ?? lookOf(props.role);
   const set = (change: Partial<Look>) => edit(props.guildId, props.role, change);
@@ -98,7 +103,10 @@ function Editor(props: { guildId: Id; role: Role; onDeleted: () => void }): JSX.
     const { guildId, role, onDeleted } = props;
     askToDeleteRole(guildId, role, onDeleted, await effectsOf(guildId, { change: "delete_role", role_id: role.id }));
   };
-  const move = (by: number) => void attempt(() => moveRole(props.guildId, props.role.id, Math.max(1, props.role.position + by)));
+  const move = (step: number) => void stepRole(props.guildId, props.role.id, step);
+  const tab = () => (everyone() ? "permissions" : props.tab);
+  const [search, setSearch] = createSignal("");
+  const matches = (permission: Permission) => fold(`${wordsOf(permission)} ${hintOf(permission)}`).includes(fold(search().trim()));
   return (
     <form
       class={own.form}
@@ -116,20 +124,29 @@ function Editor(props: { guildId: Id; role: Role; onDeleted: () => void }): JSX.
         </p>
       </Show>
       <Show when={!everyone()} fallback={<p class="soft">{text.everyone}</p>}>
+        <Choice plain label={roleSettings.tabs} value={tab()} options={TABS} onChange={props.onTab} />
+      </Show>
+      <Show when={tab() === "members" && props.role.id} keyed>
+        {(roleId) => <RoleMembers guildId={props.guildId} roleId={roleId} />}
+      </Show>
+      <Show when={tab() === "display"}>
         <div class={own.head}>
           <TextField label={text.name} maxlength="100" disabled={!can()} value={look().name} onInput={(event) => set({ name: event.currentTarget.value })} />
           <span class={own.move} role="group" aria-label={text.order}>
-            <IconButton icon="chevron" class={own.up} label={text.higher} disabled={!can()} onClick={() => move(1)} />
-            <IconButton icon="chevron" label={text.lower} disabled={!can()} onClick={() => move(-1)} />
+            <IconButton icon="chevron" class={own.up} label={text.higher} disabled={!can()} onClick={() => move(-1)} />
+            <IconButton icon="chevron" label={text.lower} disabled={!can()} onClick={() => move(1)} />
           </span>
         </div>
         <div class={own.colour}>
           <Switch label={text.coloured} hint={text.colouredHint} checked={look().color !== 0} disabled={!can()} onChange={(on) => set({ color: on ? props.role.color || EMBER : 0 })} />
           <Show when={look().color !== 0}>
             {/* 0 means "no colour", so black is stored as the darkest blue. */}
-            <TextField label={text.colour} type="color" disabled={!can()} value={css(look().color)} onInput={(event) => set({ color: Number.parseInt(event.currentTarget.value.slice(1), 16) || 1 })} />
+            <TextField label={text.colour} type="color" disabled={!can()} value={hexColor(look().color)} onInput={(event) => set({ color: Number.parseInt(event.currentTarget.value.slice(1), 16) || 1 })} />
           </Show>
         </div>
+        <Show when={can()}>
+          <RoleIconField guildId={props.guildId} role={props.role} />
+        </Show>
         <Switch label={text.hoist} hint={text.hoistHint} checked={look().hoist} disabled={!can()} onChange={(hoist) => set({ hoist })} />
         <Switch label={text.mentionable} checked={look().mentionable} disabled={!can()} onChange={(mentionable) => set({ mentionable })} />
       </Show>
@@ -138,11 +155,17 @@ function Editor(props: { guildId: Id; role: Role; onDeleted: () => void }): JSX.
           {sight.viewAs.thisRole}
         </Button>
       </div>
-      <For each={GROUPS}>
+      <Show when={tab() === "permissions"}>
+        <TextField label={roleSettings.searchPermissions} type="search" value={search()} onInput={(event) => setSearch(event.currentTarget.value)} />
+      </Show>
+      <For
+        each={tab() === "permissions" && GROUPS.filter(([, list]) => list.some(matches))}
+        fallback={<Show when={tab() === "permissions"}><p class="soft">{roleSettings.noPermissions}</p></Show>}
+      >
         {([group, list]) => (
           <section>
             <h2>{group}</h2>
-            <For each={list}>
+            <For each={list.filter(matches)}>
               {(permission) => (
                 <Switch
                   label={wordsOf(permission)}

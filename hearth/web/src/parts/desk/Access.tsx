@@ -37,7 +37,7 @@ export default function Access(props: { guildId: Id; userId: Id; onClose: () => 
     const channel = channels[channelId()];
     if (!channel) return GROUPS;
     const fitting = GROUPS.filter(([group]) => isVoice(channel) || group !== permissions.groups.voice);
-    return fitting.map(([group, list]): (typeof GROUPS)[number] => [group, list.filter((one) => !(P[one] & GUILD_ONLY))]);
+    return fitting.map(([group, list]): (typeof GROUPS)[number] => [group, list.filter((one) => !(P[one] & GUILD_ONLY))]).filter(([, list]) => list.length);
   });
   const has = (permission: Permission) => {
     const bits = channelId() ? loaded(view)?.channels[channelId()] : loaded(view)?.permissions;

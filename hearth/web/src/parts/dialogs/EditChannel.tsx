@@ -1,8 +1,9 @@
-// Settings of a channel or category: name, topic, slow mode, region, link previews, permissions and webhooks.
+// Settings of a channel or category: its overview, threads, permissions and webhooks.
 import { createMemo, createSignal, type JSX, lazy, onMount, Show, Suspense } from "solid-js";
 import { changeChannel, voiceRegions } from "../../actions/guilds.ts";
 import { hasThreads, isForum } from "../../core/threads.ts";
 import { ChannelType, type Id } from "../../core/types.ts";
+import { channelSettings } from "../../i18n/channelSettings.ts";
 import { copies } from "../../i18n/copies.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
 import { forums } from "../../i18n/forums.ts";
@@ -10,10 +11,16 @@ import { threadLinks } from "../../i18n/threadLinks.ts";
 import { channelName, channels, isVoice, may } from "../../store/channels.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
-import { Choice, SelectField, Switch, TextArea, TextField } from "../../ui/Field.tsx";
+import { Choice, SelectField, Switch, TextField } from "../../ui/Field.tsx";
 import { attempt } from "../../ui/toast.tsx";
+import { categoryOptions } from "../channels/categories.ts";
+import { createPrivacyDraft } from "../channels/privacyDraft.ts";
+import { PrivacyFields } from "../channels/PrivacyFields.tsx";
+import { VoiceFields } from "../channels/VoiceFields.tsx";
+import { afterDryRun, offerSync } from "../desk/dryRun.tsx";
 import { slowModes } from "../durations.ts";
 import { draftOf } from "../drafts.ts";
+import { EditorField } from "../editor/EditorField.tsx";
 import { askToDeleteChannel } from "../questions.ts";
 
 const Overwrites = lazy(() => import("../Overwrites.tsx"));
@@ -33,6 +40,14 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
   const slow = draftOf(`${props.channelId}.slow`, () => String(channel()?.rate_limit_per_user ?? 0));
   const previews = draftOf(`${props.channelId}.previews`, () => String(channel()?.link_previews !== false));
   const region = draftOf(`${props.channelId}.region`, () => channel()?.rtc_region ?? "");
+  const nsfw = draftOf(`${props.channelId}.nsfw`, () => String(channel()?.nsfw ?? false));
+  const type = draftOf(`${props.channelId}.type`, () => String(channel()?.type));
+  const parent = draftOf(`${props.channelId}.parent`, () => channel()?.parent_id ?? "");
+  const bitrate = draftOf(`${props.channelId}.bitrate`, () => String(channel()?.bitrate ?? 64_000));
+  const videoQuality = draftOf(`${props.channelId}.video`, () => String(channel()?.video_quality_mode ?? 1));
+  const userLimit = draftOf(`${props.channelId}.limit`, () => String(channel()?.user_limit || ""));
+  const guildId = channel()?.guild_id ?? "";
+  const privacy = createPrivacyDraft(guildId, () => channel()?.permission_overwrites ?? []);
   const [regions, setRegions] = createSignal<[string, string][]>([]);
   onMount(async () => {
     const one = channel();
@@ -57,18 +72,33 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
     return [["overview", text.overview], ...threads, ["permissions", text.permissions], ...hooks];
   };
   /** Send only what was changed here: somebody else may have changed the rest. */
-  const save = async () => {
+  const apply = async () => {
+    const edited = channel();
     const change = {
       ...(name.changed() && { name: name().trim() }),
       ...(topic.changed() && { topic: topic().trim() || null }),
       ...(slow.changed() && { rate_limit_per_user: Number(slow()) }),
       ...(region.changed() && { rtc_region: region() || null }),
       ...(previews.changed() && { link_previews: previews() === "true" }),
+      ...(nsfw.changed() && { nsfw: nsfw() === "true" }),
+      ...(type.changed() && { type: Number(type()) }),
+      ...(parent.changed() && { parent_id: parent() || null }),
+      ...(bitrate.changed() && { bitrate: Number(bitrate()) }),
+      ...(videoQuality.changed() && { video_quality_mode: Number(videoQuality()) }),
+      ...(userLimit.changed() && { user_limit: Number(userLimit()) }),
+      ...(privacy.changed() && { permission_overwrites: privacy.overwrites() }),
     };
-    if (Object.keys(change).length && !(await attempt(() => changeChannel(props.channelId, change)))) return;
-    for (const field of [name, topic, slow, region, previews]) field.clear();
+    if (Object.keys(change).length) await changeChannel(props.channelId, change);
+    for (const field of [name, topic, slow, region, previews, nsfw, type, parent, bitrate, videoQuality, userLimit]) field.clear();
     props.onClose();
+    const movedTo = !change.permission_overwrites && channels[change.parent_id ?? ""];
+    if (edited && movedTo && may(edited, "MANAGE_ROLES")) void attempt(() => offerSync(edited, movedTo));
   };
+  const save = () => {
+    if (!privacy.changed()) return void attempt(apply);
+    afterDryRun(guildId, { change: "overwrites", channel_id: props.channelId, permission_overwrites: privacy.overwrites() }, apply);
+  };
+  const canSave = () => manage() && (tab() === "overview" || (tab() === "permissions" && privacy.changed()));
   return (
     <Show when={channel()}>
       {(one) => (
@@ -76,9 +106,9 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
           wide
           title={`${category() || isVoice(one()) ? "" : "#"}${channelName(one())}`}
           onClose={props.onClose}
-          onSubmit={() => tab() === "overview" && void save()}
+          onSubmit={() => canSave() && save()}
           actions={
-            <Show when={tab() === "overview" && manage()}>
+            <Show when={canSave()}>
               <Button kind="quiet" icon="trash" onClick={() => askToDeleteChannel(one())}>
                 {dialogs.delete}
               </Button>
@@ -93,6 +123,9 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
           <Show when={tab() === "overview"} fallback={
             <Suspense>
               <Show when={tab() === "permissions"}>
+                <Show when={manage() && may(one(), "MANAGE_ROLES")}>
+                  <PrivacyFields draft={privacy} isCategory={category()} />
+                </Show>
                 <Overwrites channelId={props.channelId} />
               </Show>
               <Show when={tab() === "threads"}>
@@ -108,7 +141,8 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
           }>
             <TextField label={dialogs.name} maxlength="100" disabled={!manage()} value={name()} onInput={(event) => name.set(event.currentTarget.value)} />
             <Show when={!category()}>
-              <TextArea label={forum() ? forums.guidelines : text.topic} maxlength={forum() ? 4096 : 1024} disabled={!manage()} value={topic()} onInput={(event) => topic.set(event.currentTarget.value)} />
+              <EditorField guildId={guildId} label={forum() ? forums.guidelines : text.topic} maxLength={forum() ? 4096 : 1024} disabled={!manage()} value={topic()} onChange={topic.set} />
+              <SelectField label={text.category} options={categoryOptions(guildId, one().parent_id)} disabled={!manage()} value={parent()} onChange={(event) => parent.set(event.currentTarget.value)} />
               <SelectField
                 label={text.slow}
                 hint={forum() ? forums.settings.slowPosts : text.slowHint}
@@ -117,6 +151,9 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
                 value={slow()}
                 onChange={(event) => slow.set(event.currentTarget.value)}
               />
+              <Show when={isVoice(one())}>
+                <VoiceFields bitrate={bitrate} videoQuality={videoQuality} userLimit={userLimit} disabled={!manage()} />
+              </Show>
               <Show when={regions().length > 1}>
                 <SelectField
                   label={text.region}
@@ -125,6 +162,22 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
                   disabled={!manage()}
                   value={region()}
                   onChange={(event) => region.set(event.currentTarget.value)}
+                />
+              </Show>
+              <Switch
+                label={channelSettings.ageRestricted}
+                hint={channelSettings.ageRestrictedHint}
+                checked={nsfw() === "true"}
+                disabled={!manage()}
+                onChange={(on) => nsfw.set(String(on))}
+              />
+              <Show when={one().type === ChannelType.TEXT || one().type === ChannelType.ANNOUNCEMENT}>
+                <Switch
+                  label={channelSettings.announcement}
+                  hint={text.purposes.news}
+                  checked={Number(type()) === ChannelType.ANNOUNCEMENT}
+                  disabled={!manage()}
+                  onChange={(on) => type.set(String(on ? ChannelType.ANNOUNCEMENT : ChannelType.TEXT))}
                 />
               </Show>
               <Switch

@@ -2,6 +2,8 @@
 import { createSignal, For, type JSX, Show } from "solid-js";
 import { changeChannel } from "../../actions/guilds.ts";
 import type { Id } from "../../core/types.ts";
+import { channelSettings } from "../../i18n/channelSettings.ts";
+import { community } from "../../i18n/community.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
 import { people } from "../../i18n/people.ts";
 import { channelName, channels } from "../../store/channels.ts";
@@ -12,7 +14,7 @@ import { Dialog } from "../../ui/Dialog.tsx";
 import { TextField } from "../../ui/Field.tsx";
 import { ImagePicker } from "../media/ImagePicker.tsx";
 import { attempt } from "../../ui/toast.tsx";
-import { openDialog } from "../dialogs.ts";
+import { confirm, openDialog } from "../dialogs.ts";
 import { Face, PrivateFace } from "../Face.tsx";
 import { UserButton } from "../people/UserButton.tsx";
 import { askToLeaveGroup, askToRemoveFromGroup } from "../questions.ts";
@@ -25,6 +27,11 @@ export default function EditGroup(props: { channelId: Id; onClose: () => void })
   const [name, setName] = createSignal(group()?.name ?? "");
   const change = (what: { name?: string }) => attempt(() => changeChannel(props.channelId, what));
   const save = () => change({ name: name().trim() }).then((done) => done && props.onClose());
+  const transfer = (owner: Id) => {
+    const name = nameIn(undefined, owner);
+    const run = () => changeChannel(props.channelId, { owner });
+    confirm({ title: channelSettings.makeOwner({ name }), text: community.transfer.warning({ name }), action: community.transfer.action, run });
+  };
   return (
     <Show when={group()}>
       {(one) => (
@@ -62,6 +69,7 @@ export default function EditGroup(props: { channelId: Id; onClose: () => void })
                       <span class="soft small">{people.group.owner}</span>
                     </Show>
                     <Show when={one().owner_id === myId() && id !== myId()}>
+                      <IconButton icon="crown" label={channelSettings.makeOwner({ name: nameIn(undefined, id) })} onClick={() => transfer(id)} />
                       <IconButton icon="close" label={people.group.remove({ name: nameIn(undefined, id) })} onClick={() => askToRemoveFromGroup(one(), id)} />
                     </Show>
                   </li>

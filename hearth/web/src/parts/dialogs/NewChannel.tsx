@@ -1,34 +1,56 @@
-// Creates a channel or a category.
+// Creates a channel or a category, or duplicates a channel.
 import { createSignal, type JSX, Show } from "solid-js";
-import { createChannel } from "../../actions/guilds.ts";
+import { createWithOverwrites } from "../../actions/channels/create.ts";
+import { changeChannel } from "../../actions/guilds.ts";
 import { ChannelType, type Id } from "../../core/types.ts";
+import { channelSettings } from "../../i18n/channelSettings.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
-import { channelName, channelTree } from "../../store/channels.ts";
+import { shell } from "../../i18n/shell.ts";
+import { channels } from "../../store/channels.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
-import { Choice, SelectField, TextField } from "../../ui/Field.tsx";
+import { SelectField, TextField } from "../../ui/Field.tsx";
 import { navigate } from "../../ui/router.ts";
 import { sending } from "../../ui/sending.ts";
+import { attempt } from "../../ui/toast.tsx";
+import { categoryOptions } from "../channels/categories.ts";
+import { createPrivacyDraft } from "../channels/privacyDraft.ts";
+import { PrivacyFields } from "../channels/PrivacyFields.tsx";
+import { CHANNEL_KINDS, TypeCards } from "../channels/TypeCards.tsx";
 
 const text = dialogs.channel;
 
-const KINDS = ["text", "voice", "stage", "news", "forum", "media", "category"] as const;
+interface Props {
+  guildId: Id;
+  parentId?: Id | null;
+  isCategory?: boolean;
+  /** The channel to duplicate. */
+  sourceId?: Id;
+  onClose: () => void;
+}
 
-export default function NewChannel(props: { guildId: Id; parentId: Id | null; onClose: () => void }): JSX.Element {
-  const [kind, setKind] = createSignal<(typeof KINDS)[number]>("text");
-  const [name, setName] = createSignal("");
-  const [parent, setParent] = createSignal(props.parentId ?? "");
-  const types = { text: ChannelType.TEXT, voice: ChannelType.VOICE, stage: ChannelType.STAGE, news: ChannelType.ANNOUNCEMENT, forum: ChannelType.FORUM, media: ChannelType.MEDIA, category: ChannelType.CATEGORY };
-  const categories = () => channelTree(props.guildId).flatMap((branch) => (branch.category ? [branch.category] : []));
+export default function NewChannel(props: Props): JSX.Element {
+  const { guildId, isCategory = false } = props;
+  const source = channels[props.sourceId ?? ""];
+  const [type, setType] = createSignal(source?.type ?? (isCategory ? ChannelType.CATEGORY : ChannelType.TEXT));
+  const [name, setName] = createSignal(source?.name ?? "");
+  const [parent, setParent] = createSignal(source?.parent_id ?? props.parentId ?? "");
+  const privacy = createPrivacyDraft(guildId, () => (source ?? channels[parent()])?.permission_overwrites ?? []);
+  const kind = () => CHANNEL_KINDS.find((option) => option.type === type())?.key ?? "category";
+  const categories = () => categoryOptions(guildId, source?.parent_id);
   const { busy, error, send } = sending(async () => {
-    const parent_id = kind() === "category" ? undefined : parent() || undefined;
-    const made = await createChannel(props.guildId, { name: name().trim(), type: types[kind()], parent_id });
-    if (kind() !== "category") navigate(`/channels/${props.guildId}/${made.id}`);
+    const form = { name: name().trim(), type: type(), parent_id: parent() || undefined };
+    const made = await createWithOverwrites(guildId, { ...form, permission_overwrites: privacy.overwrites() }, source);
+    // The API takes flags only in an update.
+    if (source?.flags) await attempt(() => changeChannel(made.id, { flags: source.flags }));
+    if (!isCategory) navigate(`/channels/${guildId}/${made.id}`);
     props.onClose();
   });
   return (
     <Dialog
-      title={kind() === "category" ? text.newCategory : text.newTitle}
+      wide={!isCategory && !source}
+      title={source ? shell.channels.duplicate : isCategory ? text.newCategory : text.newTitle}
+      intro={source && channelSettings.duplicateHint}
       onClose={props.onClose}
       onSubmit={() => void send()}
       cancel
@@ -38,16 +60,9 @@ export default function NewChannel(props: { guildId: Id; parentId: Id | null; on
         </Button>
       }
     >
-      <Choice
-        tall
-        label={text.kind}
-        value={kind()}
-        options={KINDS.map((each) => [each, text.kinds[each]])}
-        onChange={setKind}
-      />
-      <p class="soft small" aria-live="polite">
-        {text.purposes[kind()]}
-      </p>
+      <Show when={!isCategory && !source}>
+        <TypeCards value={type()} onChange={setType} />
+      </Show>
       <TextField
         label={dialogs.name}
         placeholder={text.examples[kind()]}
@@ -60,14 +75,15 @@ export default function NewChannel(props: { guildId: Id; parentId: Id | null; on
           setName(["category", "voice", "stage"].includes(kind()) ? value : value.toLowerCase().replace(/\s/g, "-"));
         }}
       />
-      <Show when={kind() !== "category" && categories().length}>
+      <Show when={!isCategory && categories().length > 1}>
         <SelectField
           label={text.category}
           value={parent()}
-          options={[["", text.none], ...categories().map((one): [string, string] => [one.id, channelName(one)])]}
+          options={categories()}
           onChange={(event) => setParent(event.currentTarget.value)}
         />
       </Show>
+      <PrivacyFields draft={privacy} isCategory={isCategory} />
     </Dialog>
   );
 }

@@ -8,7 +8,7 @@ import { emojiTag } from "../../core/emoji/names.ts";
 import type { Id } from "../../core/types.ts";
 import { composer } from "../../i18n/composer.ts";
 import { editor } from "../../i18n/editor.ts";
-import { channelName, channels, emojiGuilds, isVoice, may } from "../../store/channels.ts";
+import { allowedEmojis, channelName, channels, emojiGuilds, isVoice, may } from "../../store/channels.ts";
 import { nameIn } from "../../store/guilds.ts";
 import { messages, stretches } from "../../store/messages.ts";
 import { skinTone } from "../../store/prefs.ts";
@@ -72,7 +72,7 @@ function channelLinks(scope: Scope): Candidate[] {
 
 function customEmoji({ guildId }: Scope): Candidate[] {
   return emojiGuilds(guildId).flatMap((guild) =>
-    guild.emojis
+    allowedEmojis(guild)
       .filter((emoji) => emoji.available !== false)
       .map((emoji) => ({
         wire: emojiTag(emoji),

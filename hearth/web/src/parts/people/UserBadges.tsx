@@ -1,4 +1,4 @@
-// The marks after a name: the owner's crown and the bot tag.
+// The marks after a name: the role icon, the owner's crown and the bot tag.
 import { type JSX, Show } from "solid-js";
 import type { Id } from "../../core/types.ts";
 import { profile } from "../../i18n/profile.ts";
@@ -6,11 +6,13 @@ import { userProfile } from "../../i18n/userProfile.ts";
 import { guilds } from "../../store/guilds.ts";
 import { users } from "../../store/users.ts";
 import { Icon } from "../../ui/Icon.tsx";
+import { memberRoleIcon } from "../roles/RoleIcon.tsx";
 import styles from "./UserBadges.module.css";
 
 export function UserBadges(props: { id: Id; guildId?: Id }): JSX.Element {
   return (
     <>
+      {memberRoleIcon(props.guildId, props.id)}
       <Show when={guilds[props.guildId ?? ""]?.owner_id === props.id}>
         <span class={styles.crown} role="img" aria-label={userProfile.owner} data-tip={userProfile.owner}>
           <Icon name="crown" size={14} />

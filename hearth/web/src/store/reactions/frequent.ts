@@ -1,7 +1,7 @@
 // The reactions that the user adds most often on this device.
 import { rankReactions, recordUse, type Usage } from "../../core/reactions/ranking.ts";
 import type { Channel, Emoji } from "../../core/types.ts";
-import { emojiGuilds, may } from "../channels.ts";
+import { allowedEmojis, emojiGuilds, may } from "../channels.ts";
 import { keep, read } from "../kept.ts";
 import { skinTone } from "../prefs.ts";
 
@@ -25,5 +25,5 @@ function customEmoji(channel: Channel): Emoji[] {
   const external = !channel.guild_id || may(channel, "USE_EXTERNAL_EMOJIS");
   return emojiGuilds(channel.guild_id)
     .filter((guild) => external || guild.id === channel.guild_id)
-    .flatMap((guild) => guild.emojis.filter((emoji) => emoji.available !== false));
+    .flatMap((guild) => allowedEmojis(guild).filter((emoji) => emoji.available !== false));
 }

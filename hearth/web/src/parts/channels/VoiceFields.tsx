@@ -1,0 +1,52 @@
+// The settings that only voice and stage channels have.
+import type { JSX } from "solid-js";
+import { channelSettings as text } from "../../i18n/channelSettings.ts";
+import { SelectField, Slider, TextField } from "../../ui/Field.tsx";
+import type { Draft } from "../drafts.ts";
+
+export function VoiceFields(props: {
+  bitrate: Draft;
+  videoQuality: Draft;
+  userLimit: Draft;
+  disabled: boolean;
+}): JSX.Element {
+  const kbps = () => text.kbps({ count: Math.round(Number(props.bitrate()) / 1000) });
+  return (
+    <>
+      <Slider
+        label={[<span>{text.bitrate}</span>, <span>{kbps()}</span>]}
+        hint={text.bitrateHint}
+        aria-label={text.bitrate}
+        aria-valuetext={kbps()}
+        min="8000"
+        max="384000"
+        step="8000"
+        disabled={props.disabled}
+        value={props.bitrate()}
+        onInput={(event) => props.bitrate.set(event.currentTarget.value)}
+      />
+      <SelectField
+        label={text.videoQuality}
+        hint={text.videoQualityHint}
+        options={[
+          ["1", text.videoAuto],
+          ["2", text.videoFull],
+        ]}
+        disabled={props.disabled}
+        value={props.videoQuality()}
+        onChange={(event) => props.videoQuality.set(event.currentTarget.value)}
+      />
+      <TextField
+        type="number"
+        label={text.userLimit}
+        hint={text.userLimitHint}
+        placeholder={text.noLimit}
+        min="0"
+        max="10000"
+        disabled={props.disabled}
+        value={props.userLimit()}
+        onInput={(event) => props.userLimit.set(event.currentTarget.value)}
+      />
+    </>
+  );
+}
