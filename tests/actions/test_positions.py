@@ -180,6 +180,7 @@ async def test_a_moderator_reorders_roles_that_share_a_position(house: House) ->
         order.insert(end, order.pop(start))
         positions = {int(role["id"]): role["position"] for role in roles}
         assert all(positions[high] > positions[low] for high, low in pairwise([*order, GUILD]))
+    house.told()
     for error, role_id, target_id in (
         (MISSING_PERMISSIONS, order[2], own),
         (MISSING_PERMISSIONS, own, order[2]),

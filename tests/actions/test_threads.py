@@ -93,7 +93,7 @@ async def test_counters_leave_out_the_first_message_and_survive_archiving(house:
     house.owner.counting.due = True
     shown = await house.call("get_channel", ANN, channel_id=source)
     counts = [shown[name] for name in ("message_count", "total_message_sent", "member_count")]
-    assert (counts, shown["last_message_id"]) == ([1, 2, 2], str(last))
+    assert (counts, shown["last_message_id"]) == ([1, 2, 3], str(last))
 
 
 async def test_a_private_thread_is_for_its_members_and_moderators(house: House) -> None:

@@ -2,7 +2,6 @@
 import { createEffect, type JSX, onMount, Show } from "solid-js";
 import { isUnmet, meetThread } from "../../actions/meeting.ts";
 import { read } from "../../actions/messages.ts";
-import { pressed } from "../../core/keys.ts";
 import { isThread } from "../../core/threads.ts";
 import type { Channel, Id } from "../../core/types.ts";
 import { common } from "../../i18n/common.ts";
@@ -50,7 +49,7 @@ function Conversation(props: { thread: Channel }): JSX.Element {
   });
 
   function onKeyDown(event: KeyboardEvent): void {
-    if (pressed(event) !== "Escape" || event.defaultPrevented || document.querySelector(OPEN)) return;
+    if (event.key !== "Escape" || event.shiftKey || event.defaultPrevented || document.querySelector(OPEN)) return;
     event.stopPropagation();
     void read(props.thread.id);
     closeThread();
