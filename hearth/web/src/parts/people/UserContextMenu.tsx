@@ -5,6 +5,7 @@ import { guilds, memberOf, nameIn } from "../../store/guilds.ts";
 import { Menu } from "../../ui/Menu.tsx";
 import { userMenuItems } from "./menuItems.ts";
 import { hasAccount } from "./rights.ts";
+import styles from "./UserContextMenu.module.css";
 import { showUserMenu, type UserTarget } from "./userMenu.ts";
 
 export default function UserContextMenu(props: { target: UserTarget }): JSX.Element {
@@ -16,7 +17,7 @@ export default function UserContextMenu(props: { target: UserTarget }): JSX.Elem
   }
   // Unlike other menus, this one is outside all landmarks of the page.
   return (
-    <section aria-label={nameIn(guildId, id)} style={{ display: "contents" }}>
+    <section aria-label={nameIn(guildId, id)} class={styles.landmark}>
       <Menu label={nameIn(guildId, id)} at={at} items={userMenuItems(target)} onClose={() => showUserMenu(null)} />
     </section>
   );
