@@ -1,5 +1,8 @@
 """Converts decoded images of any bit depth and color space to 8-bit RGB that looks the same."""
 
+# The annotations of Pillow name NumPy and a private module, so some of its types are unknown.
+# pyright: reportUnknownMemberType=false, reportUnknownArgumentType=false
+
 import io
 import re
 import struct
