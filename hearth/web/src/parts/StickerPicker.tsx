@@ -11,7 +11,7 @@ import { IconButton } from "../ui/Button.tsx";
 import { attempt } from "../ui/toast.tsx";
 import { type Group, Picker } from "./Picker.tsx";
 
-export default function StickerPicker(props: {
+export function StickerPicker(props: {
   channel: Channel;
   choose: (sticker: StickerItem) => void;
   /** Called instead of `choose` if the person wants to send the sticker later. */

@@ -111,7 +111,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
 
   const canSendGifs = () => canAttach() || may(channels[id], "EMBED_LINKS");
   const hasStickers = () => hasStickerPacks() || stickerGuilds(props.channel).length > 0;
-  const pickerTabs = () => ([canSendGifs() && "gifs", hasStickers() && "stickers", "emoji"] as const).filter((tab) => tab !== false);
+  const pickerTabs = () => (["emoji", canSendGifs() && "gifs", hasStickers() && "stickers"] as const).filter((tab) => tab !== false);
   const pick = (tab: PickerTab, anchor: Element) => {
     setPickerTab(tab);
     setPickerAt(boxOf(anchor));

@@ -37,7 +37,7 @@ function matches(gif: Gif, query: string): boolean {
   return query.split(/\s+/).every((word) => name.includes(fold(word)));
 }
 
-export default function GifPicker(props: Props): JSX.Element {
+export function GifPicker(props: Props): JSX.Element {
   const [typed, setTyped] = createSignal("");
   const query = createMemo(() => typed().trim());
   const [section, setSection] = createSignal<Section | undefined>(library.favorites.length ? "favorites" : undefined);

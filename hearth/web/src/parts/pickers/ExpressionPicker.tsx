@@ -9,8 +9,8 @@ import { pickers } from "../../i18n/pickers.ts";
 import type { Box } from "../../ui/beside.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { EmojiGrid } from "../EmojiPicker.tsx";
-import GifPicker from "../gifs/GifPicker.tsx";
-import StickerPicker from "../StickerPicker.tsx";
+import { GifPicker } from "../gifs/GifPicker.tsx";
+import { StickerPicker } from "../StickerPicker.tsx";
 import styles from "./PickerPanel.module.css";
 import { PickerPanel } from "./PickerPanel.tsx";
 
