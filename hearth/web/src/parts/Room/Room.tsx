@@ -74,7 +74,8 @@ export default function Room(props: { channel: Channel; strip?: boolean }): JSX.
         const pixels: Record<string, number> = {};
         for (const tile of field.querySelectorAll<HTMLElement>("[data-ssrc]")) {
           const { width, height } = tile.getBoundingClientRect();
-          if (width) pixels[tile.dataset.ssrc as string] = Math.round(width * height * devicePixelRatio ** 2);
+          // The server takes 0 for an unknown size, and would send the largest layer.
+          if (width) pixels[tile.dataset.ssrc as string] = Math.max(1, Math.round(width * height * devicePixelRatio ** 2));
         }
         wantPictures("room", pixels);
       });
