@@ -18,7 +18,7 @@ test.each([
   expect(readActivities([{ type: 1, name: "Chess", url }])[0]?.streamUrl).toBe(expected);
 });
 
-test.each([[null], [true], [-1], [1e300], [" "], [["a"]], [{ nodeType: 1 }]])("the field value %j is ignored", (bad) => {
+test.each([[null], [true], [-1], [1e300], [" "], [["a"]], [{ nodeType: 1 }]])("the value %j is ignored", (bad) => {
   const fields = { details: bad, state: bad, url: bad, timestamps: { start: bad }, emoji: { id: bad, name: bad } };
   const activities = [bad, { name: bad }, { type: 1, name: "Chess", ...fields }, { type: 4, ...fields }];
   expect(readActivities(activities)).toEqual([{ kind: "streaming", name: "Chess" }]);
