@@ -67,6 +67,7 @@ async def use_threads(ann: Reader, bob: Client, channel: str, look: Look) -> Non
     # A new page knows no archived thread until the address names it.
     await page.goto(page.url.replace(secret, thread))
     await expect(page.get_by_text("This thread is archived.")).to_be_visible()
+    await page.get_by_role("button", name="Open in full view").click()
     await ann.say("Once more")
     await expect(tree.get_by_role("link", name="Glaze day")).to_be_visible()
     await choose(page, "Thread options", "Lock thread")

@@ -287,7 +287,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
             emojiLabel={composer.emoji}
             attributes={{
               "data-composer": "",
-              placeholder: small() ? composer.short : composer.placeholder({ channel: label() }),
+              placeholder: small() || inPanel ? composer.short : composer.placeholder({ channel: label() }),
               "aria-label": composer.placeholder({ channel: label() }),
               "aria-controls": commandHooks()?.highlighted() && "choices",
               "aria-activedescendant": commandHooks()?.highlighted(),
@@ -303,10 +303,10 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
               {left()}
             </span>
           </Show>
-          <Show when={canSendGifs() && !(small() && text())}>
+          <Show when={canSendGifs() && !((small() || place().thread) && text())}>
             <IconButton icon="gif" label={gifs.label} tip="above" aria-keyshortcuts="Control+G" onClick={(event) => pick("gifs", event.currentTarget)} />
           </Show>
-          <Show when={hasStickers() && !(small() && text())}>
+          <Show when={hasStickers() && !((small() || place().thread) && text())}>
             <IconButton icon="sticker" label={composer.stickers} tip="above" onClick={(event) => pick("stickers", event.currentTarget)} />
           </Show>
           <Show when={ready()}>

@@ -19,7 +19,8 @@ export function Replying(props: { guildId?: Id; channelId: Id }): JSX.Element {
           <div class={styles.replying}>
             <span class="cut grow">{composer.reply.to({ name: <bdi>{name()}</bdi> })}</span>
             <Show when={message().author.id !== myId() && !isWebhook(message().author)}>
-              <button type="button" class={styles.ping} aria-pressed={ping()} aria-label={composer.reply.mentions({ name: name() })} onClick={() => setReplyingTo(props.channelId, message(), !ping())}>
+              <button type="button" class={styles.ping} aria-pressed={ping()} onClick={() => setReplyingTo(props.channelId, message(), !ping())}>
+                <span class="unseen">{composer.reply.mentions({ name: name() })}</span>
                 <Icon name="at" size={16} /> {ping() ? composer.reply.on : composer.reply.off}
               </button>
             </Show>

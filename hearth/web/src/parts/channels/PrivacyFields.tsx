@@ -28,7 +28,6 @@ export function PrivacyFields(props: { draft: PrivacyDraft; isCategory: boolean 
         onChange={draft.setPrivate}
       />
       <Show when={draft.isPrivate()}>
-        <RoleChips guildId={guildId} isChecked={hasAccess} onChange={(id, on) => draft.setAccess(id, 0, on)} />
         <MemberField label={text.membersWithAccess} guildId={guildId} onChoose={(id) => draft.setAccess(id, 1, true)} />
         <ul class={styles.chips}>
           <For each={memberIds()}>
@@ -48,6 +47,7 @@ export function PrivacyFields(props: { draft: PrivacyDraft; isCategory: boolean 
             )}
           </For>
         </ul>
+        <RoleChips guildId={guildId} isChecked={hasAccess} onChange={(id, on) => draft.setAccess(id, 0, on)} />
       </Show>
     </div>
   );
