@@ -189,9 +189,9 @@ async def test_people_in_firefox_and_chromium_hear_and_see_each_other(
 
     await seen(of_ann, range(600, 1300))
     await seen(of_bob, range(600, 1300))
-    await bob.page.set_viewport_size({"width": 800, "height": 300})
+    await bob.page.set_viewport_size({"width": 640, "height": 300})
     await seen(of_ann, range(100, 400))
-    await ann.resize(800, 300)
+    await ann.resize(640, 300)
     await seen(of_bob, range(100, 400))
     # The signalling connection is lost. Media continues, and later signalling works too.
     before = await ann.run("() => sockets.length")

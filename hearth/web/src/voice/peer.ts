@@ -20,7 +20,7 @@ const MOST = { audio: 24, video: 25 };
 const LAYERS: RTCRtpEncodingParameters[] = [
   { rid: "q", scaleResolutionDownBy: 4, maxBitrate: 150_000 },
   { rid: "h", scaleResolutionDownBy: 2, maxBitrate: 500_000 },
-  { rid: "f", scaleResolutionDownBy: 1 },
+  { rid: "f", scaleResolutionDownBy: 1, maxBitrate: 1_700_000 },
 ];
 
 type Kind = "audio" | "video";
