@@ -20,6 +20,7 @@ from typing import Any
 
 import msgspec
 
+from hearth.core.errors import rate_limited
 from hearth.core.images import ImageType, sniff
 from hearth.core.media import HEAD_BYTES, FileContent, may_be_media
 from hearth.core.metadata import file_type
@@ -51,6 +52,9 @@ MOST_BANNERS = 64
 MAX_FAILURES, FAILURE_TTL_S = 1000, 60.0
 """Variants that failed are remembered, so that a bad image is not decoded for every reader."""
 
+MAX_CONVERSIONS, CONVERSION_RETRY_S = 4, 2.0
+"""Maximum conversions that run or wait. Each keeps its original in memory."""
+
 PIECE_BYTES = 256 * 1024
 
 
@@ -78,6 +82,7 @@ class ImagePool:
         self._banners: dict[tuple[Banner, bytes | None], bytes] = {}
         self._failures: dict[bytes, tuple[str, str]] = {}
         self._converting = asyncio.Lock()
+        self._conversion_slots = asyncio.Semaphore(MAX_CONVERSIONS)
         self._drawing = asyncio.Lock()
         self._end: asyncio.TimerHandle | None = None
         path.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -208,8 +213,15 @@ class ImagePool:
         self, data: bytes, type: ImageType, size: int, *, max_bytes: int, crop: Crop | None
     ) -> bytes:
         """See the port."""
+        if self._conversion_slots.locked():
+            raise rate_limited(CONVERSION_RETRY_S)
         # One conversion at a time leaves a worker for uploads and previews.
-        async with self._converting, self._draft() as original, self._draft() as result:
+        async with (
+            self._conversion_slots,
+            self._converting,
+            self._draft() as original,
+            self._draft() as result,
+        ):
             await asyncio.to_thread(self._append, original, data)
             options = {"type": type, "size": size, "moving": True, "max_bytes": max_bytes}
             await self._convert(

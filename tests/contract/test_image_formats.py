@@ -1,15 +1,18 @@
 """Previews and crops of the images that phones, scanners and print shops produce."""
 
+import asyncio
 from collections.abc import AsyncIterator
 from pathlib import Path
 
 import pytest
 from PIL import Image, ImageOps
 
+from hearth.core.errors import Refused
 from hearth.core.images import ImageType
 from hearth.core.models.images import Crop
 from hearth.core.ports.pictures import BadPicture
 from hearth.store.image_colors import DISPLAY_P3, profile_for
+from hearth.store.images import MAX_CONVERSIONS
 from tests.contract.test_blobs import put, read
 from tests.contract.test_pictures import Rig, png
 from tests.photos import COLORS, camera_exif, corner_colors, encode, heic, quadrants
@@ -115,6 +118,16 @@ async def test_a_cropped_animation_keeps_frames_and_timing(rig: Rig) -> None:
         result.seek(1)
         assert corner_colors(result) == ["blue", "blue", "red", "red"]
         assert result.info["duration"] == 300
+
+
+async def test_waiting_conversions_are_bounded(rig: Rig) -> None:
+    async def convert() -> bytes:
+        return await rig.pool.convert(noise(8, 8), "webp", 16, max_bytes=9999, crop=None)
+
+    burst = [convert() for _ in range(MAX_CONVERSIONS + 1)]
+    results = await asyncio.gather(*burst, return_exceptions=True)
+    assert [type(result) for result in results] == [bytes] * MAX_CONVERSIONS + [Refused]
+    assert opened(await convert()).size == (8, 8)
 
 
 async def test_bad_images_name_the_cause(rig: Rig) -> None:

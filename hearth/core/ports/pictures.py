@@ -98,7 +98,7 @@ class Pictures(Protocol):
     ) -> bytes:
         """Return an image or animation, cropped and shrunk to `size` and `max_bytes`.
 
-        Nothing is stored. Raises `BadPicture` and `StorageFull`.
+        Nothing is stored. Raises `BadPicture`, `StorageFull`, and `Refused` if too many wait.
         """
         ...
 
