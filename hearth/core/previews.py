@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from msgspec import Struct
 from msgspec.structs import replace
 
+from hearth.core.embed_images import image_copies, with_image_copies
 from hearth.core.links import links_of
 from hearth.core.models.attachments import Attachment
 from hearth.core.models.embeds import (
@@ -38,10 +39,11 @@ class Preview(Struct, frozen=True, gc=False):
 
 
 def own_files(message: Message) -> Sequence[Attachment]:
-    """Return the files that the author sent, without the pictures of previews."""
+    """Return the files that the author sent, without those that the server downloaded."""
     if message.embeds is None or not message.attachments:
         return message.attachments
     theirs = _files(message, [each for each in decode_embeds(message.embeds) if each.type in TYPES])
+    theirs += image_copies(message).values()
     return [file for file in message.attachments if file not in theirs]
 
 
@@ -77,9 +79,10 @@ def with_previews(message: Message, previews: Sequence[Preview]) -> Message:
 
 
 def keep_previews(before: Message, after: Message) -> Message:
-    """Return an edited message with the earlier previews of those links that it still has."""
+    """Return an edited message with the earlier previews and image copies that it still needs."""
     if before.embeds is None:
         return after
+    after = with_image_copies(after, image_copies(before))
     previews = [each for each in decode_embeds(before.embeds) if each.type in TYPES]
     if not previews:
         return after

@@ -137,3 +137,27 @@ async def test_gifs_on_a_phone_without_a_provider(
     await until_yes(lambda: emoji.evaluate(fits, 300))
     await expect(emoji).to_be_in_viewport(ratio=1)
     assert (site.requests, reader.faults) == ([], [])
+
+
+@pytest.mark.slow
+async def test_external_images_of_an_embed_come_from_the_server(
+    searching_server: Server, browser: Browser, site: GifSite
+) -> None:
+    reader = await Reader.open(browser, searching_server, "ann", reduced_motion="reduce")
+    embed = {
+        "image": {"url": f"{site.url}/a.gif"},
+        "author": {"name": "Feed", "icon_url": f"{site.url}/a.png"},
+    }
+    token = searching_server.operate("create_token", {"user": "ann"})["token"]
+    ann = Client(searching_server, 0, token, name="ann")
+    try:
+        guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
+        channel = (await ann.get(f"/guilds/{guild}")).body["system_channel_id"]
+        await reader.page.goto(f"{searching_server.url}/channels/{guild}/{channel}")
+        await ann.post(f"/channels/{channel}/messages", {"embeds": [embed]})
+    finally:
+        await ann.close()
+    await expect(reader.page.locator("article img[src^='/media/attachments/']")).to_have_count(2)
+    gif = reader.page.locator("article [data-gif=paused] img")
+    await expect(gif).to_have_js_property("naturalWidth", 240)
+    assert (len(site.requests), reader.faults) == (2, [])

@@ -306,12 +306,17 @@ async def require_allowed(here: InChannel, files: Sequence[Attachment]) -> None:
 
 
 async def _has_room(here: InChannel, size: int) -> None:
+    guild = here.snapshot.guild
+    await require_room(here.world, guild and guild.id, here.who.user_id, size)
+
+
+async def require_room(world: World, guild_id: int | None, user_id: int, size: int) -> None:
     """Refuse files beyond the limit of the guild or of the sender."""
-    guild, directory = here.snapshot.guild, here.world.directory
-    if guild is not None and (most := here.world.settings.media.guild_bytes):
-        _fits(await directory.file_bytes_of(guild.id) + size, most, "guild quota")
-    if most := here.world.settings.media.user_bytes:
-        _fits(await directory.file_bytes_by(here.who.user_id) + size, most, "user quota")
+    directory = world.directory
+    if guild_id is not None and (most := world.settings.media.guild_bytes):
+        _fits(await directory.file_bytes_of(guild_id) + size, most, "guild quota")
+    if most := world.settings.media.user_bytes:
+        _fits(await directory.file_bytes_by(user_id) + size, most, "user quota")
 
 
 def _fits(size: int, most: int, reason: str) -> None:

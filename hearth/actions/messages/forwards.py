@@ -9,6 +9,7 @@ from hearth.actions.messages.attachments import delete_files, require_allowed
 from hearth.actions.messages.automod import screen_message
 from hearth.actions.messages.copies import copy_files, with_content_of
 from hearth.actions.messages.reading import load_named, readable, reads_content
+from hearth.core.embed_images import with_image_copies
 from hearth.core.errors import (
     FORWARD_OF_UNREADABLE,
     FORWARD_WITH_MORE,
@@ -105,6 +106,8 @@ async def _permitted(here: InChannel, source: Message) -> Message:
     if not here.may(P.EMBED_LINKS):
         bare = keep_previews(source, replace(source, content=""))
         source = replace(bare, content=source.content)
+    if not here.may(P.ATTACH_FILES):
+        source = with_image_copies(source, {})
     if source.embeds and not hidden:
         here.require(P.EMBED_LINKS)
     if source.attachments:

@@ -85,7 +85,7 @@ from hearth.core.models.messages import MessageCreate as MessageCreateBody
 from hearth.core.operations import operation
 from hearth.core.permissions import P
 from hearth.core.ports.message_log import Attached, Entry, Kind, Missing
-from hearth.core.previews import keep_previews
+from hearth.core.previews import keep_previews, own_files
 from hearth.core.record import encode
 from hearth.world.rollback import best_effort
 from hearth.world.scopes import Audit, InChannel, InGuild, InMessages
@@ -374,7 +374,7 @@ async def compose_edit(
         values["mention_everyone"] = mentions.everyone
     if body.sticker_ids is not UNSET:
         values["stickers"] = await stickers_of(here, body.sticker_ids or ())
-    ready = await prepare(here, body, before.attachments)
+    ready = await prepare(here, body, own_files(before))
     if edits and here.snapshot.automod_rules:
         embeds = embeds_json(body.embeds) if body.embeds else before.embeds
         draft = values | {"content": content, "embeds": embeds, "attachments": ready.files}

@@ -1,4 +1,4 @@
-"""Adds link previews to messages, in the background after each message is stored.
+"""Adds link previews and copies of embed images to stored messages, in the background.
 
 The server reads each page once, and readers get everything from the server. A preview that fails or
 is lost in a crash is not made up for: the link still works.
@@ -11,11 +11,13 @@ from urllib.parse import urldefrag, urlsplit
 
 from msgspec.structs import replace
 
-from hearth.actions.messages.attachments import delete_files, rows_of_message
+from hearth.actions.messages.attachments import delete_files, require_room, rows_of_message
 from hearth.actions.messages.page_reader import PageReader
 from hearth.actions.messages.reading import load_named, message_of, referenced_by
+from hearth.core.embed_images import add_image_copies, missing_images
 from hearth.core.errors import Refused
 from hearth.core.events.messages import MessageUpdate
+from hearth.core.models.attachments import Attachment
 from hearth.core.models.embeds import WEB, url_problem
 from hearth.core.models.messages import Message
 from hearth.core.operations import SYSTEM
@@ -44,6 +46,19 @@ PAGES_OF_PERSON, PAGES_OF_HOST = 120, 600
 
 _DISCORD = re.compile(r"https://(\w+\.)?discord(app)?\.com/channels/")
 
+_Images = dict[str, Attachment]
+"""Copies of embed images, by the URL of their original."""
+
+
+def _files_of(previews: list[Preview], images: _Images) -> list[Attachment]:
+    files = [file for preview in previews for file in (preview.picture, preview.video) if file]
+    return [*files, *images.values()]
+
+
+def _text_only(previews: list[Preview]) -> list[Preview]:
+    embeds = (replace(preview.embed, type="link") for preview in previews)
+    return [Preview(embed) for embed in embeds if embed.title or embed.description]
+
 
 class LinkPreviews:
     """Reads the pages behind links. One for each process; `add` is `World.preview_links`."""
@@ -57,12 +72,14 @@ class LinkPreviews:
         """Pages by their URL, each with the time at which it is read again."""
 
     def add(self, home: Home, message: Message) -> None:
-        """Start to read the links of a message that have no preview yet. Returns at once."""
+        """Start to read the links and embed images that a message lacks. Returns at once."""
         urls = [url for url in missing_previews(message) if not self._is_here(url)]
-        if not urls or self._is_full() or not self._may_embed(home, message):
+        image_urls = [url for url in missing_images(message) if not self._is_here(url)]
+        if not (urls or image_urls) or self._is_full() or not self._may_embed(home, message):
             return
         self.waiting += 1
-        self._world.tasks.start(self._add(message, urls), name=f"previews-{message.id}")
+        work = self._add(home, message, urls, image_urls)
+        self._world.tasks.start(work, name=f"previews-{message.id}")
 
     async def picture(self, url: str, author_id: int) -> bytes | None:
         """Return the blob of the picture at a URL, or None. This is `Webhooks.download`."""
@@ -93,31 +110,51 @@ class LinkPreviews:
             return message.by_webhook
         return bool(resolve(snapshot, author, channel, self._world.wall_ms()) & P.EMBED_LINKS)
 
-    async def _add(self, message: Message, urls: list[str]) -> None:
+    async def _add(
+        self, home: Home, message: Message, urls: list[str], image_urls: list[str]
+    ) -> None:
         try:
-            found = await asyncio.gather(*(self._preview(url, message.author_id) for url in urls))
-            previews = [preview for preview in found if preview is not None]
-            if previews:
-                await self._show(message, previews)
+            reads = (self._preview(url, message.author_id) for url in (*urls, *image_urls))
+            found = [
+                preview and self._with_file(preview) for preview in await asyncio.gather(*reads)
+            ]
+            previews = [preview for preview in found[: len(urls)] if preview is not None]
+            images = {
+                url: preview.picture
+                for url, preview in zip(image_urls, found[len(urls) :], strict=True)
+                if preview and preview.picture and preview.embed.type == "image"
+            }
+            if not await self._has_room(home, message, _files_of(previews, images)):
+                previews, images = _text_only(previews), {}
+            if previews or images:
+                await self._show(message, previews, images)
         finally:
             self.waiting -= 1
 
-    async def _show(self, message: Message, previews: list[Preview]) -> None:
-        """Add previews to a message, unless it has changed or gone meanwhile."""
-        world = self._world
-        previews = [self._with_file(preview) for preview in previews]
-        files = [file for each in previews for file in (each.picture, each.video) if file]
+    async def _has_room(self, home: Home, message: Message, files: list[Attachment]) -> bool:
+        """Return whether files fit into the storage quotas, which they count against."""
+        guild = home.snapshot and home.snapshot.guild
+        try:
+            if size := sum(file.size for file in files):
+                await require_room(self._world, guild and guild.id, message.author_id, size)
+        except Refused:
+            return False
+        return True
+
+    async def _show(self, message: Message, previews: list[Preview], images: _Images) -> None:
+        """Add previews and images to a message, unless it has changed or gone meanwhile."""
+        world, files = self._world, _files_of(previews, images)
         try:
             if files:
                 rows = rows_of_message(None, message.channel_id, message.author_id, files)
                 await world.write(rows)
-            kept = {file.id for file in (await self._edit(message, previews)).attachments}
+            kept = {file.id for file in (await self._edit(message, previews, images)).attachments}
         except (Refused, Missing) as gone:
             logger.debug("previews not shown message=%d reason=%s", message.id, gone)
             kept = set[int]()
         await delete_files(world, [file for file in files if file.id not in kept])
 
-    async def _edit(self, message: Message, previews: list[Preview]) -> Message:
+    async def _edit(self, message: Message, previews: list[Preview], images: _Images) -> Message:
         """Edit a message as the server, without a mark for readers; return it as it is now."""
         world, params = self._world, {"channel_id": message.channel_id}
         home = await world.home(await InChannel.place(world, SYSTEM, params))
@@ -127,7 +164,7 @@ class LinkPreviews:
         await load_named(world, [before, referenced_by(here, before)])
         # Read the message again, because of other edits. Nothing awaits from here to `post`.
         before = message_of(here, message.id)
-        after = with_previews(before, previews)
+        after = add_image_copies(with_previews(before, previews), images)
         if after != before:
             entry = Entry(Kind.UPDATE, after.channel_id, after.id, encode(after))
             await world.post(home, entry, MessageUpdate(after, referenced_by(here, after)))

@@ -6,6 +6,7 @@ import msgspec
 from msgspec import Struct
 from msgspec.structs import replace
 
+from hearth.core.embed_images import portable_embeds
 from hearth.core.imports.export_format import written
 from hearth.core.imports.fitting import Json
 from hearth.core.imports.foreign import (
@@ -211,7 +212,7 @@ class Describer(Struct, kw_only=True):
                 )
                 for each in message.stickers
             ],
-            embeds=msgspec.json.decode(message.embeds) if message.embeds else [],
+            embeds=msgspec.json.decode(portable_embeds(message.embeds)) if message.embeds else [],
             components=msgspec.json.decode(message.components) if message.components else [],
         )
 

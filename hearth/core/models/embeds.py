@@ -2,7 +2,7 @@
 
 An embed can show a file of its own message: `attachment://chart.png`. It is stored as
 `attachment://ID`. Each reader gets a freshly signed address, and the file is not listed again
-among the message's attachments.
+among the message's attachments. The same goes for copies of external images (`core.embed_images`).
 """
 
 import re
@@ -361,8 +361,9 @@ def embedded(embeds: bytes | None, files: Sequence[F]) -> list[F]:
         return []
     urls: list[str | UnsetType] = []
     for embed in decode_embeds(embeds):
-        urls += [media.url for media in (embed.image, embed.thumbnail, embed.video) if media]
-        urls += [icon.icon_url for icon in (embed.author, embed.footer) if icon]
+        media, icons = (embed.image, embed.thumbnail, embed.video), (embed.author, embed.footer)
+        urls += [item.proxy_url or item.url for item in media if item]
+        urls += [icon.proxy_icon_url or icon.icon_url for icon in icons if icon]
     found = [_find(url, files) for url in urls if url and url.startswith(ATTACHMENT)]
     return [file for file in files if file in found]
 
@@ -378,7 +379,10 @@ def embeds_with_files(embeds: bytes, files: Sequence[AttachmentObject]) -> Raw:
         embed.thumbnail = _shown_media(embed.thumbnail, files)
         embed.video = _shown_media(embed.video, files)
         for icon in (embed.author, embed.footer):
-            if icon and icon.icon_url and icon.icon_url.startswith(ATTACHMENT):
+            if icon and icon.proxy_icon_url:
+                file = _find(icon.proxy_icon_url, files)
+                icon.proxy_icon_url = UNSET if file is None else file.proxy_url
+            elif icon and icon.icon_url and icon.icon_url.startswith(ATTACHMENT):
                 file = _find(icon.icon_url, files)
                 icon.icon_url = UNSET if file is None else file.url
                 icon.proxy_icon_url = UNSET if file is None else file.proxy_url
@@ -388,13 +392,13 @@ def embeds_with_files(embeds: bytes, files: Sequence[AttachmentObject]) -> Raw:
 def _shown_media(
     media: EmbedMediaObject | UnsetType, files: Sequence[AttachmentObject]
 ) -> EmbedMediaObject | UnsetType:
-    if not media or not media.url.startswith(ATTACHMENT):
+    if not media or not (source := media.proxy_url or media.url).startswith(ATTACHMENT):
         return media
-    file = _find(media.url, files)
+    file = _find(source, files)
     if file is None:
-        return UNSET
+        return EmbedMediaObject(url=media.url) if media.proxy_url else UNSET
     return EmbedMediaObject(
-        url=file.url,
+        url=media.url if media.proxy_url else file.url,
         proxy_url=file.proxy_url,
         width=file.width,
         height=file.height,

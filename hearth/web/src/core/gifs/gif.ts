@@ -39,7 +39,7 @@ export function isBareMedia(embed: Embed): boolean {
 
 /** Return one of an embed's images, or its video, if it is a GIF that this server has. */
 export function embedGif(embed: Embed, media: EmbedPicture | undefined): Gif | undefined {
-  if (!media || !hostedUrl(media.url)) return undefined;
+  if (!media || !hostedUrl(media.proxy_url ?? media.url)) return undefined;
   const video = media === embed.video;
   if (video ? !isBareMedia(embed) : !isAnimated(media)) return undefined;
   return { ...gifOf(media, embed.title), video, url: (isBareMedia(embed) && embed.url) || null };

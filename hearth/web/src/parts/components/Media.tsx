@@ -1,4 +1,4 @@
-// Pictures and files of components. As in embeds, pictures of other servers are links: those servers would learn who reads.
+// Pictures and files of components. Pictures of other servers are links: those servers would learn who reads.
 import { createSignal, For, type JSX, Show } from "solid-js";
 import { hereUrl } from "../../core/cdn.ts";
 import type * as Kind from "../../core/components.ts";

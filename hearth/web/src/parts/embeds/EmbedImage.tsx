@@ -1,4 +1,4 @@
-// An image in an embed. An image on another server is only linked, because that server would learn who reads.
+// An image in an embed. Without a copy on this server it is only linked, because its host would learn who reads.
 import { type JSX, Show } from "solid-js";
 import { hostedUrl } from "../../core/cdn.ts";
 import { displaySize, embedImageUrl, isSmall } from "../../core/embeds/images.ts";
