@@ -169,3 +169,16 @@ test("undo and redo tell equal names apart", () => {
 test("only typed names are searched for", () => {
   expect(memberQueries(plainDoc("@Kim. @kim @a.b `@c` d@e.org <@1> @here #f"))).toEqual(["kim", "a.b"]);
 });
+
+test.each([
+  "example.org/users/@ann",
+  "Https://example.org/u/@ann",
+  "www.example.org/docs/#general",
+  "[@ann](https://example.org/ann)",
+  "snake_case by @ann_",
+])("%s mentions nobody", (text) => expect(mentions(plainDoc(text))).toEqual([]));
+
+test.each(["example.org/a @ann", "bob/@ann", "[@ann] hi", "@ann [a](https://example.org)", "__hi @ann__"])(
+  "%s mentions ann",
+  (text) => expect(mentions(plainDoc(text))).toEqual(["<@1>"]),
+);

@@ -11,8 +11,16 @@ const MAX_NAME_LENGTH = 101;
 const RESERVED = ["@everyone", "@here", "@silent"];
 
 const LETTER = String.raw`[\p{L}\p{M}\p{N}]`;
-/** Rules out emails, paths and entities. Scripts without spaces may touch the sigil. */
-const SIGIL = new RegExp(`(?<!(?![${UNSPACED}\ufe0f])${LETTER}|[@#&]|\\.\\w{2,12}/)[@#](?=\\S)`, "gu");
+/** The start of a URL that the renderer does not link, such as "example.org/users/". */
+const URL_PATH = String.raw`(?:\.\w{2,12}|:/)/[\w./~%?=&-]{0,200}`;
+/** The rest of a masked link's label, as in "[@ann](https://example.org)". */
+const LINK_LABEL = String.raw`[^\[\]\n]{1,100}\]\(<?https?:`;
+/** Rules out emails, URLs, link labels and entities. Scripts without spaces may touch the sigil. */
+const SIGIL = new RegExp(
+  `[@#](?<!(?:(?![${UNSPACED}\ufe0f])${LETTER}|[@#&]|${URL_PATH}).)(?=\\S)(?!${LINK_LABEL})`,
+  "gu",
+);
+const OPEN_UNDERSCORE = /(?<!\w)_{1,3}[^_]*$/;
 /** Matches where a name goes on, as after "@ann" in "@anna" or "@ann.lee". A Latin name ends before "さん". */
 const CONTINUATION = new RegExp(`(?!(?<=\\w)[${UNSPACED}])[._@/-]?${LETTER}`, "uy");
 
@@ -44,7 +52,7 @@ function longestName(text: string, from: number, directory: Directory): Token | 
     CONTINUATION.lastIndex = to;
     if (wire === undefined || CONTINUATION.test(text)) continue;
     // "@ann_" is another username, unless the underscore closes italics.
-    if (text[to] === "_" && !text.slice(0, from).includes("_")) continue;
+    if (text[to] === "_" && !OPEN_UNDERSCORE.test(text.slice(0, from))) continue;
     return wire ? { from, to, wire } : undefined;
   }
   return undefined;
