@@ -6,8 +6,10 @@ import { makeNonce } from "../core/snowflake.ts";
 import { type Id, type Message, MessageFlag } from "../core/types.ts";
 import { composer } from "../i18n/composer.ts";
 import { channels } from "../store/channels.ts";
+import { setReplyingTo } from "../store/conversation/targets.ts";
 import { apply } from "../store/index.ts";
-import { enqueue, failed, filesReady, type Outgoing, outbox, type SentFile, settle, waits } from "../store/outbox.ts";
+import { messages } from "../store/messages.ts";
+import { draft, draftOf, enqueue, failed, filesReady, type Outgoing, outbox, type SentFile, settle, waits } from "../store/outbox.ts";
 import { session } from "../store/session.ts";
 import { addUpload, changeUpload, dropUpload, type Upload, uploads, uploadsIn, uploadsOf } from "../store/uploads.ts";
 import { resolveNames } from "./editor/mentions.ts";
@@ -66,12 +68,18 @@ export function discard(nonce: string): void {
   settle(nonce);
 }
 
-/** Put the files of a message that is not sent yet back into the composer, and remove the message. */
+/** Move a message that is not sent yet back into the composer, with its files and its reply. */
 export function takeBack(nonce: string): void {
   aborts.get(nonce)?.abort();
   for (const one of uploadsOf(nonce)) changeUpload(one.key, { nonce: undefined });
   const message = outbox.find((one) => one.nonce === nonce);
-  for (const file of message?.files ?? []) if (!file.spoken) addUpload(unsent(file, message!.channel_id));
+  if (!message) return;
+  const channelId = message.channel_id;
+  const text = message.silent ? `@silent ${message.content}` : message.content;
+  draft(channelId, [text, draftOf(channelId)].filter(Boolean).join("\n"));
+  const repliedTo = messages[message.replyTo ?? ""];
+  if (repliedTo) setReplyingTo(channelId, repliedTo, message.ping);
+  for (const file of message.files ?? []) if (!file.spoken) addUpload(unsent(file, channelId));
   settle(nonce);
 }
 

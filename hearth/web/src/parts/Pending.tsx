@@ -7,7 +7,7 @@ import { common } from "../i18n/common.ts";
 import { messages as words } from "../i18n/messages.ts";
 import { channels } from "../store/channels.ts";
 import { colourIn, nameIn } from "../store/guilds.ts";
-import { draft, draftOf, outgoingIn, waiting } from "../store/outbox.ts";
+import { outgoingIn, waiting } from "../store/outbox.ts";
 import { density } from "../store/prefs.ts";
 import { myId } from "../store/session.ts";
 import { today } from "../store/time/clock.ts";
@@ -37,8 +37,6 @@ export function Pending(props: {
     return now()?.failed ? words.pending.failed({ text }) : words.pending.sending({ text });
   };
   const toComposer = () => {
-    const text = [found?.content, draftOf(props.channelId)].filter(Boolean).join("\n");
-    draft(props.channelId, text);
     takeBack(props.nonce);
     focusComposer();
   };
