@@ -65,7 +65,7 @@ export function Context(props: { one: Report }): JSX.Element {
               <bdi>{quote.author_name}</bdi>
             </b>{" "}
             <span class="soft small">{clockTime(createdMs(quote.id))}</span>
-            <p dir="auto">{withNames(quote.content, one.guild_id)}</p>
+            <p dir="auto">{withNames(quote.content, one.guild_id, [{ id: one.channel_id, name: one.channel_name }])}</p>
             <Show when={quote.files.length}>
               <p class="soft small">{text.files({ names: quote.files.join(", ") })}</p>
             </Show>

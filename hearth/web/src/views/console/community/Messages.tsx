@@ -73,7 +73,7 @@ export function Messages(props: { of: CommunityDetails }): JSX.Element {
                       <span class="soft small">
                         <When at={one.timestamp} clock />
                       </span>
-                      <p dir="auto">{withNames(one.content, props.of.id)}</p>
+                      <p dir="auto">{withNames(one.content, props.of.id, props.of.channel_list)}</p>
                       <Show when={one.attachments.length}>
                         <p class="soft small">{words.files({ names: one.attachments.join(", ") })}</p>
                       </Show>
