@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { GROUPS, withTone } from "../emoji/index.ts";
 import { parse, plain } from "../markdown.ts";
 import { parseAction, parseMessage, substitute } from "./shorthand.ts";
 
@@ -37,6 +38,11 @@ test.each([
   ["s/very /", { kind: "replace", search: "very ", replacement: "" }],
   ["/nick", { kind: "nick", name: "" }],
 ])("%s is an action", (text, action) => expect(parseAction(text)).toEqual(action));
+
+test("every emoji of the picker works as a reaction", () => {
+  const glyphs = GROUPS.flatMap(([, group]) => group.flatMap(({ text }) => [text, withTone(text, 3)]));
+  expect(glyphs.filter((glyph) => parseAction(`+${glyph}`)?.kind !== "react")).toEqual([]);
+});
 
 test("a substitution is literal and never changes an ID", () => {
   expect(substitute("<@15> at 5, 5", "5", "$&")).toBe("<@15> at $&, 5");

@@ -30,8 +30,8 @@ export function nameOf(text: string): string {
 }
 
 const BASE = /\p{Emoji_Modifier_Base}/gu;
-/** Pairs of people got skin tones in 2025. Most fonts lack them. */
-const PAIRS = /^(?:🤼|👯)/u;
+/** Pairs of people got skin tones in 2025. Most fonts lack them. The family has none. */
+const PAIRS = /^(?:🤼|👯|👪)/u;
 
 /** Return whether an emoji shows one person or hand, whose skin tone can change. */
 export function takesTone(text: string): boolean {

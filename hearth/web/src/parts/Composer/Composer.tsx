@@ -116,13 +116,15 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
     setPickerTab(tab);
     setPickerAt(boxOf(anchor));
   };
-  onShortcut(FIXED.gifs, () => {
-    if (!isActive() || !can() || !canSendGifs()) return false;
-    if (!pickerAt()) pick("gifs", box);
-    else if (pickerTab() === "gifs") setPickerAt(null);
-    else setPickerTab("gifs");
+  const togglePicker = (tab: PickerTab) => {
+    if (!isActive() || !can() || !pickerTabs().includes(tab)) return false;
+    if (!pickerAt()) pick(tab, box);
+    else if (pickerTab() === tab) setPickerAt(null);
+    else setPickerTab(tab);
     return true;
-  });
+  };
+  onShortcut(FIXED.gifs, () => togglePicker("gifs"));
+  onShortcut(FIXED.emoji, () => togglePicker("emoji"));
 
   const add = (files: File[]) => {
     if (commandHooks()?.takeFile(files[0])) return;
