@@ -1,10 +1,11 @@
 """The editor shows names, sends IDs, and keeps the browser's own editing."""
 
+import asyncio
 from collections.abc import Callable
 from typing import Any
 
 import pytest
-from playwright.async_api import Browser, Page, expect
+from playwright.async_api import Browser, Page, Route, expect
 
 from tests.e2e.people import Reader
 from tests.e2e.test_screens import Inspector
@@ -132,6 +133,19 @@ async def test_enter_paste_and_shorthand(
     ]
     await press(page, "Control+e")
     await expect(page.get_by_label("Search emoji")).to_be_focused()
+    await press(page, "Control+e")
+    await expect(composer).to_be_focused()
+
+    # Text that is typed while an edit is being saved stays in the editor.
+    held: asyncio.Queue[Route] = asyncio.Queue()
+    await page.route(f"**/messages/{message['id']}", lambda route: held.put(route), times=1)
+    await press(page, "ArrowUp", "Control+a")
+    await page.keyboard.type("first\n")
+    route = await asyncio.wait_for(held.get(), 30)
+    await page.keyboard.type(" second")
+    async with page.expect_request_finished(lambda request: request.method == "PATCH"):
+        await route.continue_()
+    assert (await submit(page, " third"))["content"] == "first second third"
     assert reader.faults == []
 
 

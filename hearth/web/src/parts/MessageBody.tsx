@@ -52,8 +52,9 @@ export function MessageBody(props: Place): JSX.Element {
     return written ? "text" : "system";
   });
   const edited = () => {
+    // Saving takes a moment. A person who has moved on keeps their next edit and the focus.
+    if (editing(channelId) !== id) return;
     setEditing(channelId, null);
-    // Saving takes a moment. A person who has moved on keeps the focus.
     if (document.activeElement === document.body) focusComposer(channelId);
   };
   const shown = (what: Form): JSX.Element => {

@@ -48,8 +48,10 @@ export function MessageEditor(props: { message: Message; onDone: () => void }): 
     const content = (converts ? convertEmoticons(text()) : text()).trim();
     const count = Array.from(content).length;
     if (count > MAX_MESSAGE_LENGTH) return say(composer.tooLong({ count, limit: MAX_MESSAGE_LENGTH }), true);
+    const submitted = unsaved.get(id);
     await edit(message, content);
-    close();
+    // What the user typed during the request is not saved yet.
+    if (unsaved.get(id) === submitted) close();
   }
 
   const submit = () => void attempt(save);
