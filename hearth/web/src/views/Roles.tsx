@@ -1,6 +1,7 @@
 // Roles of a community: their order, look and permissions.
 import { createSignal, For, type JSX, Show } from "solid-js";
 import { changeRole, createRole } from "../actions/guilds.ts";
+import { hexColor } from "../core/people/profile.ts";
 import { P, type Permission } from "../core/permissions.ts";
 import { changes, type Look, lookOf } from "../core/roleDraft.ts";
 import type { Id, Role } from "../core/types.ts";
@@ -14,7 +15,6 @@ import { startViewing } from "../parts/desk/viewing.ts";
 import { GROUPS, hintOf, wordsOf } from "../parts/permissionWords.ts";
 import { askToDeleteRole } from "../parts/questions.ts";
 import { discard, drafts, edit } from "../parts/roleDrafts.ts";
-import { hexColor } from "../parts/roles/RoleDot.tsx";
 import { mayIn, permissionsIn } from "../store/channels.ts";
 import { nameIn, roles, rolesOf } from "../store/guilds.ts";
 import { myId } from "../store/session.ts";

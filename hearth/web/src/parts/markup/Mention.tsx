@@ -3,6 +3,7 @@ import { type JSX, Show } from "solid-js";
 import { loadMentionedMember } from "../../actions/markup/mentionedMembers.ts";
 import { meetThread } from "../../actions/meeting.ts";
 import type { Node } from "../../core/markdown.ts";
+import { hexColor } from "../../core/people/profile.ts";
 import type { Id } from "../../core/types.ts";
 import { channels } from "../../store/channels.ts";
 import { roles } from "../../store/guilds.ts";
@@ -25,7 +26,7 @@ function actionOf(node: Node, guildId: Id | undefined): ((anchor: Element) => vo
 
 function roleColor(node: Node, guildId: Id | undefined): string | undefined {
   const color = node.type === "role" && roles[guildId ?? ""]?.[node.id]?.color;
-  return color ? `#${color.toString(16).padStart(6, "0")}` : undefined;
+  return color ? hexColor(color) : undefined;
 }
 
 export function Mention(props: { node: Node; guildId?: Id; passive?: boolean }): JSX.Element {

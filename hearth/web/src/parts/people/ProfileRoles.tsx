@@ -6,9 +6,9 @@ import { memberOf, rolesOf } from "../../store/guilds.ts";
 import { IconButton } from "../../ui/Button.tsx";
 import { below, Menu, type Spot } from "../../ui/Menu.tsx";
 import { givableRoles } from "../desk/rights.ts";
+import { RoleDot } from "../roles/RoleDot.tsx";
 import { roleItems } from "./memberItems.tsx";
 import styles from "./Profile.module.css";
-import { RoleDot } from "./RoleDot.tsx";
 
 export function ProfileRoles(props: { id: Id; guildId: Id }): JSX.Element {
   const { id, guildId } = props;
@@ -23,7 +23,7 @@ export function ProfileRoles(props: { id: Id; guildId: Id }): JSX.Element {
           <For each={roles()}>
             {(role) => (
               <li class={styles.role}>
-                <RoleDot role={role} />
+                <RoleDot color={role.color} />
                 <bdi class="cut">{role.name}</bdi>
               </li>
             )}

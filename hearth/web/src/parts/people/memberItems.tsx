@@ -12,8 +12,8 @@ import { afterDryRun } from "../desk/dryRun.tsx";
 import { givableRoles, isModerator } from "../desk/rights.ts";
 import { openDialog } from "../dialogs.ts";
 import type { Section } from "../menus/sections.ts";
+import { RoleDot } from "../roles/RoleDot.tsx";
 import { moderationRights } from "./rights.ts";
-import { RoleDot } from "./RoleDot.tsx";
 
 const text = userProfile.menu;
 
@@ -31,7 +31,7 @@ export function roleItems(guildId: Id, userId: Id): MenuItem[] {
     const change = checked ? "take_role" : "give_role";
     const apply = () => giveRole(guildId, userId, role.id, !checked);
     const run = () => afterDryRun(guildId, { change, role_id: role.id, user_ids: [userId] }, apply);
-    return { text: role.name, sign: <RoleDot role={role} />, checked, run };
+    return { text: role.name, sign: <RoleDot color={role.color} />, checked, run };
   });
 }
 

@@ -3,7 +3,7 @@ import { type JSX, Show } from "solid-js";
 import { meetThread } from "../../actions/meeting.ts";
 import { brief } from "../../core/brief.ts";
 import { isArchived } from "../../core/threads.ts";
-import { type Channel, type Message, MessageType } from "../../core/types.ts";
+import { type Channel, isWebhook, type Message, MessageType } from "../../core/types.ts";
 import { threads as text } from "../../i18n/threads.ts";
 import { channelName, channels, signedName } from "../../store/channels.ts";
 import { authorName } from "../../store/guilds.ts";
@@ -57,7 +57,9 @@ function Starter(props: Props): JSX.Element {
         <div class={styles.starter}>
           <p class={styles.by}>
             <AuthorFace author={first().author} guildId={guildId()} size={24} />
-            <b class="cut">{authorName(guildId(), first().author)}</b>
+            <b class="cut" data-user={isWebhook(first().author) ? undefined : first().author.id}>
+              {authorName(guildId(), first().author)}
+            </b>
             <AppMark author={first().author} />
             <Show when={parentOf(props.channel)}>
               {(parent) => (

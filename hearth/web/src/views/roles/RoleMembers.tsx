@@ -56,7 +56,7 @@ export function RoleMembers(props: { guildId: Id; roleId: Id }): JSX.Element {
       <ul class={styles.members}>
         <For each={state.entries}>
           {({ member: { user } }) => (
-            <li>
+            <li data-user={user.id} data-guild={props.guildId}>
               <Face id={user.id} guildId={props.guildId} size={24} />
               <span class="cut">{nameIn(props.guildId, user.id)}</span>
               <span class="cut grow soft small">{user.username}</span>
