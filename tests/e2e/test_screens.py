@@ -279,9 +279,18 @@ async def test_conversations_and_own_settings_are_accessible(visit: Visit) -> No
     await page.keyboard.press("Escape")
     await eye.look(page, "group")
     await page.keyboard.press("Control+/")
-    await expect(page.get_by_role("dialog", name="Keybinds")).to_be_visible()
+    await expect(page.get_by_role("dialog", name="Keyboard shortcuts")).to_be_visible()
     await eye.look(page, "keys")
-    tabs = ("account", "security", "sessions", "appearance", "keys", "notifications", "voice")
+    tabs = (
+        "account",
+        "privacy",
+        "security",
+        "sessions",
+        "appearance",
+        "keys",
+        "notifications",
+        "voice",
+    )
     for tab in tabs:
         await _settings(visit, f"/settings/{tab}")
     visit.agree()

@@ -41,9 +41,9 @@ test("missing texts, old texts and other gaps are found", () => {
   expect(compared(own, other)).toEqual({ missing: [".b"], gone: [".e"], wrong: [".a", ".d"] });
 });
 
-test.each(Object.entries(files))("%s has the gaps of the English texts", (_, translation) => {
+test.each(Object.entries(files))("%s has the gaps of the English texts", (file, translation) => {
   const { missing, gone, wrong } = compared(english, translation);
   expect(wrong).toEqual([]);
-  // New texts are English until somebody translates them.
-  if (process.env.I18N_ALL) expect({ missing, gone }).toEqual({ missing: [], gone: [] });
+  // German stays complete. In other languages, new texts are English until somebody translates them.
+  if (file.endsWith("/de.json") || process.env.I18N_ALL) expect({ missing, gone }).toEqual({ missing: [], gone: [] });
 });

@@ -16,7 +16,7 @@ export const safety = texts("safety", {
   },
   storage: {
     title: "Who can read your messages",
-    text: "Messages aren't end-to-end encrypted. Whoever runs this server can access them, including direct messages.",
+    text: "Messages aren't end-to-end encrypted. This server's operators can access them, including direct messages.",
   },
   report: {
     intro: "The server's operators see your name, this message and up to seven messages around it. The author isn't told.",

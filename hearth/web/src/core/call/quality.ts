@@ -8,7 +8,7 @@ export const FRAME_RATES = [15, 30, 60] as const;
 export interface StreamQuality {
   height: (typeof RESOLUTIONS)[number];
   frameRate: (typeof FRAME_RATES)[number];
-  /** What the encoder preserves if bandwidth or CPU runs short: the frame rate, or the resolution. */
+  /** The encoder's priority if bandwidth or CPU runs short: the frame rate, or the resolution. */
   contentHint: "motion" | "detail";
 }
 

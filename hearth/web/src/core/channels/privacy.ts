@@ -2,7 +2,7 @@
 import { P } from "../permissions.ts";
 import type { Id, Overwrite } from "../types.ts";
 
-/** What the user changed. Everything else follows the saved overwrites, which others may edit meanwhile. */
+/** The user's changes. Everything else follows the saved overwrites, which others may edit meanwhile. */
 export interface PrivacyEdit {
   isPrivate?: boolean;
   access?: Record<Id, { type: Overwrite["type"]; allowed: boolean }>;
