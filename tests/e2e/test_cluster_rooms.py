@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from playwright.async_api import Browser
 
-from tests.e2e.test_without_mouse import SCENARIOS
+from tests.e2e.test_without_mouse import SCENARIOS, skip_axe
 from tests.harness import PASSWORD, Client, Server
 from tests.outages import three_nodes
 from tests.s3_server import S3Server
@@ -29,6 +29,11 @@ def server(tmp_path: Path, s3: S3Server) -> Iterator[Server]:
 
 @pytest.mark.parametrize("name", SCENARIOS)
 async def test_a_scenario_works_in_a_cluster(
-    server: Server, browser: Browser, clients: Callable[[str], Client], name: str
+    server: Server,
+    browser: Browser,
+    clients: Callable[[str], Client],
+    name: str,
+    monkeypatch: pytest.MonkeyPatch,
 ) -> None:
+    skip_axe(monkeypatch)
     await SCENARIOS[name](server, browser, clients)

@@ -130,7 +130,7 @@ async def test_all_daily_tasks_work_by_keyboard(
     await expect(profile).to_have_count(0)
     # Open the list of shortcuts, and log out.
     await keys.press("Control+/")
-    await expect(page.get_by_role("dialog", name="Keybinds")).to_be_visible()
+    await expect(page.get_by_role("dialog", name="Keyboard shortcuts")).to_be_visible()
     await keys.press("Escape")
     await _tab_to(page, page.get_by_role("button", name="Settings"))
     await keys.press("Enter")

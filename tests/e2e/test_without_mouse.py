@@ -16,6 +16,7 @@ from tests.e2e import (
     test_desk,
     test_events,
     test_polls,
+    test_screens,
     test_threads,
     test_undo,
     test_welcome,
@@ -105,6 +106,16 @@ def after_reaching(action: Callable[..., Awaitable[Any]]) -> Callable[..., Await
     return act
 
 
+def skip_axe(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Leave axe out of a repeated scenario, whose first run has checked the same screens."""
+
+    async def no_violations(*_: Any) -> list[str]:
+        return []
+
+    for module in (test_screens, test_events):
+        monkeypatch.setattr(module, "violations", no_violations)
+
+
 @pytest.fixture(params=["keyboard", "touch"])
 def hand(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
     """Replace the mouse."""
@@ -113,6 +124,7 @@ def hand(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Non
     monkeypatch.setattr(Locator, "check", partialmethod(check, on=True))
     monkeypatch.setattr(Locator, "uncheck", partialmethod(check, on=False))
     if request.param == "keyboard":
+        skip_axe(monkeypatch)
         for name in ("fill", "select_option", "press"):
             monkeypatch.setattr(Locator, name, after_reaching(getattr(Locator, name)))
     else:
