@@ -77,6 +77,12 @@ export function parseMessage(source: string, emoticons: boolean): MessageIntent 
   return { content, silent };
 }
 
+/** Return the content of a scheduled message. It keeps @silent, which the server reads when the message is due. */
+export function scheduledContent(source: string, emoticons: boolean): string {
+  const { content, silent } = parseMessage(source, emoticons);
+  return silent ? `@silent ${content}` : content;
+}
+
 /** Return the action that a text asks for, or undefined if the text is a message. */
 export function parseAction(source: string): ActionIntent | undefined {
   const text = source.trim();

@@ -3,7 +3,7 @@ import { batch, createMemo, createSignal, type JSX, lazy, Show, Suspense } from 
 import type { Planned } from "../../actions/scheduled.ts";
 import * as actions from "../../actions/messages.ts";
 import { send, type Written } from "../../actions/send.ts";
-import { type ActionIntent, MAX_MESSAGE_LENGTH, parseAction, parseMessage } from "../../core/editor/shorthand.ts";
+import { type ActionIntent, MAX_MESSAGE_LENGTH, parseAction, parseMessage, scheduledContent } from "../../core/editor/shorthand.ts";
 import { emojiTag } from "../../core/emoji/names.ts";
 import { FIXED, pressed } from "../../core/keys.ts";
 import { type Channel, ChannelType, type Id, type Message } from "../../core/types.ts";
@@ -174,11 +174,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   };
   const plan = (written: Pick<Planned, "content" | "stickers" | "attached">) =>
     setPlanned({ ...written, channelId: id, replyTo: reply()?.id, ping: ping() });
-  // The server reads the prefix when the message is due.
-  const scheduledText = () => {
-    const { content, silent } = parseMessage(text(), emoticons());
-    return silent ? `@silent ${content}` : content;
-  };
+  const scheduledText = () => scheduledContent(text(), emoticons());
   const planText = () => {
     if (parseAction(text())) say(labels.errors.notSchedulable, true);
     else if (validate()) plan({ content: scheduledText(), attached: true });

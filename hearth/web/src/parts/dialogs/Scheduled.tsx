@@ -4,7 +4,7 @@ import { meetThread } from "../../actions/meeting.ts";
 import { refreshScheduled, reschedule, schedule, unschedule } from "../../actions/scheduled.ts";
 import { previewUrl } from "../../core/media/preview.ts";
 import { bytes } from "../../core/duration.ts";
-import { MAX_MESSAGE_LENGTH } from "../../core/editor/shorthand.ts";
+import { MAX_MESSAGE_LENGTH, scheduledContent } from "../../core/editor/shorthand.ts";
 import { fileName } from "../../core/files.ts";
 import { stamp } from "../../core/time.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
@@ -14,6 +14,7 @@ import { scheduled as text } from "../../i18n/scheduled.ts";
 import { channelName, channels, isPrivate } from "../../store/channels.ts";
 import { authorName } from "../../store/guilds.ts";
 import { messages } from "../../store/messages.ts";
+import { emoticons } from "../../store/prefs.ts";
 import { reasonOf, type ScheduledMessage, scheduled } from "../../store/scheduled.ts";
 import { today } from "../../store/time/clock.ts";
 import { Button } from "../../ui/Button.tsx";
@@ -133,7 +134,7 @@ function Edit(props: { one: ScheduledMessage; onDone: () => void }): JSX.Element
     const atMs = new Date(time()).getTime();
     if (!(atMs > Date.now())) return setWrong(later.remind.past);
     if (!editor.textarea().reportValidity() || !(await attempt(editor.loadMembers))) return;
-    if (await attempt(() => reschedule(props.one, { content: content().trim(), atMs }))) props.onDone();
+    if (await attempt(() => reschedule(props.one, { content: scheduledContent(content(), emoticons()), atMs }))) props.onDone();
   };
   return (
     <div class={styles.edit}>
