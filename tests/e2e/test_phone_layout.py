@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 from playwright.async_api import Browser, Locator, Page, expect
 
+from tests.demo import media
 from tests.e2e.people import Reader, settled
 from tests.e2e.test_phone import IPHONE, KEYBOARD, PHONE, SMALL
 from tests.e2e.test_screens import Inspector
@@ -161,3 +162,30 @@ async def test_an_iphone_is_not_scrolled_under_the_finger(
     await timeline.dispatch_event("touchend")
     await expect(timeline).not_to_have_js_property("scrollTop", 1000)
     assert await _edge(last, "top") == pytest.approx(before, abs=1)
+
+
+@pytest.mark.slow
+async def test_a_long_press_below_the_name_or_on_a_photo_opens_the_message_menu(
+    server: Server, browser: Browser
+) -> None:
+    page = (await Reader.open(browser, server, "ann", **PHONE)).page
+    await _open_general(page)
+    photo = media.encode(media.landscape(200, 100))
+    await page.get_by_label("Files to attach").set_input_files(
+        {"name": "lake.png", "mimeType": "image/png", "buffer": photo}
+    )
+    await page.locator("[data-composer]").fill("quack")
+    await page.get_by_role("button", name="Send", exact=True).tap()
+    message = page.locator("article:not([data-pending])", has_text="quack")
+    devtools: Any = await page.context.new_cdp_session(page)
+    menu = page.get_by_role("menu", name="Message")
+    for target in (message.get_by_text("quack"), message.locator("a img")):
+        await target.tap(trial=True)
+        corner = {"x": await _edge(target, "left") + 12, "y": await _edge(target, "top") + 6}
+        touch = {"type": "touchStart", "touchPoints": [corner]}
+        await devtools.send("Input.dispatchTouchEvent", touch)
+        await expect(menu).to_be_visible()
+        await Finger(devtools).up()
+        await page.touchscreen.tap(22, 26)
+        await expect(menu).to_have_count(0)
+        await settled(page)

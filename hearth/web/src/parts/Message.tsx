@@ -41,8 +41,11 @@ interface Place {
   onJump: (messageId: string) => void;
 }
 
-/** Whether the browser's own menu fits better. */
-const browsersOwn = (event: Event) => (event.target as Element).closest("a, textarea, video, audio") !== null;
+/** Whether the browser's own menu fits better. On a phone, an image or a GIF may be all there is to press. */
+function browsersOwn(event: MouseEvent): boolean {
+  const element = (event.target as Element).closest("a, textarea, video, audio");
+  return element !== null && !(touched(event) && element.matches("a:has(img), video:not([controls])"));
+}
 const isCompact = () => density() === "compact";
 const touched = (event: MouseEvent) => (event as Partial<PointerEvent>).pointerType === "touch";
 

@@ -31,8 +31,11 @@ function open(event: Event, at: Spot): void {
   if (userMenu()?.id !== user.id) showUserMenu({ ...user, at });
 }
 
+/** Browsers snap a touch to the nearest button, such as the author's name above a message's first line. */
+let touchMissedUser = false;
+
 function onContextMenu(event: MouseEvent): void {
-  open(event, atPointer(event.clientX, event.clientY));
+  if (!touchMissedUser) open(event, atPointer(event.clientX, event.clientY));
 }
 
 function onKeyDown(event: KeyboardEvent): void {
@@ -41,7 +44,9 @@ function onKeyDown(event: KeyboardEvent): void {
 }
 
 function onPointerDown(event: PointerEvent): void {
-  if (userAt(event)) longPress((x, y) => open(event, atPointer(x, y)))(event);
+  touchMissedUser =
+    event.pointerType === "touch" && !document.elementFromPoint(event.clientX, event.clientY)?.closest("[data-user]");
+  if (!touchMissedUser && userAt(event)) longPress((x, y) => open(event, atPointer(x, y)))(event);
 }
 
 /** Listen in the capture phase, so that a user's menu wins over that of the message or channel around them. */
