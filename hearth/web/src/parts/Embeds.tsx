@@ -114,10 +114,12 @@ function Card(props: { embed: Embed; guildId?: string }): JSX.Element {
       <Show when={embed.footer?.text || !Number.isNaN(time)}>
         <p class={styles.footer}>
           <SmallIcon url={embedIconUrl(embed.footer)} />
-          <EmojiText text={embed.footer?.text} />
-          <Show when={!Number.isNaN(time)}>
-            <time datetime={embed.timestamp}>{stamp(time, today())}</time>
-          </Show>
+          <span class={styles.footerText}>
+            <EmojiText text={embed.footer?.text} />
+            <Show when={!Number.isNaN(time)}>
+              <time datetime={embed.timestamp}>{stamp(time, today())}</time>
+            </Show>
+          </span>
         </p>
       </Show>
     </section>

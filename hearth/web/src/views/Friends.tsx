@@ -124,7 +124,7 @@ function Entry(props: { one: Relationship }): JSX.Element {
         </span>
       </button>
       <Show when={type() === RelationshipType.FRIEND}>
-        <IconButton icon="mail" label={text.message({ name: nameIn(undefined, id()) })} onClick={() => void open()} />
+        <IconButton icon="chat" label={text.message({ name: nameIn(undefined, id()) })} onClick={() => void open()} />
       </Show>
       <Show when={type() === RelationshipType.INCOMING}>
         <IconButton icon="check" label={text.accept} onClick={() => void attempt(() => befriend(id()))} />
