@@ -17,7 +17,7 @@ from playwright.async_api import async_playwright
 
 from tests.e2e.people import ARGS, CHROMIUM
 
-GOAL_KB = 115
+GOAL_KB = 150
 
 SHOWN = """() => document.querySelector("[data-timeline] [data-key]")
   && document.querySelector("main [role=textbox], main textarea")

@@ -115,7 +115,9 @@ async def test_an_update_keeps_everything_typed(
     await expect(page.get_by_text("Hearth was updated")).to_be_visible(timeout=RENEWED_MS)
     await _is_new(page, False)
     # Without a service worker, this page cannot load the emojis any more.
-    await page.get_by_role("button", name="Reload" if workers == "allow" else "Emoji").click()
+    await page.get_by_role(
+        "button", name="Reload" if workers == "allow" else "Insert emoji"
+    ).click()
     await _is_new(page, True)
     await reader.connected()
 

@@ -50,7 +50,7 @@ export function MessageEditor(props: { message: Message; onDone: () => void }): 
     if (count > MAX_MESSAGE_LENGTH) return say(composer.tooLong({ count, limit: MAX_MESSAGE_LENGTH }), true);
     const submitted = unsaved.get(id);
     await edit(message, content);
-    // What the user typed during the request is not saved yet.
+    // Text typed during the request is not saved yet.
     if (unsaved.get(id) === submitted) close();
   }
 
