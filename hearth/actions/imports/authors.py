@@ -300,7 +300,7 @@ class Authors:
             async with self._fetching:
                 data = b"".join([piece async for piece in fetch(url, MOST_PICTURE_BYTES)])
                 if sniff(data) is None:
-                    raise BadPicture
+                    raise BadPicture("The file is not an image.", "unsupported")
                 blob, content = await self._world.pictures.clean(as_chunks(data), len(data))
         except (FileLost, BadPicture, TooLarge):
             self.lost_pictures += 1

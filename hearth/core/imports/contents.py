@@ -43,8 +43,11 @@ from hearth.core.wire import encode, timestamp
 Files = Mapping[str, Attachment]
 """The files of a message by each address that the source has for them."""
 
-_TYPES = {name: name for name in ("poll_result", *previews.TYPES)}
-_TYPES |= {"video": "article", "gifv": "image"}
+_TYPES = {
+    **{name: name for name in ("poll_result", *previews.TYPES)},
+    "video": "article",
+    "gifv": "image",
+}
 """The stored type of embeds that are not rich."""
 
 _URL_LENGTH = 2048
