@@ -126,7 +126,7 @@ async def test_marks_are_visible_in_forced_colours(server: Server, browser: Brow
     await ann.go("Den")
     chosen = ann.page.get_by_role("link", name="general", exact=True)
     await expect(chosen).to_have_css("outline-style", "solid")
-    edge = ann.page.locator(":has(> [data-composer])")
+    edge = ann.page.locator("[class^=box_]:has([data-composer])")
     await expect(edge).to_have_css("outline-style", "solid")
 
 

@@ -23,7 +23,7 @@ test("chosen keys replace the first ones", () => {
 });
 
 test("keys that can't work are refused with a reason", () => {
-  expect(problemOf("go", "ctrl g", {})).toBeNull();
+  expect(problemOf("go", "ctrl j", {})).toBeNull();
   expect(problemOf("go", "ctrl f", {})).toEqual({ why: "taken", by: "search" });
   expect(problemOf("go", "ctrl f", { search: "" })).toBeNull();
   expect(problemOf("go", "g", {})).toEqual({ why: "plain" });
