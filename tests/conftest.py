@@ -22,7 +22,7 @@ os.environ["HEARTH_PREVIEWS_ENABLED"] = "false"
 os.environ["HEARTH_INTERACTIONS_ANSWER_SECONDS"] = "60"
 
 MEDIA = (
-    "tests/e2e/test_cluster_rooms.py",
+    "tests/e2e/test_call_view.py",
     "tests/e2e/test_direct.py",
     "tests/e2e/test_firefox.py",
     "tests/e2e/test_turn.py",
@@ -42,6 +42,8 @@ LONGEST = (
     "tests/doors/test_import_discord.py",
     "tests/doors/test_imports.py",
     "tests/e2e/test_without_mouse.py",
+    "tests/e2e/test_cluster_rooms.py",
+    "tests/e2e/test_console_keyboard.py",
     "tests/e2e/test_cluster_hang.py",
     "tests/e2e/test_console.py",
     "tests/doors/test_upgrade_from_earlier.py",
