@@ -133,6 +133,6 @@ async def test_menus_and_marks_of_channels(
     await expect(selected).to_have_css("outline-style", "solid")
     other = tree.get_by_role("link", name="General, voice")
     await expect(other).not_to_have_css("outline-style", "solid")
-    composer = page.locator("[data-composer]").locator("xpath=..")
+    composer = page.locator("[class^=box_]:has([data-composer])")
     await expect(composer).to_have_css("outline-style", "solid")
     assert bob.faults == []

@@ -49,6 +49,7 @@ async def test_the_demo_shows_no_raw_markup(browser, demo_url):
     await member.go(COMMUNITY)
     links = page.locator("nav a")
     paths = [await links.filter(has_text=name).get_attribute("href") for name in LAST_TEXTS]
+    await inspector.look(page, "channel list")
     await page.set_viewport_size({"width": 390, "height": 844})
     for path, text in zip(paths, LAST_TEXTS.values(), strict=True):
         await page.goto(demo_url + path)

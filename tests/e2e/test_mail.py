@@ -119,6 +119,6 @@ async def test_a_forgotten_password_is_reset_by_mail(
     await visitor.connected()
 
     await other.goto(f"{server.url}/#verify=x")
-    await expect(other.get_by_role("heading", name="This link doesn't work")).to_be_visible()
+    await expect(other.get_by_role("heading", name="This link no longer works")).to_be_visible()
     assert inspector.faults == []
     assert all("status of 400" in each for each in visitor.faults), visitor.faults

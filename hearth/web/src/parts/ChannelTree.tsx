@@ -172,7 +172,7 @@ function Entry(props: { channel: Channel }): JSX.Element {
       </span>
       <span class="cut grow">{name()}</span>
       <Show when={props.channel.nsfw}>
-        <span class={styles.age} aria-hidden="true">{text.ageMark}</span>
+        <span class={styles.age} data-badge={text.ageMark} />
       </Show>
       <Show when={stages[props.channel.id]}>
         {(stage) => (
@@ -182,11 +182,7 @@ function Entry(props: { channel: Channel }): JSX.Element {
         )}
       </Show>
       <Show when={props.channel.user_limit}>
-        {(limit) => (
-          <span class={styles.limit} aria-hidden="true">
-            {voicesIn(props.channel).length}/{limit()}
-          </span>
-        )}
+        {(limit) => <span class={styles.limit} data-badge={`${voicesIn(props.channel).length}/${limit()}`} />}
       </Show>
       <Badge count={count()} class={styles.count} />
     </>
