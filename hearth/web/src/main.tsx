@@ -137,6 +137,8 @@ function Splash(): JSX.Element {
 const safe = withoutSecret(path());
 if (safe) navigate(safe, { replace: true });
 applyPrefs();
+// Chromium can keep the boxes that it drew before the emoji font arrived, until a font property changes.
+document.fonts.addEventListener("loadingdone", () => (document.body.style.textRendering = "optimizeLegibility"));
 createRoot(() => whenSettled(() => import("./parts/alerts/alerts.ts").then((alerts) => alerts.startAlerts())));
 // Without a service worker, no page opens while the server is away.
 if (navigator.serviceWorker) createRoot(() => whenSettled(() => import("./actions/offline.ts").then((offline) => offline.prepare())));

@@ -239,3 +239,8 @@ function Entry(props: { channel: Channel }): JSX.Element {
     </li>
   );
 }
+
+/** Return the icon beside an open channel's name. Phones hide the list, and with it the lock of a private channel. */
+export function titleIcon(channel: Channel): IconName {
+  return !channel.thread_metadata && isRestricted(channel) ? "lock" : channelIcon(channel);
+}

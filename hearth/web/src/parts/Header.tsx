@@ -16,7 +16,7 @@ import { totalMentions } from "../store/reads.ts";
 import { calls, own } from "../store/voice.ts";
 import { Button, IconButton } from "../ui/Button.tsx";
 import { Icon, type IconName } from "../ui/Icon.tsx";
-import { channelIcon } from "./ChannelTree.tsx";
+import { titleIcon } from "./ChannelTree.tsx";
 import { openDialog } from "./dialogs.ts";
 import { PrivateFace } from "./Face.tsx";
 import { keysFor } from "./keyWords.ts";
@@ -59,7 +59,7 @@ export function Header(props: { title: string; channel?: Channel; icon?: IconNam
           </a>
         )}
       </Show>
-      <Show when={personal()} fallback={<Icon name={props.icon ?? (props.channel ? channelIcon(props.channel) : "people")} class={styles.icon} />}>
+      <Show when={personal()} fallback={<Icon name={props.icon ?? (props.channel ? titleIcon(props.channel) : "people")} class={styles.icon} />}>
         {(channel) => <PrivateFace channel={channel()} size={24} />}
       </Show>
       <Show when={!isForum(props.channel) && props.channel?.topic} fallback={<h1 class={`cut ${styles.title}`}>{props.title}</h1>}>

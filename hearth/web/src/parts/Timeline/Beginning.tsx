@@ -9,7 +9,7 @@ import { guilds } from "../../store/guilds.ts";
 import { isDeleted, users } from "../../store/users.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Icon } from "../../ui/Icon.tsx";
-import { channelIcon } from "../ChannelTree.tsx";
+import { titleIcon } from "../ChannelTree.tsx";
 import { openDialog } from "../dialogs.ts";
 import { Face, PrivateFace } from "../Face.tsx";
 import { Markdown } from "../Markdown.tsx";
@@ -23,7 +23,7 @@ export function Beginning(props: { channel: Channel; name: string }): JSX.Elemen
         fallback={
           <>
             <span class={styles.sign}>
-              <Icon name={channelIcon(props.channel)} size={32} />
+              <Icon name={titleIcon(props.channel)} size={32} />
             </span>
             <h2 dir="auto">{words.begins({ name: <bdi>{isVoice(props.channel) ? props.name : `#${props.name}`}</bdi> })}</h2>
             <p class="soft" dir="auto">
