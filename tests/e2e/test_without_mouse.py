@@ -80,7 +80,9 @@ async def touch(target: Locator, *, button: str = "left", **options: Any) -> Non
     page = target.page
     await target.scroll_into_view_if_needed()
     finger = Finger(await page.context.new_cdp_session(page))
-    await finger.down(target)
+    # A message starts with the avatar, which has the menu of its author.
+    text = target.locator("[data-text]")
+    await finger.down(text.first if await text.count() else target)
     await expect(page.get_by_role("menu")).to_be_visible()
     return await finger.up()
 
