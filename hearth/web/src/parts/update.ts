@@ -35,7 +35,7 @@ export const offersNewer = (): boolean => newer() !== null && session.connection
 /** Return whether a reload would interrupt something. */
 function busy(): boolean {
   if (inWork()) return true;
-  const plays = [...document.querySelectorAll<HTMLMediaElement>("video, audio")].some((one) => !one.paused);
+  const plays = [...document.querySelectorAll<HTMLMediaElement>("video:not([loop]), audio")].some((one) => !one.paused);
   const typed = [...document.querySelectorAll<HTMLInputElement>(FIELDS)].some((field) => field.value);
   return choosing || plays || typed || document.querySelector(ACTIVE) !== null;
 }
@@ -64,10 +64,13 @@ export function watchUpdates(): void {
   for (const kind of ["click", "change", "cancel"]) {
     addEventListener(kind, (event) => (choosing = kind === "click" && (event.target as Element).matches?.("input[type=file]")), true);
   }
+  // The editor keeps the focus when its buttons are clicked, so the focus alone does not mean typing.
+  let typing = false;
+  for (const kind of ["click", "input"]) addEventListener(kind, () => (typing = kind === "input"), true);
   addEventListener("vite:preloadError", () => {
     void look().then(() => {
       if (!newer()) return;
-      const writes = (document.activeElement as HTMLInputElement | null)?.value;
+      const writes = typing && (document.activeElement as HTMLInputElement | null)?.value;
       if (newer() === tried || writes || busy() || !renew()) say(gateway.old, true);
     }, () => {});
   });
