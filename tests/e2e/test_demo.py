@@ -56,4 +56,5 @@ async def test_the_demo_shows_no_raw_markup(browser, demo_url):
         await expect(page.locator("main")).to_contain_text(text)
         await expect(page.locator("main")).not_to_contain_text(RAW_MARKUP)
         await inspector.look(page, text)
-    assert (member.faults, inspector.faults) == ([], [])
+    assert not inspector.faults, "\n".join(inspector.faults)
+    assert member.faults == []

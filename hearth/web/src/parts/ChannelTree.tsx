@@ -157,10 +157,12 @@ function Entry(props: { channel: Channel }): JSX.Element {
   /** The label for screen readers: the name, the type, and what is new. */
   const spoken = () => {
     const kind = stages[props.channel.id] ? text.stage : voice() ? text.voice : isForum(props.channel) ? threadLinks.forum : undefined;
-    const typed = kind ? kind({ name: name() }) : name();
+    // The count follows the name as it does on screen, which voice control needs.
+    const counted = count() ? text.mentions({ name: name(), count: count() }) : name();
+    const typed = kind ? kind({ name: counted }) : counted;
     const locked = isRestricted(props.channel) ? text.private({ name: typed }) : typed;
     const named = props.channel.nsfw ? text.adults({ name: locked }) : locked;
-    return count() ? text.mentions({ name: named, count: count() }) : unread() ? text.unread({ name: named }) : named;
+    return !count() && unread() ? text.unread({ name: named }) : named;
   };
   const inside = () => (
     <>

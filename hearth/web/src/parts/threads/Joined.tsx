@@ -51,8 +51,9 @@ function Row(props: { thread: Channel }): JSX.Element {
   const menu = menuAt(() => props.thread, tree.more);
   const count = () => mentionsIn(props.thread);
   const spoken = () => {
-    const name = text.spoken({ name: channelName(props.thread) });
-    return count() ? shell.channels.mentions({ name, count: count() }) : isUnread(props.thread) ? shell.channels.unread({ name }) : name;
+    const name = channelName(props.thread);
+    if (count()) return text.spoken({ name: shell.channels.mentions({ name, count: count() }) });
+    return isUnread(props.thread) ? shell.channels.unread({ name: text.spoken({ name }) }) : text.spoken({ name });
   };
   return (
     <li class={`${tree.line} ${styles.branch}`}>
