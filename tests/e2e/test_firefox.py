@@ -128,7 +128,9 @@ async def hears(tab: Tab, *wanted: float) -> None:
 
 PICTURE = """async () => {
   const room = document.querySelector('[aria-label="Call in General"]');
-  const video = room?.querySelector('video:not([data-mirrored])');
+  const received = window.connections.flatMap((pc) => pc.getReceivers().map(({ track }) => track));
+  const video = [...(room?.querySelectorAll('video') ?? [])]
+    .find((element) => received.includes(element.srcObject?.getVideoTracks()[0]));
   const found = { decoded: 0, width: 0, shown: video?.videoWidth ?? 0 };
   for (const one of window.connections) {
     for (const each of (await one.getStats()).values()) {
