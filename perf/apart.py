@@ -8,11 +8,11 @@ from contextlib import AsyncExitStack
 from pathlib import Path
 from typing import NamedTuple
 
-import peers
-from calls import AUDIO_BYTES, SETTLE_S, paced
-from harness import LOAD_CORE, Failed, Server, descendants, median, rounds, say, spread
-from rooms import AUDIO_SLOTS, VIDEO_SLOTS, Guild
-from rows import Figure, Scale, row, world
+from perf import peers
+from perf.calls import AUDIO_BYTES, SETTLE_S, paced
+from perf.harness import LOAD_CORE, Failed, Server, descendants, median, rounds, say, spread
+from perf.rooms import AUDIO_SLOTS, VIDEO_SLOTS, Guild
+from perf.rows import Figure, Scale, row, world
 
 APART = {"apart": {"HEARTH_VOICE_PROCESSES": "1"}, "together": dict[str, str]()}
 

@@ -7,21 +7,18 @@ import time
 from contextlib import ExitStack
 
 import aiohttp
-import cold
-import harness
-import peers
-import seed
-from harness import Failed, Server, median, say, spread
 from msgspec import Struct
 from playwright.async_api import async_playwright
-from rows import Figure, Scale, Values, ratios, row
-from scrolling import write_messages
 
 from hearth.core.ids import first_id
 from hearth.core.models.channels import Channel
 from hearth.core.models.threads import ThreadCount, ThreadMember
 from hearth.core.models.users import ReadState
 from hearth.store.directory.directory import SqlDirectory
+from perf import cold, harness, peers, seed
+from perf.harness import Failed, Server, median, say, spread
+from perf.rows import Figure, Scale, Values, ratios, row
+from perf.scrolling import write_messages
 from tests.e2e.people import ARGS, CHROMIUM
 
 MOST = 1.1

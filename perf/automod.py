@@ -12,11 +12,9 @@ from http.client import HTTPConnection
 from statistics import mean
 from typing import Any
 
-import harness
-import peers
-import seed
-from harness import Failed, median, say, spread
-from rows import Figure, Scale, Values, row
+from perf import harness, peers, seed
+from perf.harness import Failed, median, say, spread
+from perf.rows import Figure, Scale, Values, row
 
 MOST_US = 100
 CHARACTERS = 700

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import os
 import signal
-import sys
 import tempfile
 import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine
@@ -14,16 +13,13 @@ from pathlib import Path
 from typing import Any
 
 import uvloop
-from calls import Hearth
-from harness import LOAD_CORE, ROOT, Failed, median, say, spread
-from rooms import connected
-from rows import Figure, Scale, row
-
-sys.path.insert(0, str(ROOT))
-
 from playwright.async_api import async_playwright
 
 from hearth.core.permissions import P
+from perf.calls import Hearth
+from perf.harness import LOAD_CORE, Failed, median, say, spread
+from perf.rooms import connected
+from perf.rows import Figure, Scale, row
 from tests.e2e.people import ARGS, CHROMIUM
 from tests.e2e.test_voice import Speaker
 from tests.harness import PASSWORD, Client, Server

@@ -10,7 +10,6 @@ import json
 import os
 import shutil
 import struct
-import sys
 import time
 from collections.abc import Callable
 from contextlib import ExitStack
@@ -18,24 +17,21 @@ from typing import Any, Protocol
 
 import aiohttp
 import uvloop
-from harness import (
+
+from hearth.edge.addresses import own_ipv4
+from perf.harness import (
     BUILD,
     LOAD_CORE,
-    PERF,
-    ROOT,
     Failed,
     Server,
     free_port,
     median,
+    module_command,
     rounds,
     say,
     spread,
 )
-from rows import Figure, Scale, row
-
-sys.path.insert(0, str(ROOT))
-
-from hearth.edge.addresses import own_ipv4
+from perf.rows import Figure, Scale, row
 from tests.sfu.peer import DEPARTURE, TestPeer
 
 PEOPLE, VIEWERS = 30, 50
@@ -71,7 +67,7 @@ class Hearth:
 
     def __init__(self, stack: ExitStack) -> None:
         port = free_port()
-        command = [sys.executable, str(PERF / "sfu_server.py"), str(port), "1000"]
+        command = module_command("perf.sfu_server", port, "1000")
         self.server = stack.enter_context(Server("hearth", command, port))
         self.users = 0
 

@@ -4,17 +4,14 @@ from __future__ import annotations
 
 import http.client
 import ssl
-import sys
 import tempfile
 import time
 from pathlib import Path
 
 from cryptography import x509
-from harness import ROOT, Failed, say, spread
-from rows import Figure, Scale, row
 
-sys.path.insert(0, str(ROOT))
-
+from perf.harness import Failed, say, spread
+from perf.rows import Figure, Scale, row
 from tests import pebble
 from tests.harness import Server
 

@@ -3,18 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-import sys
 import tempfile
 from collections.abc import Awaitable, Callable, Generator
 from contextlib import AsyncExitStack, contextmanager
 from pathlib import Path
 from typing import Any
 
-from harness import ROOT, Failed, Load, cpu_ns, descendants, median, say, spread
-from rows import Figure, Scale, Values, row
-
-sys.path.insert(0, str(ROOT))
-
+from perf.harness import Failed, Load, cpu_ns, descendants, median, say, spread
+from perf.rows import Figure, Scale, Values, row
 from tests.doors.conftest import Den
 from tests.harness import Client
 from tests.nodes import Node

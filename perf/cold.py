@@ -4,19 +4,15 @@ from __future__ import annotations
 
 import asyncio
 import json
-import sys
 from collections.abc import Awaitable, Callable
 from typing import Any
 
-import peers
-from harness import ROOT, median, say, spread
-from rows import Figure, Scale, row, world
-from scrolling import write_messages
-
-sys.path.insert(0, str(ROOT))
-
 from playwright.async_api import Browser, async_playwright
 
+from perf import peers
+from perf.harness import median, say, spread
+from perf.rows import Figure, Scale, row, world
+from perf.scrolling import write_messages
 from tests.e2e.people import ARGS, CHROMIUM
 
 RTT_S = 0.170

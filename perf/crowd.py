@@ -9,11 +9,9 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from pathlib import Path
 
-import harness
-import peers
-import seed
-from harness import CORES, Failed, Load, Server, say
-from rows import Figure, Scale, row
+from perf import harness, peers, seed
+from perf.harness import CORES, Failed, Load, Server, say
+from perf.rows import Figure, Scale, row
 
 PEOPLE = 100_000
 WORKERS = 6

@@ -9,15 +9,13 @@ import time
 from functools import partial
 from http.client import HTTPConnection
 
-import peers
-import seed
-from harness import Failed, Server, median, say, spread
-from pauses import held_up
-from rows import Figure, Scale, Values, row, world
-
 from hearth.core.models.desk import DAY_MS, FormerName, Visit
 from hearth.core.models.members import Member
 from hearth.store.directory import SqlDirectory
+from perf import peers, seed
+from perf.harness import Failed, Server, median, say, spread
+from perf.pauses import held_up
+from perf.rows import Figure, Scale, Values, row, world
 
 MOST_MS = 150
 MOST_PAUSE_MS = 20

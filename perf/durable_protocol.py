@@ -17,7 +17,8 @@ from queue import SimpleQueue
 
 import lmdb
 import uvloop
-from plain_protocol import ANSWER, Room, serve
+
+from perf.plain_protocol import ANSWER, Room, serve
 
 Post = tuple[bytes, bytes, asyncio.Transport]
 """The channel, the frame, and the author's connection."""

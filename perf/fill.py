@@ -20,8 +20,6 @@ from itertools import islice
 from pathlib import Path
 from typing import Any
 
-import seed
-from harness import say
 from msgspec import Struct
 
 from hearth.actions.messages.consumers import attachments, unread
@@ -35,6 +33,8 @@ from hearth.core.search import Progress, document
 from hearth.store.directory.directory import SqlDirectory
 from hearth.store.messages.log import LmdbLog
 from hearth.store.search_fts import FtsSearch
+from perf import seed
+from perf.harness import say
 
 FORMAT = 2
 """Raise this number when the data changes. Older caches are then created again."""

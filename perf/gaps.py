@@ -3,20 +3,16 @@
 from __future__ import annotations
 
 import asyncio
-import sys
 import tempfile
 from collections.abc import Mapping
 from contextlib import ExitStack
 from pathlib import Path
 
-from breaks import den
-from harness import ROOT, Failed, say
-from rows import Figure, Scale, row
-
-sys.path.insert(0, str(ROOT))
-
 from playwright.async_api import Browser, async_playwright
 
+from perf.breaks import den
+from perf.harness import Failed, say
+from perf.rows import Figure, Scale, row
 from tests.callers import Caller, calling, hear
 from tests.e2e.people import ARGS, CHROMIUM
 from tests.e2e.test_voice import Speaker

@@ -19,10 +19,10 @@ from pathlib import Path
 from types import TracebackType
 from typing import Any, Self
 
-from figures import NAMES, Name
+from perf.figures import NAMES, Name
+from tests.support.paths import ROOT
 
-PERF = Path(__file__).resolve().parent
-ROOT = PERF.parent
+PERF = ROOT / "perf"
 BUILD = PERF / ".build"
 RESULTS = PERF / "results.json"
 PAGE = PERF / "RESULTS.md"
@@ -52,6 +52,11 @@ def compiled(name: str) -> Path:
         command = [compiler, "-std=gnu11", "-O2", "-Wall", "-Wextra", "-o", str(program)]
         subprocess.run([*command, str(source), "-lm"], check=True)
     return program
+
+
+def module_command(module: str, *args: object) -> list[str]:
+    """Return the command that runs a module of this checkout, even if another one is installed."""
+    return ["env", f"PYTHONPATH={ROOT}", sys.executable, "-P", "-m", module, *map(str, args)]
 
 
 def free_port() -> int:

@@ -16,15 +16,12 @@ from itertools import cycle
 from pathlib import Path
 from typing import Any
 
-import harness
-import peers
-import seed
-from harness import Failed, Load, Server, median, say, spread
-from rows import Figure, Scale, Values, loaded, ratios, row
-
 from hearth.core.ids import created_ms, first_id
 from hearth.core.wire import timestamp
 from hearth.net.ask import ask
+from perf import harness, peers, seed
+from perf.harness import Failed, Load, Server, median, say, spread
+from perf.rows import Figure, Scale, Values, loaded, ratios, row
 
 MOST_S, MOST_MB, MOST_RATIO = 600, 300, 1.3
 CHANNELS, AUTHORS, SESSIONS, POSTS_PER_S = 20, 2_000, 100, 50

@@ -12,11 +12,10 @@ from contextlib import suppress
 from typing import Any
 
 import aiohttp
-import harness
-import peers
-import seed
-from harness import Failed, Server, median, say, spread
-from rows import Figure, Scale, Values, row, world
+
+from perf import harness, peers, seed
+from perf.harness import Failed, Server, median, say, spread
+from perf.rows import Figure, Scale, Values, row, world
 
 PER_S = 200
 PEOPLE = 20

@@ -6,10 +6,10 @@ import asyncio
 from itertools import count
 
 from aiohttp import web
-from clusters import Deed, running
-from harness import cpu_ns, free_port, rounds, say, spread
-from rows import Figure, Scale, Values, ratios, row
 
+from perf.clusters import Deed, running
+from perf.harness import cpu_ns, free_port, rounds, say, spread
+from perf.rows import Figure, Scale, Values, ratios, row
 from tests.doors.conftest import Den
 from tests.harness import Client, until_yes
 from tests.nodes import Node, linked, owner

@@ -4,17 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import json
-import sys
 import urllib.request
-
-import peers
-from harness import ROOT, Failed, Server, say
-from rows import Figure, Scale, row, world
-
-sys.path.insert(0, str(ROOT))
 
 from playwright.async_api import async_playwright
 
+from perf import peers
+from perf.harness import Failed, Server, say
+from perf.rows import Figure, Scale, row, world
 from tests.e2e.people import ARGS, CHROMIUM
 
 GOAL_KB = 150

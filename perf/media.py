@@ -9,9 +9,9 @@ import threading
 import time
 from collections.abc import Iterator
 
-import peers
-from harness import Failed, Server, median, say, spread
-from rows import Figure, Scale, row, world
+from perf import peers
+from perf.harness import Failed, Server, median, say, spread
+from perf.rows import Figure, Scale, row, world
 
 PIECE = os.urandom(1 << 20)
 BOUNDARY = "files-go-here"

@@ -10,25 +10,20 @@ import os
 import random
 import secrets
 import signal
-import sys
 import time
 from contextlib import ExitStack
 from typing import Any
 
-import harness
-import peers
-import seed
-from harness import LOAD_CORE, PERF, ROOT, Failed, Process, say
 from msgspec.structs import replace
-from rows import Figure, Scale, Values, row
-
-sys.path.insert(0, str(ROOT))
 
 from hearth.core.models.devices import StoredDevice
 from hearth.core.models.notifying import Preferences, preferences_row
 from hearth.core.seal import NONCE_BYTES, keyed, seal
 from hearth.store.directory.directory import SqlDirectory
 from hearth.store.key import secret_key
+from perf import harness, peers, seed
+from perf.harness import LOAD_CORE, Failed, Process, module_command, say
+from perf.rows import Figure, Scale, Values, row
 from tests.push_service import Browser
 
 PEOPLE = 10_000
@@ -138,7 +133,7 @@ def _slower(without: list[Values], notifying: list[Values]) -> tuple[float, str]
 
 def _sink(every: int) -> Process:
     """Start a push service that reports every N-th request."""
-    return Process([sys.executable, str(PERF / "push_sink.py"), str(every)], LOAD_CORE)
+    return Process(module_command("perf.push_sink", every), LOAD_CORE)
 
 
 async def _register(made: seed.World, port: int, *, mentions_only: bool = False) -> None:

@@ -6,21 +6,17 @@ import asyncio
 import io
 import os
 import resource
-import sys
 import tempfile
 from collections.abc import Awaitable, Callable, Iterator
 from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
-from harness import ROOT, Failed, cpu_ns, say
-from rows import Figure, Scale, row
-
-sys.path.insert(0, str(ROOT))
-
 from hearth.core.operations import OPERATIONS, Operation
 from hearth.core.permissions import P
 from hearth.net.gateway.conversation import PERSON_LIMIT_BYTES
+from perf.harness import Failed, cpu_ns, say
+from perf.rows import Figure, Scale, row
 from tests.doors.test_operations import REST, House
 from tests.harness import Client, Server
 from tests.overfill import fields_of

@@ -3,21 +3,17 @@
 from __future__ import annotations
 
 import asyncio
-import sys
 import tempfile
 import time
 from contextlib import ExitStack
 from itertools import count
 from pathlib import Path
 
-from breaks import den
-from harness import ROOT, Failed, say
-from rows import Figure, Scale, row
-
-sys.path.insert(0, str(ROOT))
-
 from playwright.async_api import Browser, async_playwright
 
+from perf.breaks import den
+from perf.harness import Failed, say
+from perf.rows import Figure, Scale, row
 from tests.e2e.people import ARGS, CHROMIUM
 from tests.e2e.test_voice import Speaker
 from tests.harness import Client

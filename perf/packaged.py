@@ -9,8 +9,9 @@ import subprocess
 import sys
 from pathlib import Path
 
-from harness import BUILD, ROOT, Failed, Server, free_port, median, rounds, say, spread
-from rows import Figure, Scale, row
+from perf.harness import BUILD, Failed, Server, free_port, median, rounds, say, spread
+from perf.rows import Figure, Scale, row
+from tests.support.paths import ROOT
 
 FILE_MB, UNPACKED_MB, FIRST_S, RATIO = 60, 170, 3, 1.1
 PLACE = BUILD / "packaged"

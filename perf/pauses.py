@@ -10,10 +10,9 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
-import peers
-import seed
-from harness import Failed, Load, Server, median, say, spread
-from rows import Figure, Scale, loaded, row, world
+from perf import peers, seed
+from perf.harness import Failed, Load, Server, median, say, spread
+from perf.rows import Figure, Scale, loaded, row, world
 
 ALL_INTENTS = (1 << 26) - 1 & ~(1 << 17 | 1 << 18 | 1 << 19 | 1 << 22 | 1 << 23)
 

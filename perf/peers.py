@@ -9,7 +9,8 @@ import sys
 from contextlib import closing
 from pathlib import Path
 
-from harness import BUILD, CORES, PERF, Failed, Server, compiled, free_port
+from perf.harness import BUILD, CORES, Failed, Server, compiled, free_port, module_command
+from tests.support.paths import ROOT
 
 
 def _environment() -> dict[str, str]:
@@ -20,7 +21,7 @@ def _environment() -> dict[str, str]:
         "HEARTH_PREVIEWS_ENABLED": "false",
         "PYTHONPYCACHEPREFIX": str(BUILD / "bytecode"),
         # Import the modules of this checkout, whatever is installed.
-        "PYTHONPATH": str(PERF.parent),
+        "PYTHONPATH": str(ROOT),
     }
     return {k: v for k, v in os.environ.items() if k != "PYTHONDONTWRITEBYTECODE"} | ours
 
@@ -55,7 +56,7 @@ def watched(data: Path) -> Server:
     (data / "sessions").unlink(missing_ok=True)
     port = free_port()
     with (BUILD / "hearth.log").open("ab") as log:
-        command = [sys.executable, str(PERF / "watched.py"), str(data), str(port)]
+        command = module_command("perf.watched", data, port)
         return Server("watched", command, port, stderr=log, env=_environment())
 
 
@@ -66,20 +67,19 @@ def floor(frame: Path | None = None) -> Server:
 
 def plain(frame: Path) -> Server:
     port = free_port()
-    program = str(PERF / "plain_protocol.py")
-    return Server("plain", [sys.executable, program, str(port), str(frame)], port)
+    return Server("plain", module_command("perf.plain_protocol", port, frame), port)
 
 
 def durable(frame: Path, sessions_per_channel: int) -> Server:
     port, log = free_port(), BUILD / "durable"
     shutil.rmtree(log, ignore_errors=True)
-    words = [PERF / "durable_protocol.py", port, frame, log, sessions_per_channel]
-    return Server("durable", [sys.executable, *map(str, words)], port)
+    command = module_command("perf.durable_protocol", port, frame, log, sessions_per_channel)
+    return Server("durable", command, port)
 
 
 def empty() -> Server:
     port = free_port()
-    return Server("empty", [sys.executable, str(PERF / "empty_server.py"), str(port)], port)
+    return Server("empty", module_command("perf.empty_server", port), port)
 
 
 INSPIRCD = """

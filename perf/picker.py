@@ -5,18 +5,13 @@ from __future__ import annotations
 import asyncio
 import json
 import statistics
-import sys
 from typing import Any
-
-import peers
-import seed
-from harness import ROOT, Failed, say
-from rows import Figure, Scale, row, world
-
-sys.path.insert(0, str(ROOT))
 
 from playwright.async_api import Page, async_playwright
 
+from perf import peers, seed
+from perf.harness import Failed, say
+from perf.rows import Figure, Scale, row, world
 from tests.e2e.people import ARGS, CHROMIUM
 from tests.harness import Client, Server
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import os
 import random
-import sys
 import tempfile
 import time
 from collections.abc import Generator, Sequence
@@ -15,12 +14,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from clusters import failure
-from harness import CORES, ROOT, Load, descendants, say
 from msgspec import Struct
-from seed import API, token_of
-
-sys.path.insert(0, str(ROOT))
 
 from hearth.core.ids import IdMaker
 from hearth.core.models.channels import Channel, ChannelType
@@ -32,6 +26,9 @@ from hearth.core.models.social import Relationship
 from hearth.core.models.users import User
 from hearth.core.permissions import EVERYONE
 from hearth.store.metadata import open_metadata
+from perf.clusters import failure
+from perf.harness import CORES, Load, descendants, say
+from perf.seed import API, token_of
 from tests import postgres
 from tests.harness import Server
 from tests.nodes import Node, cluster

@@ -7,13 +7,11 @@ import re
 import subprocess
 import sys
 
-from harness import ROOT, Failed, say, spread
-from rows import Figure, Scale, row
-
-sys.path.insert(0, str(ROOT))
-
+from perf.harness import Failed, say, spread
+from perf.rows import Figure, Scale, row
 from tests.doors.test_cluster_chaos import GAP_S, PAUSE_S, SEEDS
 from tests.sim.test_gossip import SETTLE_S, Cluster
+from tests.support.paths import ROOT
 
 NODES = 100
 

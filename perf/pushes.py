@@ -4,14 +4,11 @@ from __future__ import annotations
 
 import os
 import subprocess
-import sys
-from pathlib import Path
 
-import harness
-from harness import SERVER_CORE, Process, free_port, median, say, spread
-from rows import Figure, Scale, ratios, row
+from perf import harness
+from perf.harness import SERVER_CORE, Process, free_port, median, module_command, say, spread
+from perf.rows import Figure, Scale, ratios, row
 
-HERE = Path(__file__).parent
 GOAL = 5.0
 
 
@@ -25,16 +22,16 @@ def push(scale: Scale) -> list[Figure]:
     command += ["-subj", "/CN=127.0.0.1", "-addext", "subjectAltName=IP:127.0.0.1"]
     subprocess.run(command, check=True, capture_output=True)
     trust = {"SSL_CERT_FILE": str(certificate), "REQUESTS_CA_BUNDLE": str(certificate)}
-    environment = {**os.environ, **trust, "PYTHONPATH": str(HERE.parent)}
+    environment = {**os.environ, **trust}
     port = free_port()
-    service = [sys.executable, str(HERE / "push_receiver.py"), str(certificate), str(key)]
+    service = module_command("perf.push_receiver", certificate, key)
     out: dict[str, list[float]] = {"hearth": [], "plain": []}
     counts = {"hearth": scale.of(10_000, 500), "plain": scale.of(1_000, 50)}
     with Process([*service, str(port)], harness.LOAD_CORE) as receiver:
         receiver.line(20)
         for i, order in enumerate(harness.rounds(scale.rounds, [*out])):
             for name in order:
-                sender = [sys.executable, str(HERE / "push_sender.py"), name]
+                sender = module_command("perf.push_sender", name)
                 sender += [f"https://127.0.0.1:{port}", str(counts[name])]
                 with Process(sender, SERVER_CORE, env=environment) as running:
                     out[name].append(float(running.line(300)))

@@ -9,14 +9,11 @@ from concurrent.futures import ThreadPoolExecutor
 from http.client import HTTPConnection
 from typing import Any
 
-import harness
-import peers
-import seed
-from harness import Failed, Server, median, say, spread
-from rows import Figure, Scale, Values, loaded, ratios, row
-
 from hearth.core.models.users import User
 from hearth.store.directory.directory import SqlDirectory
+from perf import harness, peers, seed
+from perf.harness import Failed, Server, median, say, spread
+from perf.rows import Figure, Scale, Values, loaded, ratios, row
 
 PER_S = 1000 / 60
 MOST_S, MOST_RATIO, MOST_MESSAGES = 5, 1.2, 20

@@ -7,7 +7,6 @@ from __future__ import annotations
 import asyncio
 import os
 import struct
-import sys
 import tempfile
 import time
 from contextlib import AsyncExitStack, ExitStack
@@ -16,9 +15,11 @@ from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, cast
 
-import peers
 import uvloop
-from calls import (
+from playwright.async_api import async_playwright
+
+from perf import peers
+from perf.calls import (
     AUDIO_BYTES,
     FRAME_PACKETS,
     FRAMES_S,
@@ -28,13 +29,8 @@ from calls import (
     Hearth,
     paced,
 )
-from harness import LOAD_CORE, ROOT, Failed, Load, Server, median, say, spread
-from rows import Figure, Scale, row, world
-
-sys.path.insert(0, str(ROOT))
-
-from playwright.async_api import async_playwright
-
+from perf.harness import LOAD_CORE, Failed, Load, Server, median, say, spread
+from perf.rows import Figure, Scale, row, world
 from tests import harness as door
 from tests.e2e.people import ARGS, CHROMIUM
 from tests.e2e.test_voice import Speaker

@@ -12,47 +12,54 @@ from __future__ import annotations
 import argparse
 import datetime
 import sys
+from pathlib import Path
 
-import apart
-import archives
-import automod
-import breaks
-import calls
-import certificates
-import clusters
-import cold
-import console
-import crowd
-import desk
-import gaps
-import harness
-import imports
-import interactions
-import jobs
-import loading
-import media
-import notified
-import overfill
-import own_pauses
-import packaged
-import pauses
-import picker
-import proofs
-import pushes
-import raids
-import rooms
-import scrolling
-import seed
-import snapshots
-import standbys
-import starts
-import successors
-import towns
-import used
-import webhooks
-import year
-from harness import Failed, say
-from rows import ROWS, Scale
+# A script starts with its own directory on the path, but `perf` and `tests` are one level up.
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+
+from perf import (
+    apart,
+    archives,
+    automod,
+    breaks,
+    calls,
+    certificates,
+    clusters,
+    cold,
+    console,
+    crowd,
+    desk,
+    gaps,
+    harness,
+    imports,
+    interactions,
+    jobs,
+    loading,
+    media,
+    messages,
+    notified,
+    overfill,
+    own_pauses,
+    packaged,
+    pauses,
+    picker,
+    proofs,
+    pushes,
+    raids,
+    rooms,
+    scrolling,
+    seed,
+    snapshots,
+    standbys,
+    starts,
+    successors,
+    towns,
+    used,
+    webhooks,
+    year,
+)
+from perf.harness import Failed, say
+from perf.rows import ROWS, Scale
 
 MODULES = (
     apart,
@@ -69,6 +76,7 @@ MODULES = (
     jobs,
     loading,
     media,
+    messages,
     notified,
     overfill,
     own_pauses,

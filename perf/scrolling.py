@@ -5,15 +5,8 @@ from __future__ import annotations
 import asyncio
 import itertools
 import json
-import sys
 import time
 from typing import Any
-
-import peers
-from harness import ROOT, Failed, median, say, spread
-from rows import Figure, Scale, row, world
-
-sys.path.insert(0, str(ROOT))
 
 from playwright.async_api import Browser, async_playwright
 
@@ -22,6 +15,9 @@ from hearth.core.models.messages import Message
 from hearth.core.ports.message_log import Entry, Kind
 from hearth.core.record import encode
 from hearth.store.messages.log import LmdbLog
+from perf import peers
+from perf.harness import Failed, median, say, spread
+from perf.rows import Figure, Scale, row, world
 from tests.e2e.people import ARGS, CHROMIUM
 
 MESSAGES = 12_000

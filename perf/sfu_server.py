@@ -9,11 +9,8 @@ import asyncio
 import json
 import sys
 from collections.abc import Mapping
-from pathlib import Path
 
 import uvloop
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
 from hearth.core.ports.voice import Kind, May, MediaPeer
 from hearth.edge.memory import calm, settle

@@ -10,10 +10,9 @@ import subprocess
 import sys
 from pathlib import Path
 
-import fill
-import harness
-from harness import BUILD, Failed, median, say, spread
-from rows import Figure, Scale, row
+from perf import fill, harness
+from perf.harness import BUILD, Failed, median, say, spread
+from perf.rows import Figure, Scale, row
 
 FILE_BYTES = 200_000
 """The average of the year's data."""

@@ -8,17 +8,13 @@ PostgreSQL can also hang: its connections then stay open.
 from __future__ import annotations
 
 import asyncio
-import sys
 import tempfile
 import time
 from contextlib import ExitStack
 from pathlib import Path
 
-from harness import ROOT, say, spread
-from rows import Figure, Scale, row
-
-sys.path.insert(0, str(ROOT))
-
+from perf.harness import say, spread
+from perf.rows import Figure, Scale, row
 from tests.harness import Client, Server, until, until_yes
 from tests.outages import Crowd, three_nodes
 from tests.s3_server import S3Server

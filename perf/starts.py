@@ -4,12 +4,10 @@ from __future__ import annotations
 
 import time
 
-import fill
-import peers
-import seed
-from harness import Load, evict, median, rounds, say, spread
-from pauses import Session
-from rows import Figure, Scale, row
+from perf import fill, peers, seed
+from perf.harness import Load, evict, median, rounds, say, spread
+from perf.pauses import Session
+from perf.rows import Figure, Scale, row
 
 LISTENERS, POSTERS = 100, 4
 GOAL_S = 1.5

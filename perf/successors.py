@@ -5,16 +5,12 @@ from __future__ import annotations
 import asyncio
 import os
 import signal
-import sys
 import tempfile
 import time
 from pathlib import Path
 
-from harness import ROOT, say, spread
-from rows import Figure, Scale, row
-
-sys.path.insert(0, str(ROOT))
-
+from perf.harness import say, spread
+from perf.rows import Figure, Scale, row
 from tests.doors.conftest import Den
 from tests.doors.test_workers import WORKERS, crowd, owner_of
 from tests.harness import Server, until_yes

@@ -12,11 +12,11 @@ from collections.abc import Callable
 from functools import partial
 
 import aiohttp
-from clusters import GOAL_S
-from harness import Failed, cpu_ns, say, spread
-from population import Person, Town, in_a_cluster, on_one_machine
-from rows import Figure, Scale, Values, row
 
+from perf.clusters import GOAL_S
+from perf.harness import Failed, cpu_ns, say, spread
+from perf.population import Person, Town, in_a_cluster, on_one_machine
+from perf.rows import Figure, Scale, Values, row
 from tests.doors.test_workers import owner_of
 from tests.harness import Client, Server, until
 from tests.nodes import Node, owner

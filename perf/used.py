@@ -14,15 +14,11 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode
 
-import harness
-import peers
-import seed
-import year
-from harness import Failed, Load, Server, median, say, spread
-from rows import Figure, Scale, loaded, row
-from year import Year
-
 from hearth.core.ids import first_id
+from perf import harness, peers, seed, year
+from perf.harness import Failed, Load, Server, median, say, spread
+from perf.rows import Figure, Scale, loaded, row
+from perf.year import Year
 
 GOAL_MS = 100.0
 QUERIES = 400

@@ -5,11 +5,9 @@ from __future__ import annotations
 import json
 from http.client import HTTPConnection
 
-import harness
-import peers
-import seed
-from harness import Server, median, say, spread
-from rows import Figure, Scale, Values, loaded, ratios, row, world
+from perf import harness, peers, seed
+from perf.harness import Server, median, say, spread
+from perf.rows import Figure, Scale, Values, loaded, ratios, row, world
 
 LEAST = 0.95
 

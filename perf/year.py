@@ -22,9 +22,6 @@ from itertools import accumulate, islice
 from pathlib import Path
 from typing import Any
 
-import seed
-from fill import Committing, cache
-from harness import Failed, say
 from msgspec import Struct
 from msgspec.structs import replace
 from PIL import Image
@@ -55,6 +52,9 @@ from hearth.store.directory.directory import SqlDirectory
 from hearth.store.key import secret_key
 from hearth.store.messages.log import LmdbLog
 from hearth.world.upkeep import CONSUMERS, check
+from perf import seed
+from perf.fill import Committing, cache
+from perf.harness import Failed, say
 
 FORMAT = 3
 """Raise this number when the data changes."""

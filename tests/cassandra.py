@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING
 
 from tests.coturn import free_port
 from tests.requirements import CACHE, missing, slow_only
+from tests.support.paths import ROOT
 
 if TYPE_CHECKING:
     from hearth.store.cassandra.line import Line
@@ -189,7 +190,7 @@ def port() -> int:
         failure.unlink(missing_ok=True)
         # The keeper outlives this process.
         command = ["setsid", "--fork", sys.executable, "-m", "tests.cassandra"]
-        subprocess.run(command, cwd=Path(__file__).parents[1], check=True)
+        subprocess.run(command, cwd=ROOT, check=True)
         end = time.monotonic() + START_S
         while not told.exists():
             assert not failure.exists(), failure.read_text()

@@ -13,11 +13,12 @@ from pathlib import Path
 from aioice import stun
 
 from tests.requirements import slow_only
+from tests.support.paths import ROOT
 
 COTURN = shutil.which("turnserver")
 SECRET = "a-secret-of-two-servers"
 
-_PAGE = Path(__file__).parents[1] / "docs" / "voice.md"
+_PAGE = ROOT / "docs" / "voice.md"
 _WITHIN_S = 30.0
 
 

@@ -9,13 +9,14 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from functools import cache
 from hashlib import md5
-from pathlib import Path
 from random import Random
 from typing import Any
 
+from tests.support.paths import ROOT
+
 Object = dict[str, Any]
 
-FACTS = json.loads((Path(__file__).parent / "conformance/facts.json").read_text(encoding="utf-8"))
+FACTS = json.loads((ROOT / "tests/conformance/facts.json").read_text(encoding="utf-8"))
 
 EPOCH_MS = 1_420_070_400_000
 FOUNDED_MS, DAY_MS = 1_600_000_000_000, 86_400_000

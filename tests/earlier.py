@@ -19,16 +19,14 @@ import lmdb
 from hearth.store.sql.migrate import migrations
 from tests.harness import Client, Server
 from tests.requirements import probe, require_program
-
-ROOT = Path(__file__).parents[1]
-_DUMPS, _GOLDEN = ROOT / "tests/contract/golden", ROOT / "tests/unit/golden"
+from tests.support.paths import GOLDEN_FORMATS, GOLDEN_SCHEMAS, ROOT, SITECUSTOMIZE_DIR
 
 _NAMES = [each.name for each in migrations()]
 
 SCHEMAS = [
     name
     for name in _NAMES
-    if not all(each in (_DUMPS / f"{name}.sql").read_text("utf-8") for each in _NAMES)
+    if not all(each in (GOLDEN_SCHEMAS / f"{name}.sql").read_text("utf-8") for each in _NAMES)
 ]
 """The golden dumps that lack a migration of this version."""
 
@@ -43,8 +41,10 @@ def from_dump(data: Path, schema: str) -> Path:
     """Make a data directory from the golden metadata of a migration and the oldest golden log."""
     (data / "messages").mkdir(parents=True)
     with closing(sqlite3.connect(data / "metadata.db")) as sql:
-        sql.executescript(f"PRAGMA synchronous = OFF; {(_DUMPS / f'{schema}.sql').read_text()}")
-    log = gzip.decompress((_GOLDEN / "log-6742cc8.mdb.gz").read_bytes())
+        sql.executescript(
+            f"PRAGMA synchronous = OFF; {(GOLDEN_SCHEMAS / f'{schema}.sql').read_text()}"
+        )
+    log = gzip.decompress((GOLDEN_FORMATS / "log-6742cc8.mdb.gz").read_bytes())
     (data / "messages" / "data.mdb").write_bytes(log)
     (data / "key").write_bytes(bytes(32))
     for file in FILES:
@@ -55,7 +55,7 @@ def from_dump(data: Path, schema: str) -> Path:
 
 def lived_in(data: Path) -> dict[str, Any]:
     """Unpack the data directory in which commit 6742cc8 ran `live`. Return what `live` returned."""
-    with tarfile.open(_GOLDEN / "data-6742cc8.tar.gz") as archive:
+    with tarfile.open(GOLDEN_FORMATS / "data-6742cc8.tar.gz") as archive:
         for member in archive:
             (data / member.name).parent.mkdir(parents=True, exist_ok=True)
             source = archive.extractfile(member)
@@ -159,9 +159,9 @@ def next_version(folder: Path, version: str, migration: str = "") -> Path:
 
 def executable(path: Path, code: Path) -> Path:
     """Write a file that starts the code in a folder as the packaged executable starts its own."""
-    inherited = ROOT / "tests" / "inherited"
+    pythonpath = f"{code}{os.pathsep}{SITECUSTOMIZE_DIR}"
     path.write_text(
-        f'#!/bin/sh\nexport HEARTH_EXECUTABLE="$0" PYTHONPATH="{code}{os.pathsep}{inherited}"\n'
+        f'#!/bin/sh\nexport HEARTH_EXECUTABLE="$0" PYTHONPATH="{pythonpath}"\n'
         f'exec "{sys.executable}" -P -m hearth "$@"\n'
     )
     path.chmod(0o755)

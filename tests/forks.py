@@ -18,15 +18,13 @@ import subprocess
 import sys
 import threading
 from functools import cache
-from pathlib import Path
 from typing import IO
+
+from tests.support.paths import SITECUSTOMIZE_DIR
 
 _LONGEST = 1 << 18
 _BYTES = 8
 """Format of the numbers on the pipe: a process ID or an exit code."""
-
-_INHERITED = str(Path(__file__).with_name("inherited"))
-"""Folder whose `sitecustomize.py` keeps all processes of a server on this machine."""
 
 _LAZY_IMPORTS = "aiortc", "psycopg", "pywebpush", "regex"
 """Large packages that many servers would import at first use."""
@@ -104,7 +102,8 @@ def start(
 ) -> Started:
     """Start `hearth WORDS`. Without `stdout`, output goes to a pipe."""
     global _forge
-    env = {**env, "PYTHONPATH": os.pathsep.join(filter(None, [_INHERITED, env.get("PYTHONPATH")]))}
+    pythonpath = filter(None, [str(SITECUSTOMIZE_DIR), env.get("PYTHONPATH")])
+    env = {**env, "PYTHONPATH": os.pathsep.join(pythonpath)}
     if prefix or passed or not _used:
         command = [*prefix, sys.executable, "-m", "hearth", *words]
         out = subprocess.PIPE if stdout is None else stdout

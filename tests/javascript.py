@@ -1,12 +1,13 @@
 """Runs JavaScript in Node, to compare the server with the web client and with ICU."""
 
 import json
-from pathlib import Path
 from typing import Any
 
 import pytest
 
-CORE = (Path(__file__).resolve().parents[1] / "hearth/web/src/core").as_uri()
+from tests.support.paths import ROOT
+
+CORE = (ROOT / "hearth/web/src/core").as_uri()
 
 
 def map_in_node(function: str, values: list[Any], module: str = "") -> list[Any]:

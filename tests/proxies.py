@@ -16,11 +16,12 @@ import aiohttp
 from tests.command import hearth
 from tests.harness import Server, own_port, until
 from tests.requirements import CACHE, require_program, slow_only
+from tests.support.paths import ROOT
 
 Recipe = Callable[[Path, Sequence[Server], int, str, str], list[str]]
 """Returns a command for a folder, the servers, the proxy's port, a certificate and its key."""
 
-PACKAGING = Path(__file__).parents[1] / "packaging"
+PACKAGING = ROOT / "packaging"
 
 ROLES = "rest", "gateway"
 

@@ -22,32 +22,29 @@ def _cheap_hashes() -> Iterator[None]:
         yield
 
 
-ON_POSTGRES = frozenset(
-    f"test_{name}"
-    for name in (
-        "authors",
-        "bans",
-        "commands",
-        "console_pages",
-        "desk",
-        "erasure",
-        "mentions",
-        "offboarding",
-        "private",
-        "relationships",
-        "restoring",
-        "scheduled_events",
-        "reports",
-        "threads",
-        "unread",
-    )
-)
+ON_POSTGRES = {
+    "tests/actions/test_authors.py",
+    "tests/actions/test_bans.py",
+    "tests/actions/test_commands.py",
+    "tests/actions/test_console_pages.py",
+    "tests/actions/test_desk.py",
+    "tests/actions/test_erasure.py",
+    "tests/actions/test_mentions.py",
+    "tests/actions/test_offboarding.py",
+    "tests/actions/test_private.py",
+    "tests/actions/test_relationships.py",
+    "tests/actions/test_reports.py",
+    "tests/actions/test_restoring.py",
+    "tests/actions/test_scheduled_events.py",
+    "tests/actions/test_threads.py",
+    "tests/actions/test_unread.py",
+}
 """Files whose tests run on PostgreSQL too: those with the most SQL."""
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     """Run some files on both engines."""
-    if metafunc.definition.path.stem in ON_POSTGRES:
+    if metafunc.definition.nodeid.partition("::")[0] in ON_POSTGRES:
         metafunc.parametrize("engine", ["sqlite", "postgres"], indirect=True)
 
 

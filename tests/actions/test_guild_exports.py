@@ -39,8 +39,9 @@ from tests.components import link, row
 from tests.harness import until_yes
 from tests.pictures import data_uri, moving, still
 from tests.sounds import opus
+from tests.support.paths import GOLDEN_EXPORTS
 
-GOLDEN = Path(__file__).parent / "golden" / "export_1.zip"
+GOLDEN = GOLDEN_EXPORTS / "export_1.zip"
 """An export of version 1, with what its readers see in `export_1.json`. Never change them."""
 
 NOBODY = 0

@@ -4,13 +4,13 @@
 """
 
 import json
-from pathlib import Path
 from typing import Any
 
 from hearth.core.permissions import resolve
 from tests.conformance.test_permission_worlds import GUILD_ID, NOW_MS, hearth_world, make_world
+from tests.support.paths import ROOT
 
-FILE = Path(__file__).resolve().parents[2] / "hearth/web/tests/vectors/permissions.json"
+FILE = ROOT / "hearth/web/tests/vectors/permissions.json"
 WORLDS = 24
 
 

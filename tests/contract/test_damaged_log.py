@@ -15,8 +15,8 @@ from hearth.core.models.messages import Message
 from hearth.core.ports.message_log import Entry, Kind
 from hearth.core.record import decode, encode
 from hearth.store.messages.log import LmdbLog
+from tests.support.paths import GOLDEN_FORMATS
 
-GOLDEN = Path(__file__).parents[1] / "unit" / "golden"
 CHANNEL = 5
 FIRST = 1_310_000_000_000_000_001
 
@@ -152,7 +152,7 @@ async def test_a_damaged_journal_row_is_skipped(
 async def test_logs_of_earlier_versions_can_be_read(tmp_path: Path) -> None:
     """The log was written by commit 6742cc8, when records had no checksums."""
     (tmp_path / "log").mkdir()
-    stored = gzip.decompress((GOLDEN / "log-6742cc8.mdb.gz").read_bytes())
+    stored = gzip.decompress((GOLDEN_FORMATS / "log-6742cc8.mdb.gz").read_bytes())
     (tmp_path / "log" / "data.mdb").write_bytes(stored)
     disk = Disk(tmp_path / "log")
     try:

@@ -4,7 +4,6 @@ import ast
 import io
 import random
 import struct
-from pathlib import Path
 from typing import get_args
 
 import av
@@ -23,6 +22,7 @@ from tests.contract.test_bucket_failures import config_of
 from tests.pictures import GPS_IFD, data_uri, opened, still
 from tests.s3_stand_in import s3_stand_in
 from tests.sounds import box
+from tests.support.paths import ROOT
 
 HERE = b"+12.3456+065.4321/"
 XMP = b"<x:xmpmeta>" + HERE + b"</x:xmpmeta>"
@@ -169,7 +169,7 @@ async def test_no_original_reaches_the_bucket(samples, tmp_path, monkeypatch):
 
 
 def test_only_known_code_stores_bytes_as_they_are():
-    root = Path(images.__file__).parents[1]
+    root = ROOT / "hearth"
     found = {
         file.relative_to(root).as_posix()
         for layer in ("actions", "net", "world", "server", "commands")

@@ -26,8 +26,8 @@ from hearth.store.sql.migrate import (
 from hearth.store.sql.sqlite import Sqlite, SqliteConnection
 from tests.contract.worlds import ANN, BOB, BOT, CHANNEL, GUILD, everything
 from tests.memory import new_database
+from tests.support.paths import GOLDEN_SCHEMAS
 
-GOLDEN = Path(__file__).with_name("golden")
 NAMES = [migration.name for migration in migrations()]
 WORDS = Sqlite.words
 
@@ -61,14 +61,14 @@ def test_every_migration_has_a_golden_dump() -> None:
     assert sorted(NAMES) == NAMES
     # Numbers are reserved before the work is done. A number may be missing, but never used twice.
     assert len({name[:4] for name in NAMES}) == len(NAMES)
-    assert sorted(path.stem for path in GOLDEN.glob("0*.sql")) == NAMES
-    assert sorted(path.stem for path in GOLDEN.glob("0*.json")) == NAMES
+    assert sorted(path.stem for path in GOLDEN_SCHEMAS.glob("0*.sql")) == NAMES
+    assert sorted(path.stem for path in GOLDEN_SCHEMAS.glob("0*.json")) == NAMES
 
 
 @pytest.fixture(params=NAMES)
 def golden(request: pytest.FixtureRequest, tmp_path: Path) -> tuple[Path, list[Any]]:
     """Create a database from a dump, and return it with its expected records."""
-    dump = GOLDEN / f"{request.param}.sql"
+    dump = GOLDEN_SCHEMAS / f"{request.param}.sql"
     old = sqlite3.connect(tmp_path / "old.db")
     old.execute("PRAGMA synchronous = OFF")
     old.executescript(dump.read_text("utf-8"))
@@ -218,7 +218,7 @@ async def test_a_full_disk_at_the_start_is_reported(
 async def test_earlier_accounts_begin_with_their_latest_trace_as_visit(tmp_path: Path) -> None:
     """Otherwise the first prune after an upgrade would remove people who come every day."""
     old = sqlite3.connect(tmp_path / "old.db")
-    old.executescript((GOLDEN / "0036_welcome.sql").read_text("utf-8"))
+    old.executescript((GOLDEN_SCHEMAS / "0036_welcome.sql").read_text("utf-8"))
     old.execute("UPDATE token_uses SET used_at_ms = ?", (21_000 * DAY_MS,))
     old.execute(
         "INSERT INTO read_states VALUES (?, ?, ?)", (BOB, CHANNEL, first_id(20_500 * DAY_MS))
@@ -232,7 +232,7 @@ async def test_earlier_accounts_begin_with_their_latest_trace_as_visit(tmp_path:
 
 async def test_earlier_kicks_and_bans_pause_what_people_set_up(tmp_path: Path) -> None:
     old = sqlite3.connect(tmp_path / "old.db")
-    old.executescript((GOLDEN / "0050_maintenance.sql").read_text("utf-8"))
+    old.executescript((GOLDEN_SCHEMAS / "0050_maintenance.sql").read_text("utf-8"))
     old.execute("UPDATE applications SET owner_id = ?", (BOB,))  # The dump has a ban of bob.
     old.execute("INSERT INTO users (id, username, bot, flags) VALUES (7, 'kicked', 0, 0)")
     old.execute("UPDATE audit_log SET action_type = 20, target_id = 7")

@@ -7,7 +7,6 @@ import signal
 import sys
 from asyncio.subprocess import PIPE
 from collections.abc import AsyncIterator
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -23,11 +22,11 @@ from tests.sfu.peer import TestPeer
 from tests.sfu.test_tcp import listening
 from tests.sfu.test_video import Camera
 from tests.sfu.told import ALL, Told
+from tests.support.paths import ROOT
 from tests.voicebot import GCM, Crypt, Datagrams, discovery, rtp
 
 HERE = "127.0.0.1"
 WAIT_S = 60.0
-ROOT = Path(__file__).resolve().parents[2]
 
 
 class Hall:

@@ -26,10 +26,11 @@ from tests.doors.test_new_version import MIGRATION, Machine
 from tests.doors.test_recovery import Start, back_up, confirmation, go_back, start, step
 from tests.doors.test_rollback import good
 from tests.harness import Server, until
+from tests.support.paths import GOLDEN_SCHEMAS
 
 __all__ = ["start"]
 
-NEWEST = max(each.stem for each in (earlier.ROOT / "tests/contract/golden").glob("0*.sql"))
+NEWEST = max(each.stem for each in GOLDEN_SCHEMAS.glob("0*.sql"))
 
 
 def run(data: Path, statement: str, *values: Any) -> list[Any]:

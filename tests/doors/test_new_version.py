@@ -23,6 +23,7 @@ from tests.doors.test_rollback import Done, good, kill_at, refused
 from tests.earlier import FILES, TEXTS, history
 from tests.harness import Held, Server, until
 from tests.requirements import missing
+from tests.support.paths import ROOT
 
 MIGRATION = "CREATE TABLE next (id ID);\n"
 
@@ -55,7 +56,7 @@ class Machine:
         (folder / "bin").mkdir()
         self.data.mkdir()
         (self.data / "metadata.db").touch()
-        self.program = earlier.executable(folder / "bin" / "hearth", earlier.ROOT)
+        self.program = earlier.executable(folder / "bin" / "hearth", ROOT)
         self.first = self.program.read_bytes()
         self.env = {
             "HEARTH_EXECUTABLE": str(self.program),

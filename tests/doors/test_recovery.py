@@ -37,6 +37,7 @@ from tests.first_start import NewServer
 from tests.harness import Held, Server, until
 from tests.s3_server import S3Server, settings
 from tests.sizes import size
+from tests.support.paths import GOLDEN_FORMATS, ROOT
 
 Start = Callable[..., Server]
 
@@ -217,7 +218,7 @@ def test_the_carried_log_names_a_missing_operator_only_by_id(tmp_path: Path) -> 
 
 @pytest.mark.slow
 def test_the_stored_form_of_an_order_is_unchanged(tmp_path: Path) -> None:
-    golden = earlier.ROOT / "tests/unit/golden/order-v1.json"
+    golden = GOLDEN_FORMATS / "order-v1.json"
     entry = OperatorEntry(
         id=1, at_ms=2, uid=3, action="a", target_id=4, person_id=5, summary="ü", refused=True
     )
@@ -419,7 +420,7 @@ def test_a_killed_swap_leaves_the_old_or_the_new_data(tmp_path: Path, stride: in
         shutil.rmtree(data, ignore_errors=True)
         shutil.copytree(ready, data)
         env = os.environ | kill_at(number, data)
-        code = subprocess.run([sys.executable, "-c", _SWAP, data], env=env, cwd=earlier.ROOT)
+        code = subprocess.run([sys.executable, "-c", _SWAP, data], env=env, cwd=ROOT)
         if is_torn := (data / "restore.part").exists():
             assert "Start the server" in refused(hearth("admin", "--data", data, "user", "list"))
         server = Server(data).start()

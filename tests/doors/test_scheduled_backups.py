@@ -29,8 +29,8 @@ from tests.nodes import cluster, owner
 from tests.requirements import missing, probe
 from tests.s3_server import S3Server, settings
 from tests.sizes import seeds
+from tests.support.paths import ROOT
 
-ROOT = Path(__file__).parents[2]
 PICTURE = random.Random(1).randbytes(200_000)
 
 

@@ -15,6 +15,7 @@ from tests.harness import Server
 from tests.nodes import cluster, insist, linked, owner
 from tests.outages import kill, whole
 from tests.s3_server import S3Server
+from tests.support.paths import ROOT
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
@@ -57,7 +58,7 @@ async def test_a_cluster_upgrades_node_by_node(
         expected = [*TEXTS, *FILES]
         for node in sorted(nodes, key=lambda each: each is first, reverse=order == "owner first"):
             assert await asyncio.to_thread(node.stop) == 0
-            node.install(earlier.ROOT)
+            node.install(ROOT)
             await asyncio.to_thread(node.start)
             message = {"content": node.host, "nonce": node.host, "enforce_nonce": True}
             await insist(bot, nodes, "POST", path, json=message)

@@ -24,6 +24,7 @@ from tests.nodes import Node
 from tests.outages import away, show, three_nodes, undisturbed
 from tests.proxies import Proxy, haproxy
 from tests.s3_server import S3Server
+from tests.support.paths import ROOT
 from tests.traffic import difference
 
 pytestmark = pytest.mark.skipif(
@@ -34,9 +35,8 @@ pytestmark = pytest.mark.skipif(
 HOUR_S = float(os.environ.get("HEARTH_HOUR_S", "3600"))
 """Duration of the long run, in seconds."""
 
-HERE = Path(__file__).parents[2]
 
-FORMER = Path(os.environ.get("HEARTH_FORMER", HERE)).resolve()
+FORMER = Path(os.environ.get("HEARTH_FORMER", ROOT)).resolve()
 """A checkout of another version, after `make setup`. The long run changes to it and back."""
 
 STEP_S = 0.5
@@ -91,7 +91,7 @@ class Round:
         self.due: list[Event] = []
         self._over = False
 
-    async def run(self, between_s: float = 0.0, checkout: Path = HERE) -> list[str]:
+    async def run(self, between_s: float = 0.0, checkout: Path = ROOT) -> list[str]:
         """Install `checkout`. Return everything that the clients noticed, except for resumes."""
         for talker in self.talkers:
             talker.events.clear()
@@ -160,7 +160,7 @@ async def test_an_hour_of_upgrades(
     nodes, proxy = cluster
     faults: list[str] = []
     async with entered(proxy, browser) as talkers:
-        end, checkouts = time.monotonic() + HOUR_S, cycle((FORMER, HERE))
+        end, checkouts = time.monotonic() + HOUR_S, cycle((FORMER, ROOT))
         while time.monotonic() < end:
             one = Round(nodes, talkers)
             found = await one.run(BETWEEN_S, next(checkouts))

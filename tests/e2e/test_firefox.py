@@ -23,6 +23,7 @@ from tests.pictures import moving
 from tests.sfu.call import Call
 from tests.sfu.relay import Relay
 from tests.sfu.told import ALL, Told
+from tests.support.paths import ROOT
 
 pytestmark = [
     pytest.mark.slow,
@@ -220,7 +221,7 @@ async def test_people_in_firefox_and_chromium_hear_and_see_each_other(
     await ann.close()
 
 
-SCRIPT = (Path(__file__).parents[1] / "sfu" / "page.html").read_text()
+SCRIPT = (ROOT / "tests/sfu/page.html").read_text()
 SCRIPT = SCRIPT.partition("<script>")[2].partition("</script>")[0]
 
 

@@ -13,8 +13,8 @@ import pytest
 from hearth import __version__
 from tests.harness import Server, _end_lost
 from tests.requirements import can_chown, probe, require_program
+from tests.support.paths import ROOT
 
-ROOT = Path(__file__).parents[2]
 RELEASE_URL = "--release-url", "https://example.org/SHA256SUMS"
 NATIVE = {"x86_64": "amd64", "aarch64": "arm64"}.get(os.uname().machine, "")
 PACKAGES = "lib/python3.11/site-packages"

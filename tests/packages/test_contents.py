@@ -8,8 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.packages.roots import PACKAGES, ROOT, Release, Root, output
+from tests.packages.roots import PACKAGES, Release, Root, output
 from tests.photos import heic, quadrants
+from tests.support.paths import ROOT
 
 LOAD_EVERYTHING = """
 import importlib, pathlib, ssl, sys, zoneinfo

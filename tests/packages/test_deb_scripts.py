@@ -12,8 +12,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.packages.roots import ROOT, need, output
+from tests.packages.roots import need, output
 from tests.requirements import require_chown
+from tests.support.paths import ROOT
 
 DYNAMIC_ID, STRANGER = 62_345, 1234
 CONFIG = "etc/hearth/config.toml"

@@ -5,7 +5,6 @@ import struct
 import subprocess
 import sys
 from importlib.metadata import version
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -24,8 +23,7 @@ from hearth.sfu.borrowed import (
     srtp_protect,
     srtp_unprotect,
 )
-
-ROOT = Path(__file__).parents[2]
+from tests.support.paths import ROOT
 
 
 def test_the_installed_versions_are_the_reviewed_ones():

@@ -4,11 +4,11 @@ import ast
 import subprocess
 import sys
 import tokenize
-from pathlib import Path
 
 import pytest
 
-ROOT = Path(__file__).resolve().parents[2]
+from tests.support.paths import ROOT
+
 HEARTH = ROOT / "hearth"
 FILES = {
     file.relative_to(HEARTH).as_posix(): file

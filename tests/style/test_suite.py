@@ -3,9 +3,8 @@
 import re
 from pathlib import Path
 
+from tests.support.paths import ROOT
 from tests.tiers import SOAK_TESTS, TIERS
-
-ROOT = Path(__file__).parents[2]
 
 
 def functions() -> dict[Path, list[str]]:

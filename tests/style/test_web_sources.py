@@ -4,7 +4,9 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
-WEB = Path(__file__).resolve().parents[2] / "hearth" / "web"
+from tests.support.paths import ROOT
+
+WEB = ROOT / "hearth" / "web"
 SOURCES = sorted(path for path in (WEB / "src").rglob("*") if path.suffix in (".ts", ".tsx"))
 
 # Layers that each layer may import, besides itself and the catalogues of texts. `ui` knows nothing

@@ -1,7 +1,6 @@
 """The limits of commands, the rules for their use, and the check of their values."""
 
 import json
-from pathlib import Path
 from typing import Any
 
 import msgspec
@@ -21,8 +20,9 @@ from hearth.core.models.commands import (
 from hearth.core.models.members import Member
 from hearth.core.permissions import P
 from hearth.core.wire import decode
+from tests.support.paths import ROOT
 
-VECTORS = Path(__file__).parents[2] / "hearth/web/tests/vectors/commands.json"
+VECTORS = ROOT / "hearth/web/tests/vectors/commands.json"
 """Cases for the rules of use. The web client passes them too."""
 
 

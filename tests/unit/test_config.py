@@ -12,8 +12,8 @@ from msgspec.structs import fields
 from hearth.config import SECTIONS, Config, ConfigError, load, variable
 from hearth.config.docs import example, keys, page
 from hearth.config.sso import Sso
+from tests.support.paths import ROOT
 
-ROOT = Path(__file__).resolve().parents[2]
 ALL = [(section, known.name) for section, kind in SECTIONS.items() for known in fields(kind)]
 
 

@@ -5,17 +5,17 @@
 
 import re
 from collections.abc import Iterable
-from pathlib import Path
 
 from hearth.actions.all import MODULES
 from hearth.core.operations import OPERATIONS, Operation
 from hearth.core.permissions import names
 from hearth.net.rest.openapi import caller
 from hearth.world.scopes import AsOperator, AsOperatorInGuild
+from tests.support.paths import ROOT
 
 assert MODULES
 
-DOCS = Path(__file__).parents[2] / "docs" / "api.md"
+DOCS = ROOT / "docs" / "api.md"
 INTRODUCTION = """\
 # Operations
 

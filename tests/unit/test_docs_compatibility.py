@@ -6,7 +6,6 @@
 import json
 import re
 from collections import Counter
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -19,11 +18,11 @@ from hearth.core.operations import OPERATIONS
 from tests.conformance.facts import FACTS
 from tests.doors.test_operations import REST
 from tests.setting_effects import inert_section
+from tests.support.paths import ROOT
 from tests.unit.test_spec import BEYOND
 
 assert MODULES
 
-ROOT = Path(__file__).parents[2]
 PAGE = ROOT / "COMPATIBILITY.md"
 DISCORD: dict[str, dict[str, Any]] = FACTS["operations"]
 CLIENTS: dict[str, list[str]] = json.loads(

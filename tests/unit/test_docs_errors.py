@@ -4,7 +4,6 @@
 """
 
 import re
-from pathlib import Path
 
 import pytest
 
@@ -18,8 +17,9 @@ from hearth.core.errors import (
     invalid_login,
     rate_limited,
 )
+from tests.support.paths import ROOT
 
-DOCS = Path(__file__).parents[2] / "docs" / "errors.md"
+DOCS = ROOT / "docs" / "errors.md"
 HEAD = "| code | status | text | what to do |\n|---|---|---|---|\n"
 
 

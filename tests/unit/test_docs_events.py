@@ -10,8 +10,9 @@ import hearth.net.gateway
 from hearth.core.events.all import EVENTS
 from hearth.core.events.base import ALWAYS, PEOPLE, Event, Intent
 from hearth.core.permissions import names
+from tests.support.paths import ROOT
 
-DOCS = Path(__file__).parents[2] / "docs" / "events.md"
+DOCS = ROOT / "docs" / "events.md"
 HEAD = "| event | intent | who gets it | what happened |\n|---|---|---|---|\n"
 
 AUDIENCES = {
@@ -71,7 +72,7 @@ def test_every_event_is_described_in_one_sentence() -> None:
 def test_the_docs_have_the_events_of_the_gateway_itself() -> None:
     text = DOCS.read_text()
     folder = Path(hearth.net.gateway.__file__).parent
-    source = "".join(path.read_text() for path in folder.glob("*.py"))
+    source = "".join(path.read_text() for path in folder.rglob("*.py"))
     made = set(re.findall(r'Payload\.of\(\s*"([A-Z_]+)"', source))
     assert made >= {"READY", "RESUMED", "GUILD_CREATE", "GUILD_MEMBERS_CHUNK", "RATE_LIMITED"}
     for name in made:

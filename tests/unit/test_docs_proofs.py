@@ -1,11 +1,11 @@
 """Tests that the documentation names as proofs exist."""
 
 import re
-from pathlib import Path
 
 import pytest
 
-ROOT = Path(__file__).resolve().parents[2]
+from tests.support.paths import ROOT
+
 NAMED = re.compile(r"`(tests/[\w/]+\.py)::(\w+)`")
 
 

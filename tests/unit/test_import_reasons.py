@@ -1,11 +1,11 @@
 """The client can translate each reason of an import."""
 
 import json
-from pathlib import Path
 
 from hearth.core.imports.reasons import REASONS
+from tests.support.paths import ROOT
 
-I18N = Path(__file__).resolve().parents[2] / "hearth/web/src/i18n"
+I18N = ROOT / "hearth/web/src/i18n"
 
 
 def test_each_reason_has_its_key_in_the_client_and_a_german_text() -> None:

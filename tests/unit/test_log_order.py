@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from tests.requirements import require_strace
+from tests.support.paths import ROOT
 
 COUNT = 20
 
@@ -114,9 +115,8 @@ def trace(strace: str, folder: Path, sync: str) -> str:
     calls = "trace=openat,write,writev,pwrite64,pwritev,fsync,fdatasync,msync"
     command = [strace, "-f", "-y", "-e", calls, "-o", str(folder / "trace")]
     script = [sys.executable, "-c", SCRIPT, str(folder / "log"), sync, str(COUNT)]
-    root = Path(__file__).resolve().parents[2]
     ran = subprocess.run(
-        [*command, *script], cwd=root, capture_output=True, check=False, timeout=100
+        [*command, *script], cwd=ROOT, capture_output=True, check=False, timeout=100
     )
     assert ran.returncode == 0, ran.stderr.decode()
     return (folder / "trace").read_text()

@@ -1,7 +1,6 @@
 """Names, emoji names and links work in every script."""
 
 import json
-from pathlib import Path
 
 import pytest
 
@@ -14,6 +13,7 @@ from hearth.core.models.command_forms import _is_word  # pyright: ignore[reportP
 from hearth.core.text.shortcodes import emoji_named, with_emoji
 from hearth.core.text.words import VARIANTS, fold
 from tests.javascript import map_in_node
+from tests.support.paths import ROOT
 from tests.unit.test_automod_languages import SENTENCES
 
 WORDS = ["می\u200cروم", "ශ්\u200dරී", "தமிழ்", "বাংলা", "မြန်မာ", "ខ្មែរ", "ދިވެހި", "ọkọ̀", "회의"]
@@ -50,7 +50,7 @@ def test_the_client_folds_text_alike() -> None:
 
 
 def test_the_server_knows_the_clients_emoji_names() -> None:
-    table = Path(__file__).parents[2] / "hearth/web/src/core/emoji/data.json"
+    table = ROOT / "hearth/web/src/core/emoji/data.json"
     for group in json.loads(table.read_text()).values():
         for emoji, *called in (line.partition("|")[0].split() for line in group):
             assert not spelled(emoji) or all(map(emoji_named, called)), called

@@ -11,8 +11,9 @@ from hearth.core.ports.failures import StorageAway
 from hearth.net.outside.releases import download
 from hearth.server.issuers import AcmeIssuer, NotIssued
 from hearth.store.bucket import Bucket, Place
+from tests.support.paths import ROOT
 
-SOURCE = Path(__file__).parents[2] / "hearth"
+SOURCE = ROOT / "hearth"
 NAME = "hearth-1.2.0-linux-amd64"
 
 

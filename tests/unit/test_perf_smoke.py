@@ -2,8 +2,6 @@
 
 import asyncio
 import shutil
-import sys
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -11,8 +9,7 @@ import pytest
 from hearth.commands.settings import settings
 from hearth.server.stores import opened
 from hearth.world.upkeep import check
-
-PERF = Path(__file__).resolve().parents[2] / "perf"
+from perf import harness, peers, seed, year
 
 pytestmark = [
     pytest.mark.slow,
@@ -21,21 +18,8 @@ pytestmark = [
 ]
 
 
-@pytest.fixture
-def perf(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    """Import the modules of perf/ as its scripts do."""
-    monkeypatch.syspath_prepend(str(PERF))
-    yield
-    for name in ("harness", "peers", "seed", "fill", "year"):
-        sys.modules.pop(name, None)
-
-
-@pytest.mark.usefixtures("perf")
 @pytest.mark.parametrize("peer", ["floor", "plain"])
 def test_every_delivery_is_counted(tmp_path: Path, peer: str) -> None:
-    import harness
-    import peers
-
     tokens, posts, frame = tmp_path / "tokens", tmp_path / "posts", tmp_path / "frame"
     tokens.write_text("token\n")
     posts.write_text("POST /api/v10/channels/1/messages token\n")
@@ -58,32 +42,21 @@ def test_every_delivery_is_counted(tmp_path: Path, peer: str) -> None:
     assert server.child.returncode is not None
 
 
-@pytest.mark.usefixtures("perf")
 def test_statistics_are_correct() -> None:
-    import harness
-
     assert harness.spread([2.0, 1.0, 3.0]) == "2.00 (1.00 to 3.00)"
     assert harness.rounds(2, ["a", "b"]) == [["a", "b"], ["b", "a"]]
     assert 1.0 < harness.upper_bound([1.0, 1.1, 0.95, 1.05]) < 1.2
 
 
-@pytest.mark.usefixtures("perf")
 def test_generated_data_can_be_opened(tmp_path: Path) -> None:
-    import peers
-    import seed
-
     made = seed.make(tmp_path / "world" / "data", 3, 2)
     with peers.hearth(made.data) as server:
         assert server.ready_seconds > 0
 
 
-@pytest.mark.usefixtures("perf")
 def test_load_test_data_can_extend_a_year_of_use(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    import seed
-    import year
-
     monkeypatch.setenv("HEARTH_PERF_CACHE", str(tmp_path / "cache"))
     lived = year.lived(quick=True)
     assert (lived.files, len(lived.channels), len(lived.users)) == (100, year.CHANNELS, 40)

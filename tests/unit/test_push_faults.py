@@ -1,11 +1,9 @@
 """Short names of the reasons why a device got no notification."""
 
 import re
-from pathlib import Path
 
 from hearth.core.push_faults import FAULTS, fault_name
-
-ROOT = Path(__file__).parents[2]
+from tests.support.paths import ROOT
 
 
 def test_each_sentence_has_a_name_and_a_text_in_the_client() -> None:

@@ -2,7 +2,6 @@
 
 import contextlib
 import struct
-from pathlib import Path
 
 import msgspec
 import pytest
@@ -18,8 +17,7 @@ from hearth.core.models.messages import CallRecord, Message, MessageReference, V
 from hearth.core.models.polls import Poll, PollAnswer
 from hearth.core.models.stickers import StickerItem
 from hearth.core.record import BadRecord, decode, encode, protect, verify
-
-GOLDEN = Path(__file__).parent / "golden"
+from tests.support.paths import GOLDEN_FORMATS
 
 PLAIN = Message(id=1, channel_id=2, author_id=3, type=0, content="hello")
 FULL = Message(
@@ -177,16 +175,16 @@ TODAY = {
 
 @pytest.mark.parametrize("name", WRITTEN)
 def test_every_earlier_form_can_be_read(name: str):
-    assert decode((GOLDEN / name).read_bytes()) == WRITTEN[name]
+    assert decode((GOLDEN_FORMATS / name).read_bytes()) == WRITTEN[name]
 
 
 def test_every_golden_file_is_tested():
-    assert {file.name for file in GOLDEN.glob("message-*.bin")} == set(WRITTEN)
+    assert {file.name for file in GOLDEN_FORMATS.glob("message-*.bin")} == set(WRITTEN)
 
 
 @pytest.mark.parametrize("name", sorted(TODAY))
 def test_the_current_form_is_unchanged(name: str):
-    record, golden = encode(WRITTEN[name]), (GOLDEN / name).read_bytes()
+    record, golden = encode(WRITTEN[name]), (GOLDEN_FORMATS / name).read_bytes()
     # The bytes differ only in the length of the array, and in a null for each newer field.
     header = 3 if golden[1] == 0xDC else 1
     newer = FIELDS - len(msgspec.msgpack.decode(golden[1:]))
@@ -194,7 +192,7 @@ def test_the_current_form_is_unchanged(name: str):
 
 
 def test_a_golden_file_has_the_last_field():
-    files = [msgspec.msgpack.decode((GOLDEN / name).read_bytes()[1:]) for name in TODAY]
+    files = [msgspec.msgpack.decode((GOLDEN_FORMATS / name).read_bytes()[1:]) for name in TODAY]
     assert any(len(fields) == FIELDS and fields[-1] is not None for fields in files)
 
 
@@ -262,8 +260,8 @@ def test_random_bytes_cause_no_other_error(noise: bytes):
 
 
 def test_the_form_with_a_checksum_is_unchanged():
-    stored = (GOLDEN / "stored-v2-plain.bin").read_bytes()
-    assert protect(PLAIN_KEY, (GOLDEN / "message-v1-plain-call.bin").read_bytes()) == stored
+    stored = (GOLDEN_FORMATS / "stored-v2-plain.bin").read_bytes()
+    assert protect(PLAIN_KEY, (GOLDEN_FORMATS / "message-v1-plain-call.bin").read_bytes()) == stored
     assert decode(verify(PLAIN_KEY, stored)) == PLAIN
 
 

@@ -10,8 +10,8 @@ from hearth.commands.checkup import Finding
 from hearth.commands.checkup_all import CHECKS
 from hearth.config.adjustable import ADJUSTABLE
 from hearth.server import service_alerts
+from tests.support.paths import ROOT
 
-ROOT = Path(__file__).resolve().parents[2]
 PAGES = ROOT / "hearth/web/src/views/console"
 
 

@@ -2,7 +2,6 @@
 
 import re
 from functools import cache
-from pathlib import Path
 
 import pytest
 from msgspec.structs import fields
@@ -13,10 +12,11 @@ from hearth.core.deferred import ROWS
 from hearth.core.operations import OPERATIONS
 from hearth.core.permissions import BITS
 from tests.setting_effects import CONTROLS, INERT_PERMISSIONS, SETTINGS
+from tests.support.paths import ROOT
 
 assert MODULES
 
-SOURCE = Path(__file__).parents[2] / "hearth"
+SOURCE = ROOT / "hearth"
 
 
 @cache

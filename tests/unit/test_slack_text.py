@@ -1,7 +1,6 @@
 """Slack's texts become the Markdown whose reading `web/src/core/slack.test.ts` checks."""
 
 import json
-from pathlib import Path
 from typing import Any
 
 import msgspec
@@ -9,8 +8,9 @@ import pytest
 
 from hearth.core.webhooks.slack_text import SlackPart
 from hearth.store.imports.slack.markup import Markup
+from tests.support.paths import ROOT
 
-VECTORS = Path(__file__).parents[2] / "hearth/web/tests/vectors/slack.json"
+VECTORS = ROOT / "hearth/web/tests/vectors/slack.json"
 
 
 @pytest.mark.parametrize("vector", json.loads(VECTORS.read_bytes()))

@@ -2,18 +2,16 @@
 
 import json
 from http import HTTPStatus
-from pathlib import Path
 
 import pytest
 
 from hearth.actions.all import MODULES
 from hearth.core.operations import OPERATIONS
+from tests.support.paths import ROOT
 
 assert MODULES
 
-FACTS = json.loads((Path(__file__).parents[1] / "conformance" / "facts.json").read_text())[
-    "operations"
-]
+FACTS = json.loads((ROOT / "tests/conformance/facts.json").read_text())["operations"]
 
 BEYOND = {
     "search_gifs": "the GIF picker",

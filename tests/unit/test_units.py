@@ -9,8 +9,9 @@ import pytest
 from hearth.net.cluster.owner import INHERIT_S
 from hearth.net.workers.owner import HOLD_S
 from hearth.server.crew import HAND_OVER_S
+from tests.support.paths import ROOT
 
-PACKAGING = Path(__file__).parents[2] / "packaging"
+PACKAGING = ROOT / "packaging"
 
 
 def unit(name: str) -> dict[str, dict[str, list[str]]]:

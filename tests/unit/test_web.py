@@ -11,8 +11,9 @@ import pytest
 
 from hearth.net.rest.static import VIEWS, policy_of
 from tests.conformance import web_vectors
+from tests.support.paths import ROOT
 
-WEB = Path(__file__).resolve().parents[2] / "hearth" / "web"
+WEB = ROOT / "hearth" / "web"
 DIST = WEB / "dist"
 BUDGET_BYTES = 150_000
 

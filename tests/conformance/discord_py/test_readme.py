@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from tests.conformance.discord_py.conftest import Den
+from tests.support.paths import ROOT
 
-ROOT = Path(__file__).parents[3]
 JS = ROOT / "tests" / "conformance" / "js"
 
 

@@ -20,9 +20,10 @@ from tests.conformance.discord_js.conftest import INSTALLED, JS, node_binary
 from tests.conformance.examples.members import PATIENCE_S, PAUSE_S, Json, Member
 from tests.harness import PASSWORD, Server, own_port
 from tests.requirements import CACHE, missing, slow_only, unsupported
+from tests.support.paths import ROOT
 
 HERE = Path(__file__).parent
-GUIDE = HERE.parents[2] / "docs" / "bots.md"
+GUIDE = ROOT / "docs" / "bots.md"
 EXAMPLES = CACHE / "examples"
 ADMINISTRATOR = 1 << 3
 CRASH = re.compile(r"Traceback|panic|Exception|DiscordAPIError|Error:|^E \d|\[ERROR\]")

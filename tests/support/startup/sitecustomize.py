@@ -3,7 +3,7 @@
 import sys
 from pathlib import Path
 
-_ROOT = str(Path(__file__).parents[2])
+_ROOT = str(Path(__file__).parents[3])
 sys.path.append(_ROOT)
 try:
     from tests import hanging, loopback
