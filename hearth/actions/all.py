@@ -13,10 +13,5 @@ _FILES = [
 ]
 _DECLARING = {operation.verb.__module__ for operation in OPERATIONS.values()}
 
-MODULES = tuple(
-    sorted(
-        (file for file in _FILES if file.__name__ in _DECLARING),
-        key=lambda file: file.__name__.rpartition(".")[2],
-    )
-)
-"""Names of the modules with operations."""
+MODULES = tuple(file for file in _FILES if file.__name__ in _DECLARING)
+"""The modules that declare operations."""

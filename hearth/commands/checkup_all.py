@@ -1,36 +1,52 @@
 """The table of the checks that `hearth doctor` runs without a subcommand."""
 
 from functools import partial
-from importlib import import_module
 
 from hearth.commands.checkup import Finding
-from hearth.commands.checkup_runner import run_checks
+from hearth.commands.checkup_backups import check_backups
+from hearth.commands.checkup_machine import check_disk, check_memory
+from hearth.commands.checkup_ports import check_listening
+from hearth.commands.checkup_runner import Check, run_checks
+from hearth.commands.checkup_server import check_alerts, check_operators, check_server, check_time
+from hearth.commands.checkup_services import (
+    check_bucket,
+    check_cassandra,
+    check_mail,
+    check_nodes,
+    check_postgres,
+    check_push,
+    check_valkey,
+)
+from hearth.commands.checkup_sso import check_sso
+from hearth.commands.checkup_tls import check_tls
+from hearth.commands.checkup_versions import check_versions
+from hearth.commands.checkup_voice import check_voice
 from hearth.commands.stored_settings import with_console
 from hearth.config import Config
 from hearth.config.secrets import secrets_of
 
-CHECKS: tuple[tuple[str, str], ...] = (
-    ("server", "checkup_server.check_server"),
-    ("alerts", "checkup_server.check_alerts"),
-    ("operators", "checkup_server.check_operators"),
-    ("ports", "checkup_ports.check_listening"),
-    ("certificate", "checkup_tls.check_tls"),
-    ("disk", "checkup_machine.check_disk"),
-    ("clock", "checkup_server.check_time"),
-    ("memory", "checkup_machine.check_memory"),
-    ("mail", "checkup_services.check_mail"),
-    ("push", "checkup_services.check_push"),
-    ("voice", "checkup_voice.check_voice"),
-    ("database", "checkup_services.check_postgres"),
-    ("messages", "checkup_services.check_cassandra"),
-    ("counters", "checkup_services.check_valkey"),
-    ("cluster", "checkup_services.check_nodes"),
-    ("files", "checkup_services.check_bucket"),
-    ("backups", "checkup_backups.check_backups"),
-    ("versions", "checkup_versions.check_versions"),
-    ("sso", "checkup_sso.check_sso"),
+CHECKS: tuple[tuple[str, Check], ...] = (
+    ("server", check_server),
+    ("alerts", check_alerts),
+    ("operators", check_operators),
+    ("ports", check_listening),
+    ("certificate", check_tls),
+    ("disk", check_disk),
+    ("clock", check_time),
+    ("memory", check_memory),
+    ("mail", check_mail),
+    ("push", check_push),
+    ("voice", check_voice),
+    ("database", check_postgres),
+    ("messages", check_cassandra),
+    ("counters", check_valkey),
+    ("cluster", check_nodes),
+    ("files", check_bucket),
+    ("backups", check_backups),
+    ("versions", check_versions),
+    ("sso", check_sso),
 )  # fmt: skip
-"""Each check: its name, and its function in this folder, which gets the settings.
+"""Each check: its name, and its function, which gets the settings.
 
 A check returns a list of `Finding`. It works with and without a running server, changes nothing,
 sends no mail and no notification, and tells no secret. Each warning and trouble has a remedy.
@@ -42,7 +58,7 @@ _OF_CONSOLE = {"operators", "mail", "push", "voice", "backups", "versions"}
 
 def check_all(config: Config, within_s: float) -> list[tuple[str, Finding]]:
     """Run all checks, and return each finding with the name of its check."""
-    checks = {name: partial(_check, name, path) for name, path in CHECKS}
+    checks = {name: partial(_check, name, check) for name, check in CHECKS}
     return [
         (name, _hidden(each, config))
         for name, found in run_checks(checks, config, within_s).items()
@@ -50,10 +66,9 @@ def check_all(config: Config, within_s: float) -> list[tuple[str, Finding]]:
     ]
 
 
-def _check(name: str, path: str, config: Config) -> list[Finding]:
-    module, function = path.split(".")
+def _check(name: str, check: Check, config: Config) -> list[Finding]:
     config = with_console(config) if name in _OF_CONSOLE else config
-    found = getattr(import_module(f"hearth.commands.{module}"), function)(config)
+    found = check(config)
     return [_hidden(each, config) for each in found]
 
 

@@ -100,8 +100,10 @@ from hearth.core.models.welcome import (
     Welcome,
 )
 from hearth.core.threads import CHANGING, memberships_ended, threads_after
+from hearth.core.wire_names import WIRE_NAMES, get_wire_name, wire_name
 
 
+@wire_name("Loaded")
 class Loaded(Struct, frozen=True, gc=False, array_like=True):
     """The state in which an owner has read a home. It precedes the home's commits (decision 0126).
 
@@ -256,6 +258,8 @@ class Commit(Struct, gc=False):
 
     If thousands of people log in, nearly all commits are of this kind.
     """
+    unknown_types: Sequence[str] = ()
+    """Wire names of parts that only a newer version can decode. The receiver must reload."""
 
     def __post_init__(self) -> None:
         save, delete = self.save, self.delete
@@ -377,7 +381,7 @@ def apply(before: Snapshot, commit: Commit) -> Snapshot:
 
 
 _TYPES: dict[str, Any] = {
-    kind.__name__: kind
+    WIRE_NAMES[kind]: kind
     for kind in (
         *get_args(Noun),
         PrivateChannelCreate,
@@ -391,7 +395,7 @@ _TYPES: dict[str, Any] = {
         *EVENTS.values(),
     )
 }
-"""Every type that a commit may carry, by name."""
+"""Every type that a commit may carry, by wire name. Each needs `@wire_name`."""
 
 
 _encode = msgspec.msgpack.Encoder().encode
@@ -401,7 +405,7 @@ _decode = msgspec.msgpack.Decoder().decode
 def pack(commit: Commit) -> bytes:
     """Return a commit as bytes, for a bus that crosses processes."""
     save, delete = commit.save, commit.delete
-    parts = [(type(x).__name__, _encode(x)) for x in (*save, *delete, *commit.tell)]
+    parts = [(get_wire_name(type(x)), _encode(x)) for x in (*save, *delete, *commit.tell)]
     return _encode((commit.home, commit.epoch, commit.n, len(save), len(delete), parts))
 
 
@@ -421,9 +425,10 @@ def unpack(data: bytes) -> Commit:
         _decoded(parts[:saved]) if saved else [],
         _decoded(parts[saved:told]) if deleted else [],
         _decoded(parts[told:]),
+        unknown_types=[name for name, _ in parts if name not in _TYPES],
     )
 
 
 def _decoded(parts: list[tuple[str, bytes]]) -> list[Any]:
-    """Return objects and events, without those that only a newer version knows."""
+    """Decode the parts whose types this version knows."""
     return [_decoder(name)(raw) for name, raw in parts if name in _TYPES]

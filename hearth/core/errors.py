@@ -550,7 +550,7 @@ POLL_STAYS = Error(520003, 400, "Cannot edit a poll message", "Delete the poll a
 NOT_A_POLL = Error(520006, 400, "This message is not a poll", "Check the ID of the message.")
 
 ROWS: dict[str, Error] = {
-    name: value
+    value.wire_name or name: value
     for rows in (
         globals(),
         vars(account_errors),
@@ -561,7 +561,7 @@ ROWS: dict[str, Error] = {
     for name, value in rows.items()
     if isinstance(value, Error)
 }
-"""Every error by the name of its constant."""
+"""Every error by wire name."""
 
 
 def invalid_form(*problems: tuple[tuple[str | int, ...], str, str]) -> Refused:

@@ -139,6 +139,7 @@ def operation(
     method: str = "",
     path: str = "",
     *,
+    name: str = "",
     op: int | None = None,
     needs: int = 0,
     rate: Rate = DEFAULT_RATE,
@@ -153,7 +154,11 @@ def operation(
     anywhere: bool = False,
     text_type: str = "text/plain",
 ) -> Callable[[Verb], Verb]:
-    """Declare the function below as an operation. Its name is Discord's operationId.
+    """Declare the function below as an operation.
+
+    `name` is the wire name: the operation ID, the RPC method and the default rate limit bucket.
+    It is required without a `path`. Otherwise it defaults to the function's name, which is
+    Discord's operation ID if Discord has the route.
 
     The type of the first parameter is the scope. `body` and `query` are the request's Structs, and
     the other parameters come from the path. `needs` are permissions. With `commits`, the gate holds
@@ -168,23 +173,25 @@ def operation(
     changes nothing. It reads only the snapshot, users, SQL, and the methods of the log that
     `net/cluster/remote_log.py` has.
     """
+    if not path and not name:
+        raise ValueError("an operation without a path needs a name")
 
     def declare(verb: Verb) -> Verb:
-        name = verb.__name__
-        if name in OPERATIONS:
-            raise ValueError(f"operation {name} is declared twice")
+        operation_id = name or verb.__name__
+        if operation_id in OPERATIONS:
+            raise ValueError(f"operation {operation_id} is declared twice")
         hints = get_type_hints(verb)
         scope, *parameters = inspect.signature(verb).parameters
         returns = hints["return"]
-        OPERATIONS[name] = Operation(
-            name=name,
+        OPERATIONS[operation_id] = Operation(
+            name=operation_id,
             method=method,
             path=path,
             op=op,
             scope=hints[scope],
             needs=needs,
             rate=rate,
-            bucket=hashlib.sha256((bucket or name).encode()).hexdigest()[:16],
+            bucket=hashlib.sha256((bucket or operation_id).encode()).hexdigest()[:16],
             commits=commits,
             parameters={p: hints[p] for p in parameters if p not in ("body", "query")},
             body=get_type_hints(verb, include_extras=True).get("body"),

@@ -15,6 +15,8 @@ class Error(Struct, frozen=True, gc=False):
     status: int
     text: str
     remedy: str
+    wire_name: str = ""
+    """Identifies the error in RPC responses. Defaults to the name of its constant."""
 
 
 class Refused(Exception):

@@ -5,6 +5,7 @@ asks for one thing at a time, and the process answers each question with a few f
 """
 
 import asyncio
+import logging
 import os
 import pickle
 import signal
@@ -31,6 +32,8 @@ from hearth.core.ports.imports import Source, SourceFailed
 from hearth.edge.parent import end_with
 from hearth.edge.priority import use_spare_time
 from hearth.store.imports.archive import Archive
+
+logger = logging.getLogger(__name__)
 
 LARGE_BYTES = 2 << 20
 """Size of an export's JSON files from which on a process of its own reads them."""
@@ -174,6 +177,7 @@ class Apart:
                 size = int.from_bytes(await answers.readexactly(_SIZE_BYTES))
                 said = _value(await answers.readexactly(size))
             except asyncio.IncompleteReadError:
+                logger.error("import reader process exited pid=%d", self._process.pid)
                 raise SourceFailed("reader_ended") from None
             if isinstance(said, SourceFailed):
                 raise said
@@ -242,9 +246,9 @@ async def _serve(asked: BinaryIO, answers: BinaryIO) -> None:
         try:
             source = source or source_of(Archive(reading.path), reading)
             if name in ("survey", "guild"):
-                items = [await getattr(source, name)()]
+                items = [await _rpc_methods(source)[name]()]
             else:
-                pages = pages if name == "next" else getattr(source, name)(*arguments)
+                pages = pages if name == "next" else _rpc_methods(source)[name](*arguments)
                 assert pages is not None
                 items = await _next_page(pages)
         except SourceFailed as failure:
@@ -253,6 +257,17 @@ async def _serve(asked: BinaryIO, answers: BinaryIO) -> None:
             answers.writelines(_frame(items[i : i + PIECE]) for i in range(0, len(items), PIECE))
             answers.write(_frame(_End(source.take_losses())))
         answers.flush()
+
+
+def _rpc_methods(source: Source) -> dict[str, Callable[..., Any]]:
+    return {
+        "survey": source.survey,
+        "guild": source.guild,
+        "threads": source.threads,
+        "members": source.members,
+        "bans": source.bans,
+        "messages": source.messages,
+    }
 
 
 async def _next_page(pages: AsyncIterator[list[Any]]) -> list[Any]:

@@ -18,21 +18,21 @@ HANDED_BYTES = 8 + 4096
 """Length of the data that accompanies a TCP connection: its number, and the bytes read so far."""
 
 
-class _Message(Struct, frozen=True, array_like=True, tag=True):
+class _Message(Struct, frozen=True, array_like=True):
     pass
 
 
 # Orders of the server
 
 
-class Begin(_Message, frozen=True):
+class Begin(_Message, frozen=True, tag="Begin"):
     """The first order: the settings, and the level of the log."""
 
     settings: MediaSettings
     level: int
 
 
-class Join(_Message, frozen=True):
+class Join(_Message, frozen=True, tag="Join"):
     """Create a peer. The server chooses its number."""
 
     peer: int
@@ -42,14 +42,14 @@ class Join(_Message, frozen=True):
     may: May
 
 
-class Allow(_Message, frozen=True):
+class Allow(_Message, frozen=True, tag="Allow"):
     """See `MediaPeer.allow`."""
 
     peer: int
     may: May
 
 
-class Expect(_Message, frozen=True):
+class Expect(_Message, frozen=True, tag="Expect"):
     """See `Media.expect`. Answered by `Answer`."""
 
     peer: int
@@ -57,7 +57,7 @@ class Expect(_Message, frozen=True):
     ip: str
 
 
-class Select(_Message, frozen=True):
+class Select(_Message, frozen=True, tag="Select"):
     """See `Media.select`. Answered by `Answer`."""
 
     peer: int
@@ -65,7 +65,7 @@ class Select(_Message, frozen=True):
     mode: str
 
 
-class Offer(_Message, frozen=True):
+class Offer(_Message, frozen=True, tag="Offer"):
     """See `MediaPeer.offer`. Answered by `Answer`."""
 
     peer: int
@@ -73,14 +73,14 @@ class Offer(_Message, frozen=True):
     sdp: str
 
 
-class Label(_Message, frozen=True):
+class Label(_Message, frozen=True, tag="Label"):
     """See `MediaPeer.label`."""
 
     peer: int
     kinds: dict[str, Kind]
 
 
-class Want(_Message, frozen=True):
+class Want(_Message, frozen=True, tag="Want"):
     """See `MediaPeer.want`."""
 
     peer: int
@@ -89,13 +89,13 @@ class Want(_Message, frozen=True):
     pixels: dict[int, int]
 
 
-class Leave(_Message, frozen=True):
+class Leave(_Message, frozen=True, tag="Leave"):
     """See `MediaPeer.close`."""
 
     peer: int
 
 
-class Check(_Message, frozen=True):
+class Check(_Message, frozen=True, tag="Check"):
     """See `Media.check`. Answered by `Answer`. It concerns no peer."""
 
     ask: int
@@ -108,7 +108,7 @@ Order = Begin | Join | Allow | Expect | Select | Offer | Label | Want | Leave | 
 # Words of the voice process
 
 
-class Answer(_Message, frozen=True):
+class Answer(_Message, frozen=True, tag="Answer"):
     """The answer to an order, or one sentence that says why it failed."""
 
     ask: int
@@ -118,14 +118,14 @@ class Answer(_Message, frozen=True):
     refused: bool = False
 
 
-class Spoke(_Message, frozen=True):
+class Spoke(_Message, frozen=True, tag="Spoke"):
     """See `MediaListener.speaking`."""
 
     peer: int
     flags: int
 
 
-class Published(_Message, frozen=True):
+class Published(_Message, frozen=True, tag="Published"):
     """See `MediaListener.streams`. If `quiet`, the server only stores it."""
 
     peer: int
@@ -133,7 +133,7 @@ class Published(_Message, frozen=True):
     quiet: bool
 
 
-class Mapped(_Message, frozen=True):
+class Mapped(_Message, frozen=True, tag="Mapped"):
     """See `MediaListener.mapped`."""
 
     peer: int
@@ -143,27 +143,27 @@ class Mapped(_Message, frozen=True):
     kind: Kind
 
 
-class Lost(_Message, frozen=True):
+class Lost(_Message, frozen=True, tag="Lost"):
     """See `MediaListener.lost`."""
 
     peer: int
     why: str
 
 
-class Demand(_Message, frozen=True):
+class Demand(_Message, frozen=True, tag="Demand"):
     """See `MediaListener.demand`."""
 
     peer: int
     wanted: dict[int, int]
 
 
-class Parted(_Message, frozen=True):
+class Parted(_Message, frozen=True, tag="Parted"):
     """A TCP connection that the process took over has ended."""
 
     connection: int
 
 
-class Pulse(_Message, frozen=True):
+class Pulse(_Message, frozen=True, tag="Pulse"):
     """The state of the process, sent each second. The first one says that it is ready."""
 
     rooms: int

@@ -295,8 +295,13 @@ class ImagePool:
                 await worker.stdin.drain()
                 line = await asyncio.wait_for(worker.stdout.readline(), timeout_s)
                 answer: dict[str, Any] = json.loads(line)
-            except (TimeoutError, ConnectionError, ValueError):
+            except (TimeoutError, ConnectionError, ValueError) as error:
                 await _stop(worker)
+                logger.warning(
+                    "image worker failed; restart Hearth if it was just updated code=%s reason=%s",
+                    worker.returncode,
+                    type(error).__name__,
+                )
                 raise BadPicture("The picture needs too much memory or time.") from None
             except BaseException:
                 worker.kill()

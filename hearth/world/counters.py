@@ -32,7 +32,7 @@ BATCH = 100
 
 
 class Counters:
-    """All lasting counters of a server. Their names are part of the stored form."""
+    """All lasting counters of a server."""
 
     def __init__(self) -> None:
         self.failures = Throttle()
@@ -48,12 +48,23 @@ class Counters:
         self.calls = Quota()
         """Calls under rate limits with long windows."""
 
+    def by_wire_name(self) -> dict[str, Counts]:
+        """Return the counters by the names under which they are stored."""
+        return {
+            "failures": self.failures,
+            "uploads": self.uploads,
+            "letters": self.letters,
+            "previews": self.previews,
+            "slow_mode": self.slow_mode,
+            "calls": self.calls,
+        }
+
 
 class Keeper:
     """Loads the counts of earlier processes once, and saves each change."""
 
     def __init__(self, counters: Counters, shelf: Shelf, clock: Clock) -> None:
-        self._tables: dict[str, Counts] = vars(counters)
+        self._tables = counters.by_wire_name()
         self._shelf = shelf
         self._clock = clock
         self._is_loaded = False

@@ -14,6 +14,7 @@ from hearth.core.errors import (
 )
 from hearth.core.models.emojis import Emoji, EmojiImage
 from hearth.core.permissions import P
+from hearth.core.wire_names import get_wire_name
 from tests.actions.house import ANN, BOB, CAT, GUILD, MODS, House
 from tests.pictures import data_uri, moving, still
 
@@ -86,7 +87,7 @@ async def test_the_audit_log_records_emoji_changes(house: House) -> None:
 
 async def test_commits_do_not_contain_emoji_images(house: House) -> None:
     await make(house)
-    kinds = [type(noun).__name__ for commit in house.commits for noun in commit.save]
+    kinds = [get_wire_name(type(noun)) for commit in house.commits for noun in commit.save]
     assert kinds == ["Emoji", "AuditEntry"]
 
 

@@ -23,7 +23,7 @@ from hearth.core.operations import OPERATIONS, OPERATOR, Principal
 from hearth.core.ports.message_log import Entry, Kind
 from hearth.core.wire import decode
 from hearth.world.gate import call
-from hearth.world.scopes import AsOperator, AsOperatorInGuild
+from hearth.world.scopes import AsOperator, AsOperatorInGuild, OfUser
 from tests.actions.house import ANN, BOB, CAT, GUILD, MODS, TEXT, House
 
 assert MODULES
@@ -36,7 +36,7 @@ MESSAGE = {"channel_id": TEXT, "message_id": 9}
 SERVERS_OWN = [
     each
     for each in OPERATIONS.values()
-    if each.scope.__name__ == "OfUser" or each.name == "delete_damaged_message"
+    if each.scope is OfUser or each.name == "delete_damaged_message"
 ]
 
 

@@ -74,7 +74,7 @@ async def test_a_challenge_works_once_and_expires(house: House) -> None:
     both = await asyncio.gather(
         *(do(house, None, LOGIN, body) for _ in "ab"), return_exceptions=True
     )
-    assert sorted(type(each).__name__ for each in both) == ["Refused", "dict"]
+    assert {type(result) for result in both} == {Refused, dict}
     late = await answer(house, device)
     house.clock.seconds += CHALLENGE_S
     assert await problem(house, None, LOGIN, late) == "INVALID_TICKET"

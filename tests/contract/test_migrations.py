@@ -15,6 +15,7 @@ from hearth.core.ids import first_id
 from hearth.core.models.desk import DAY_MS
 from hearth.core.models.members import Departure, Hold
 from hearth.core.ports.failures import StorageFull
+from hearth.core.wire_names import get_wire_name
 from hearth.store.directory import SqlDirectory
 from hearth.store.sql.migrate import (
     Migration,
@@ -91,7 +92,7 @@ async def test_a_golden_dump_can_be_opened(golden: tuple[Path, list[Any]], tmp_p
     nouns = await everything(directory)
     if all(kind != "Departure" for kind, _ in held):  # A migration derives these from bans.
         nouns = [noun for noun in nouns if not isinstance(noun, Departure)]
-    found = [(type(n).__name__, msgspec.json.decode(msgspec.json.encode(n))) for n in nouns]
+    found = [(get_wire_name(type(n)), msgspec.json.decode(msgspec.json.encode(n))) for n in nouns]
     assert len(found) == len(held)
     for kind, fields in held:
         # Record types have gained fields since then, but lost none.

@@ -4,6 +4,7 @@ import ast
 import subprocess
 import sys
 import tokenize
+from importlib.util import find_spec
 
 import pytest
 
@@ -39,7 +40,7 @@ SUBJECTS = ("messages", "voice", "threads", "guilds", "people", "webhooks", "com
             "bots", "oauth", "notifications", "moderation", "operator", "imports",
             "console")  # fmt: skip
 
-# Pure files outside core, which follow the rules of core. A file can be listed before it exists.
+# Pure files outside core, which follow the rules of core.
 PURE = {
     "net/gateway/frames.py",
     "net/gateway/session.py",
@@ -212,12 +213,18 @@ def test_allowed_imports_are_accepted(path: str, source: str):
     assert faults(source, path) == []
 
 
+def test_listed_files_and_subjects_exist() -> None:
+    paths = [*PURE, *(f"actions/{name}/__init__.py" for name in SUBJECTS)]
+    assert [path for path in paths if not (HEARTH / path).exists()] == []
+
+
 def test_short_commands_import_few_modules() -> None:
     """Commands that ask a running server must answer as fast as a shell prompt."""
     code = "import sys, hearth.cli; print(*sys.modules)"
     loaded = subprocess.check_output([sys.executable, "-c", code], text=True).split()
     assert "hearth.commands.operator" in loaded
     heavy = {"aiohttp", "asyncio", "lmdb", "PIL", "hearth.server", "hearth.actions.all"}
+    assert [name for name in heavy if find_spec(name) is None] == []
     assert heavy & {*loaded} == set()
 
 
@@ -227,6 +234,17 @@ def test_one_process_imports_nothing_of_a_cluster() -> None:
     loaded = subprocess.check_output([sys.executable, "-c", code], text=True).split()
     assert "hearth.actions.all" in loaded
     drivers = "psycopg", "acsylla", "redis", "obstore"
-    ours = "net.cluster", "net.workers.owner", "net.workers.door", "store.cassandra", "server.node"
-    unused = *drivers, *(f"hearth.{each}" for each in ours)
+    ours = (
+        "hearth.net.cluster",
+        "hearth.net.workers.owner",
+        "hearth.net.workers.door",
+        "hearth.store.cassandra",
+        "hearth.server.node",
+        "hearth.server.node_door",
+        "hearth.server.node_jobs",
+        "hearth.server.node_tls",
+        "hearth.server.node_voice",
+    )
+    assert [name for name in ours if find_spec(name) is None] == []
+    unused = *drivers, *ours
     assert [each for each in loaded if each.startswith(unused)] == []

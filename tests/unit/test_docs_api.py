@@ -10,7 +10,7 @@ from hearth.actions.all import MODULES
 from hearth.core.operations import OPERATIONS, Operation
 from hearth.core.permissions import names
 from hearth.net.rest.openapi import caller
-from hearth.world.scopes import AsOperator, AsOperatorInGuild
+from hearth.net.rest.tags import TAGS, find_tag
 from tests.support.paths import ROOT
 
 assert MODULES
@@ -19,7 +19,7 @@ DOCS = ROOT / "docs" / "api.md"
 INTRODUCTION = """\
 # Operations
 
-This page lists all operations of Hearth. The code is its source, so it is complete.
+This page lists every HTTP route and Gateway command. It is generated from the code.
 
 Names, paths and fields are those of Discord's [API
 reference](https://docs.discord.com/developers/reference). If you send a parameter that Hearth does
@@ -79,34 +79,20 @@ def page() -> str:
     commands = sorted(
         (each for each in operations if each.op is not None), key=lambda each: each.op or 0
     )
-    rest = sorted(
-        (each for each in operations if not each.path and each.op is None),
-        key=lambda each: each.name,
-    )
-    operators = [each for each in rest if each.scope in (AsOperator, AsOperatorInGuild)]
-    inside = [each for each in rest if each not in operators]
-    more = ["operation", "what it does"]
-    return "\n".join(
-        [
-            INTRODUCTION,
-            "## HTTP, below `/api/v10`\n",
-            rows(http, ["request", "operation", "for", "permission", "limit", "what it does"]),
-            "## Gateway\n",
-            rows(commands, ["opcode", "operation", "for", "limit", "what it does"]),
-            "## Commands of the operator\n",
-            "`hearth admin` calls these operations. See [Commands](cli.md).\n",
-            rows(operators, more),
-            "## Inside the server\n",
-            "Clients cannot call these operations.\n",
-            rows(inside, more),
-        ]
-    )
+    parts = [INTRODUCTION, "## HTTP, below `/api/v10`\n"]
+    columns = ["request", "operation", "for", "permission", "limit", "what it does"]
+    for tag in TAGS:
+        group = [operation for operation in http if find_tag(operation.path) is tag]
+        parts += [f"### {tag.name}\n\n{tag.description}\n", rows(group, columns)]
+    columns = ["opcode", "operation", "for", "limit", "what it does"]
+    return "\n".join([*parts, "## Gateway commands\n", rows(commands, columns)])
 
 
-def test_the_docs_have_every_operation() -> None:
+def test_the_docs_have_exactly_the_public_operations() -> None:
     text = page()
     assert DOCS.read_text() == text, "run: make tables"
-    assert all(f"`{name}`" in text for name in OPERATIONS)
+    for name, operation in OPERATIONS.items():
+        assert (f"| `{name}` |" in text) == bool(operation.path or operation.op is not None), name
 
 
 def test_every_operation_has_a_summary() -> None:

@@ -14,10 +14,12 @@ from hearth.core.errors import ROWS, UNKNOWN_CHANNEL, Refused, invalid_form, rat
 from hearth.core.events.base import EVENTS
 from hearth.core.operations import OPERATIONS
 from hearth.core.wire import Bits, Snowflake, encode
+from hearth.core.wire_names import wire_name
 from hearth.net.rest.oauth import TOKEN_ROUTES
 from hearth.net.rest.openapi import document
 from hearth.net.rest.reference import page
 from hearth.net.rest.schemas import Schemas
+from hearth.net.rest.tags import TAGS
 
 DOCUMENT: dict[str, Any] = json.loads(encode(document()))
 BY_NAME: dict[str, dict[str, Any]] = {
@@ -160,11 +162,36 @@ def test_replies_contain_all_fields() -> None:
     assert schemas.named["Other"]["required"] == []
 
 
-def test_structs_with_the_same_name_have_different_schemas() -> None:
+def test_structs_with_the_same_name_need_a_wire_name() -> None:
     schemas = Schemas()
-    namesake = type("Inner", (Struct,), {"__annotations__": {"z": int}, "__module__": "a.b"})
-    assert schemas.reply(Inner) != schemas.reply(namesake)
-    assert {*schemas.named} == {"Inner", "b.Inner"}
+    schemas.reply(Inner)
+    namesake = type("Inner", (Struct,), {"__annotations__": {"z": int}})
+    with pytest.raises(TypeError, match="share a schema name"):
+        schemas.reply(namesake)
+    schemas.reply(wire_name("Pinned")(namesake))
+    schemas.reply(type("Subclass", (namesake,), {}))
+    assert {*schemas.named} == {"Inner", "Pinned", "Subclass"}
+
+
+@pytest.mark.parametrize(
+    ("name", "tag"),
+    [
+        ("bulk_delete_messages", "Message"),
+        ("execute_webhook", "Webhook"),
+        ("add_guild_member", "Guild Member"),
+        ("add_guild_member_role", "Role"),
+    ],
+)
+def test_operations_are_grouped_by_resource(name: str, tag: str) -> None:
+    assert BY_NAME[name]["tags"] == [tag]
+
+
+def test_every_tag_prefix_is_unique_and_used() -> None:
+    routes = [re.sub(r"{\w+}", "*", path) + "/" for path in DOCUMENT["paths"]]
+    prefixes = [f"{prefix}/" for tag in TAGS for prefix in tag.prefixes.split()]
+    assert len(prefixes) == len({*prefixes})
+    for prefix in prefixes:
+        assert any(route.startswith(prefix) for route in routes), prefix
 
 
 def test_an_unknown_type_is_refused() -> None:

@@ -60,7 +60,7 @@ def test_a_declared_function_has_a_route_validation_and_docs() -> None:
     days = {"type": "integer", "minimum": 1, "maximum": 7, "default": 1}
     assert [each["schema"] for each in described["parameters"] if each["in"] == "query"] == [days]
     assert "WeatherObject" in shown["components"]["schemas"]
-    shown["tags"].append({"name": "test_recipe", "description": ""})
+    assert described["tags"] == ["Guild"]
     assert 'id="get_weather"' in page(shown)
 
     row = "| `GET /guilds/{guild_id}/weather` | `get_weather` | members of the guild |"

@@ -42,7 +42,7 @@ def with_keys(world: World, application: Application) -> Application:
     )
 
 
-@operation(commits=True)
+@operation(name="make_application_keys", commits=True)
 async def make_application_keys(here: OfUser) -> None:
     """Create the keys of a bot's application if an older version created it without keys."""
     application = await here.world.directory.application_of(int(here.params["user_id"]))

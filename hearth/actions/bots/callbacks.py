@@ -105,7 +105,7 @@ async def create_interaction_response(
     return _reply(here, about, type_of(body), message)
 
 
-@operation()
+@operation(name="note_refused_answer")
 async def note_refused_answer(here: Answering) -> None:
     """Remember that a callback was refused, which can happen in another process."""
     (await _waiting(here)).refused = True

@@ -172,7 +172,7 @@ async def delete_guild_application_command(
     await _commit(here, [], [await _one(here, command_id)])
 
 
-@operation()
+@operation(name="announce_commands")
 async def announce_commands(here: InGuild) -> None:
     """Tell the people in a guild that the global commands of one of its bots changed."""
     here.tell([CommandIndexUpdate()])

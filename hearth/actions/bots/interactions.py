@@ -110,7 +110,7 @@ async def create_interaction(here: Interacting, body: InteractionCreate) -> None
     await call(here.world, start, here.who, at, body, uploads=here.uploads)
 
 
-@operation(rate=RATE)
+@operation(name="start_interaction", rate=RATE)
 async def start_interaction(here: InMessages, body: InteractionCreate) -> None:
     """Check an interaction in the home of its channel, and send it to the bot."""
     world = here.world

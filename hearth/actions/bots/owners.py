@@ -142,7 +142,7 @@ async def new_token(world: World, bot_id: int) -> BotTokenObject:
     return (await call(world, OPERATIONS["replace_tokens"], SYSTEM, {"user_id": bot_id})).value
 
 
-@operation(commits=True)
+@operation(name="replace_tokens", commits=True)
 async def replace_tokens(here: OfUser) -> BotTokenObject:
     """Replace the tokens of a bot in one commit, under the lock of the bot's home."""
     world, bot_id = here.world, int(here.params["user_id"])

@@ -84,7 +84,7 @@ async def _store(world: World, application_id: int) -> None:
             await call(world, OPERATIONS["store_refusals"], SYSTEM, at, Noted(refusals))
 
 
-@operation(commits=True)
+@operation(name="store_refusals", commits=True)
 async def store_refusals(here: OfUser, body: Noted) -> None:
     """Add refusals to a request log, under the lock of the bot's home."""
     world, application_id = here.world, int(here.params["user_id"])

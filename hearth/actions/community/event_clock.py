@@ -60,7 +60,7 @@ async def advance_events(world: World) -> None:
             logger.exception("scheduled event failed id=%d", event.id)
 
 
-@operation(commits=True)
+@operation(name="advance_event", commits=True)
 async def advance_event(here: InGuild, event_id: int) -> None:
     """Start or end an event, remind its attendees, or delete it when it has long been over."""
     wall_ms = here.world.wall_ms()

@@ -61,7 +61,7 @@ async def create_guild_from_template(here: SignedIn, code: str, body: TemplateUs
     return guild
 
 
-@operation(commits=True)
+@operation(name="count_template_use", commits=True)
 async def count_template_use(here: InGuild, code: str) -> None:
     """Note that a guild was created from a template."""
     template = await _own(here, code)

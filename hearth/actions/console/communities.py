@@ -112,7 +112,7 @@ class ReportGiven(ReportDecision, kw_only=True):
     report: Snowflake
 
 
-@operation()
+@operation(name="find_guilds")
 async def find_guilds(here: AsOperator, body: GuildsAsked) -> GuildsFound:
     """Search guilds by name or ID."""
     world, text = here.world, body.query.strip()
@@ -123,7 +123,7 @@ async def find_guilds(here: AsOperator, body: GuildsAsked) -> GuildsFound:
     )
 
 
-@operation()
+@operation(name="find_invites")
 async def find_invites(here: AsOperator, body: InvitesAsked) -> InvitesFound:
     """Search the usable invites of all guilds, by code or by the guild's name."""
     world = here.world
@@ -149,7 +149,7 @@ def _invite_row(world: World, found: NamedInvite) -> InviteRow:
     )
 
 
-@operation()
+@operation(name="add_member")
 async def add_member(here: AsOperator, body: MemberAdd) -> None:
     """Add a person or bot to a guild. Members stay as they are."""
     world = here.world
@@ -165,7 +165,7 @@ async def add_member(here: AsOperator, body: MemberAdd) -> None:
         await call(world, OPERATIONS["join_guild"], OPERATOR, at, UserNamed(body.user))
 
 
-@operation()
+@operation(name="read_guild_messages")
 async def read_guild_messages(here: AsOperator, body: MessagesAsked) -> MessagesRead:
     """Read the messages of a guild's channel or thread, after recording it in the operator log."""
     if await here.world.home_of(body.channel) == body.channel:
@@ -173,7 +173,7 @@ async def read_guild_messages(here: AsOperator, body: MessagesAsked) -> Messages
     return await read_messages(here, body)
 
 
-@operation()
+@operation(name="list_reports_as_operator")
 async def list_reports_as_operator(here: AsOperator, body: QueueQuery) -> ReportsFound:
     """List the open or decided reports of the whole server, except those about the caller.
 
@@ -197,7 +197,7 @@ async def list_reports_as_operator(here: AsOperator, body: QueueQuery) -> Report
     )
 
 
-@operation()
+@operation(name="decide_report_as_operator")
 async def decide_report_as_operator(here: AsOperator, body: ReportGiven) -> None:
     """Close a report in the place of the guild's moderators, unless it is about the caller."""
     report = await here.world.directory.report(body.report)

@@ -35,7 +35,7 @@ _READING = frozenset({State.CHECKING, State.RUNNING, State.PAUSED})
 """The states in which an import needs its export. A stopped one may need another copy of it."""
 
 
-@operation()
+@operation(name="list_import_files")
 async def list_import_files(here: AsOperator) -> ImportFileList:
     """List the exports in the import folder, and the unfinished uploads."""
     folder = _folder(here)
@@ -54,7 +54,7 @@ async def list_import_files(here: AsOperator) -> ImportFileList:
     )
 
 
-@operation()
+@operation(name="begin_import_upload")
 async def begin_import_upload(here: AsOperator, body: ImportUploadAsked) -> ImportUploadObject:
     """Start the upload of an export, or return how far its earlier upload has come."""
     try:
@@ -86,7 +86,7 @@ async def put_import_piece(
     return _upload_object(kept)
 
 
-@operation()
+@operation(name="delete_import_file")
 async def delete_import_file(here: AsOperator, body: ImportFileNamed) -> None:
     """Delete an export from the import folder, or an unfinished upload."""
     world, folder = here.world, _folder(here)

@@ -90,7 +90,7 @@ class Obstacles(Struct):
     last_operator: bool
 
 
-@operation()
+@operation(name="find_accounts")
 async def find_accounts(here: AsOperator, body: AccountsAsked) -> AccountsFound:
     """Search people or bots by name, ID or e-mail address."""
     world, text = here.world, body.query.strip().removeprefix("@")
@@ -119,7 +119,7 @@ def _row(world: World, found: FoundAccount) -> AccountRow:
     )
 
 
-@operation()
+@operation(name="find_deletion_obstacles")
 async def find_deletion_obstacles(here: AsOperator, body: UserNamed) -> Obstacles:
     """Return all reasons for which `delete_user` would refuse an account."""
     world, directory = here.world, here.world.directory
@@ -135,7 +135,7 @@ async def find_deletion_obstacles(here: AsOperator, body: UserNamed) -> Obstacle
     return Obstacles(guilds, last_operator=active == [user.id])
 
 
-@operation()
+@operation(name="create_person")
 async def create_person(here: AsOperator, body: PersonCreate) -> PersonMade:
     """Create a person's account. Return a link that sets its password."""
     user = await make_person(here.world, body.username, None)
@@ -144,7 +144,7 @@ async def create_person(here: AsOperator, body: PersonCreate) -> PersonMade:
     return PersonMade(str(user.id), user.username, link)
 
 
-@operation()
+@operation(name="create_bot_for")
 async def create_bot_for(here: AsOperator, body: BotCreate) -> Found:
     """Create an application and its bot for a person, who creates the token in their settings."""
     owner = await find_user(here.world, body.owner)

@@ -238,7 +238,7 @@ async def resume_sweeps(world: World) -> None:
             await call(world, OPERATIONS["sweep_banned"], SYSTEM, {"guild_id": guild_id})
 
 
-@operation()
+@operation(name="sweep_banned")
 async def sweep_banned(here: InGuild) -> None:
     """Delete the remaining messages of banned users in a guild."""
     if here.who.kind != "system":

@@ -78,7 +78,7 @@ async def count_join(here: InGuild, user_id: int) -> bool:
     return is_alarmed(here.guild, now)
 
 
-@operation(commits=True)
+@operation(name="judge_newcomers", commits=True)
 async def judge_newcomers(here: InGuild) -> None:
     """Raise the alarm if the people who just joined write too much."""
     if here.who.kind != "system":

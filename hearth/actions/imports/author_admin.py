@@ -61,7 +61,7 @@ class Objected(Struct):
     guilds: int
 
 
-@operation()
+@operation(name="list_authors_as_operator")
 async def list_authors_as_operator(here: AsOperator, body: AuthorsAsked) -> AuthorsObject:
     """List the imported authors of a guild, and the open requests."""
     at = {"guild_id": await find_guild_id(here.world, body.guild)}
@@ -70,7 +70,7 @@ async def list_authors_as_operator(here: AsOperator, body: AuthorsAsked) -> Auth
     return (await call(here.world, listing, OPERATOR, at, None, query)).value
 
 
-@operation()
+@operation(name="steer_author_as_operator")
 async def steer_author_as_operator(here: AsOperator, body: AuthorNamed) -> AuthorStepped:
     """Do for an imported author what an administrator can do."""
     world = here.world
@@ -93,7 +93,7 @@ async def find_author_id(world: World, guild_id: int, text: str) -> int:
     return author.id
 
 
-@operation()
+@operation(name="record_objection")
 async def record_objection(here: AsOperator, body: ObjectionAsked) -> Objected:
     """Keep a person out of every import, and delete what earlier imports have brought of them."""
     world, foreign_id = here.world, _foreign_id(body)

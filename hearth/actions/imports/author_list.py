@@ -138,7 +138,7 @@ async def steer_imported_author(here: InGuild, author_id: int, body: AuthorStep)
     return AuthorStepped(url=url)
 
 
-@operation(commits=True)
+@operation(name="change_imported_author", commits=True)
 async def change_imported_author(here: InGuild, author_id: int, body: AuthorStep) -> AuthorStepped:
     """Take a step of `steer_imported_author` under the guild's lock."""
     world, me = here.world, here.who.user_id

@@ -20,7 +20,7 @@ class BotAsked(Struct, kw_only=True):
     address: Annotated[str, Meta(min_length=1, max_length=300)] | None = None
 
 
-@operation()
+@operation(name="describe_import_bot")
 async def describe_import_bot(here: AsOperator, body: BotAsked) -> BotReport:
     """Return a bot's communities and invite links. The token is not stored.
 

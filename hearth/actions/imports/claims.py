@@ -89,7 +89,7 @@ def sweep_of(world: World, author: ImportedAuthor, user_id: int | None) -> Autho
     )
 
 
-@operation(commits=True)
+@operation(name="settle_claim", commits=True)
 async def settle_claim(here: InGuild, body: Proven) -> bool:
     """Give the caller a proven author and return true, or leave a request for administrators.
 

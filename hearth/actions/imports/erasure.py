@@ -72,7 +72,7 @@ async def lift_everywhere(world: World, foreign_id: int) -> None:
         await world.write([], [Objection(mark=mark, state=ERASED) for mark in marks])
 
 
-@operation()
+@operation(name="withdraw_claimed")
 async def withdraw_claimed(here: OfUser) -> None:
     """Treat the authors of a deleted account like the account: nameless, or with `purge` erased.
 

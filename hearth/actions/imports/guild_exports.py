@@ -148,14 +148,14 @@ async def _file(world: World, guild_id: int, id: int) -> File:
     return File(path=str(path_of(world, id)), name=address_name(title), export_id=id, title=title)
 
 
-@operation()
+@operation(name="export_guild")
 async def export_guild(here: AsOperator, body: GuildNamed) -> ExportMade:
     """Write a guild to a file. The operator log and the guild's audit log record it first."""
     _, id = await _export_now(here, body)
     return ExportMade(str(path_of(here.world, id)))
 
 
-@operation()
+@operation(name="export_guild_for_download")
 async def export_guild_for_download(here: AsOperator, body: GuildNamed) -> ExportLink:
     """Export a guild for an operator in the console. The file stays for a day at most.
 
@@ -196,7 +196,7 @@ async def _export_now(here: AsOperator, body: GuildNamed) -> tuple[int, int]:
     return guild_id, id
 
 
-@operation()
+@operation(name="audit_guild_export")
 async def audit_guild_export(here: InGuild, export_id: int) -> None:
     """Note an export of the operator in the guild's audit log."""
     await here.write_audit(_audit(here.guild.id, export_id))

@@ -78,7 +78,7 @@ async def sweep_all(world: World) -> None:
         await call(world, OPERATIONS["sweep_authors"], SYSTEM, {"guild_id": guild_id})
 
 
-@operation()
+@operation(name="sweep_authors")
 async def sweep_authors(here: InGuild) -> None:
     """Move or delete the messages of a guild's authors whose claim or state has changed."""
     if here.who.kind != "system":

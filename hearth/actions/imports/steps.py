@@ -48,7 +48,7 @@ _UNFINISHED = frozenset({State.PAUSED, State.STOPPED})
 _WRITING = frozenset({State.RUNNING, State.FOLLOWING, State.UNDOING})
 
 
-@operation()
+@operation(name="check_import")
 async def check_import(here: AsOperator, body: ImportAsked) -> ImportObject:
     """Start the check of a source. It writes nothing but its result."""
     world, live = here.world, body.kind == "discord"
@@ -74,20 +74,20 @@ async def check_import(here: AsOperator, body: ImportAsked) -> ImportObject:
     return import_object(world, run)
 
 
-@operation()
+@operation(name="list_imports")
 async def list_imports(here: AsOperator) -> ImportList:
     """List all imports, the newest first."""
     runs = await here.world.directory.import_runs()
     return ImportList([import_object(here.world, each) for each in reversed(runs)])
 
 
-@operation()
+@operation(name="show_import")
 async def show_import(here: AsOperator, body: ImportNamed) -> ImportObject:
     """Return an import with its check, its progress and its report."""
     return import_object(here.world, await _find(here.world, body.id))
 
 
-@operation()
+@operation(name="preview_import_undo")
 async def preview_import_undo(here: AsOperator, body: ImportNamed) -> UndoObject:
     """Count the members and messages that an undo would delete besides the imported ones."""
     run = await _find(here.world, body.id)
@@ -96,7 +96,7 @@ async def preview_import_undo(here: AsOperator, body: ImportNamed) -> UndoObject
     return await added_since(here.world, run)
 
 
-@operation()
+@operation(name="steer_import")
 async def steer_import(here: AsOperator, body: ImportStep) -> ImportObject:
     """Start, pause, resume, finish, undo or discard an import."""
     world = here.world

@@ -126,7 +126,7 @@ class SentBytes(Struct):
     size: int
 
 
-@operation()
+@operation(name="count_upload")
 async def count_upload(here: OfUser, body: SentBytes) -> None:
     """Count the bytes that a user sends; refuse with 429 beyond the limit per hour."""
     world = here.world
@@ -384,7 +384,7 @@ def upload_reader(world: World, name: str, chunks: AsyncIterable[bytes]) -> Read
     return read
 
 
-@operation(rate=Rate(500, per=10))
+@operation(name="put_upload", rate=Rate(500, per=10))
 async def put_upload(here: Open, upload_filename: str) -> None:
     """Take in an announced file. Its address is secret, so it proves the right to send it."""
     pending = await _announced(here.world, upload_filename)
@@ -393,7 +393,7 @@ async def put_upload(here: Open, upload_filename: str) -> None:
     await here.world.write([kept])
 
 
-@operation()
+@operation(name="forget_upload")
 async def forget_upload(here: OfUser, upload_filename: str) -> None:
     """Delete a direct upload whose file was refused."""
     await here.world.write([], [await _announced(here.world, upload_filename)])

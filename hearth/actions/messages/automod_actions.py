@@ -224,7 +224,7 @@ async def _time_out(here: InGuild, rule: AutomodRule, wanted: Timeout) -> None:
         await asyncio.shield(task)
 
 
-@operation(commits=True)
+@operation(name="time_out_caught", commits=True)
 async def time_out_caught(here: InGuild, body: Timeout) -> None:
     """Time out a member whom a rule has caught. A longer timeout stays."""
     if here.who.kind != "system":

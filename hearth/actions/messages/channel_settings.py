@@ -41,7 +41,7 @@ async def forget_all_settings(world: World, channel_id: int | None = None) -> No
         await rest(began)
 
 
-@operation(commits=True)
+@operation(name="forget_channel_settings", commits=True)
 async def forget_channel_settings(here: OfUser) -> None:
     """Delete a person's notification settings of channels that no longer exist."""
     world, user_id = here.world, int(here.params["user_id"])

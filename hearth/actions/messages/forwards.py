@@ -44,7 +44,7 @@ class Source(Struct):
     guild_id: int | None
 
 
-@operation(needs=P.READ_MESSAGE_HISTORY)
+@operation(name="read_to_forward", needs=P.READ_MESSAGE_HISTORY)
 async def read_to_forward(here: InMessages, message_id: int) -> Source:
     """Return a message of this channel if the caller can read and forward it."""
     message = readable(here.world.log.get(here.channel.id, message_id))

@@ -91,7 +91,7 @@ async def before_message(here: InChannel, message: Message) -> None:
         await call(here.world, OPERATIONS["enter_thread"], SYSTEM, params, body)
 
 
-@operation(commits=True)
+@operation(name="enter_thread", commits=True)
 async def enter_thread(here: InChannel, body: Joining) -> None:
     """Unarchive a thread and add members, because a message is about to be sent."""
     if here.who.kind != "system":

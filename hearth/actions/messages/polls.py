@@ -161,7 +161,7 @@ async def poll_expire(here: InMessages, message_id: int) -> MessageObject:
     return (await page(here, [message_of(here, message_id)]))[0]
 
 
-@operation(commits=True)
+@operation(name="end_poll", commits=True)
 async def end_poll(here: InChannel, message_id: int) -> None:
     """End a poll whose time has come, or finish an end that a crash has interrupted."""
     await _end(here, message_id)

@@ -165,7 +165,7 @@ def _recipients(world: World, channel_id: int, user_ids: Sequence[int]) -> list[
     return [Recipient(channel_id=channel_id, user_id=i, joined_at_ms=now) for i in user_ids]
 
 
-@operation(commits=True)
+@operation(name="open_private_channel", commits=True)
 async def open_private_channel(here: InChannel, body: Opened) -> PrivateChannelObject:
     """Show a private channel in the lists of `user_ids`.
 

@@ -220,7 +220,7 @@ def shown(world: World, message: ScheduledMessage) -> ScheduledMessageObject:
     return scheduled_object(message, world.files(message.channel_id, message.files))
 
 
-@operation(needs=P.SEND_MESSAGES, rate=Rate(20, per=10))
+@operation(name="check_scheduled", needs=P.SEND_MESSAGES, rate=Rate(20, per=10))
 async def check_scheduled(here: InMessages, body: ScheduleCreate) -> Prepared:
     """Return the files and stickers of a message that the caller can write in the channel."""
     await require_reachable(here)
@@ -293,7 +293,7 @@ async def _attempt(world: World, message: ScheduledMessage) -> Outcome:
     return Outcome(message.id)
 
 
-@operation(commits=True)
+@operation(name="claim_scheduled", commits=True)
 async def claim_scheduled(here: OfUser) -> list[ScheduledMessage]:
     """Return a person's due messages, and note that sending begins.
 
@@ -311,7 +311,7 @@ async def claim_scheduled(here: OfUser) -> list[ScheduledMessage]:
     return due
 
 
-@operation(needs=P.SEND_MESSAGES, rate=Rate(5, per=5))
+@operation(name="post_scheduled", needs=P.SEND_MESSAGES, rate=Rate(5, per=5))
 async def post_scheduled(here: InMessages, body: ScheduledMessage) -> None:
     """Post a scheduled message, unless an interrupted attempt did so."""
     world = here.world
@@ -364,7 +364,7 @@ async def _is_sent(here: InMessages, scheduled: ScheduledMessage, after: int) ->
     return False
 
 
-@operation(commits=True)
+@operation(name="settle_scheduled", commits=True)
 async def settle_scheduled(here: OfUser, body: Outcome) -> None:
     """Delete a sent message, or note when to try again or why it was refused."""
     for each in await here.world.directory.scheduled_messages(int(here.params["user_id"])):
@@ -391,7 +391,7 @@ async def settle_scheduled(here: OfUser, body: Outcome) -> None:
         await world.commit(here.home, [], [], [await _refusal(world, waiting)], [waiting])
 
 
-@operation(commits=True)
+@operation(name="settle_refusal", commits=True)
 async def settle_refusal(here: OfUser, body: Pushed) -> None:
     """Note that the author's devices know of a refused message, or that none needs to."""
     for each in await here.world.directory.scheduled_messages(int(here.params["user_id"])):
@@ -399,7 +399,7 @@ async def settle_refusal(here: OfUser, body: Pushed) -> None:
             await here.world.write([replace(each, pushed=True)])
 
 
-@operation(commits=True)
+@operation(name="repeat_refusals", commits=True)
 async def repeat_refusals(here: OfUser) -> None:
     """Tell a person again about refused messages that the devices do not know of."""
     messages = await here.world.directory.scheduled_messages(int(here.params["user_id"]))

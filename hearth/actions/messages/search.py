@@ -155,7 +155,7 @@ class Rebuilding(msgspec.Struct):
     documents: int
 
 
-@operation()
+@operation(name="rebuild_search")
 async def rebuild_search(here: AsOperator) -> Rebuilding:
     """Clear the search index. The server rebuilds it at once, or at its next start."""
     await here.world.helpers.clear_search()

@@ -120,7 +120,7 @@ async def ack_my_cases(here: AsPerson) -> None:
         here.tell([CasesUpdate(me)])
 
 
-@operation(commits=True)
+@operation(name="mark_cases_seen", commits=True)
 async def mark_cases_seen(here: InGuild, user_id: int) -> None:
     """Mark a person's outcomes in one guild as read, under the lock that decisions take."""
     unseen = await _unseen(here.world, user_id)

@@ -71,7 +71,7 @@ async def _in_guilds(world: World, name: str, actions: Sequence[ModeratorAction]
         await call(world, OPERATIONS[name], SYSTEM, {"guild_id": guild_id}, ActionIds(own))
 
 
-@operation()
+@operation(name="finish_restoring")
 async def finish_restoring(here: InGuild, body: ActionIds) -> None:
     """Restore the remaining messages of undone actions."""
     if here.who.kind != "system":
@@ -79,7 +79,7 @@ async def finish_restoring(here: InGuild, body: ActionIds) -> None:
     await restore_messages(here, body.ids)
 
 
-@operation(commits=True)
+@operation(name="finish_restoring_threads", commits=True)
 async def finish_restoring_threads(here: InGuild, body: ActionIds) -> None:
     """Restore the remaining threads and titles of undone actions."""
     if here.who.kind != "system":
@@ -87,7 +87,7 @@ async def finish_restoring_threads(here: InGuild, body: ActionIds) -> None:
     await restore_threads(here, body.ids)
 
 
-@operation(commits=True)
+@operation(name="erase_actions", commits=True)
 async def erase_actions(here: InGuild, body: ActionIds) -> None:
     """Erase actions with everything that is kept for them."""
     if here.who.kind != "system":
@@ -95,7 +95,7 @@ async def erase_actions(here: InGuild, body: ActionIds) -> None:
     await _erase(here, await here.world.directory.moderator_actions(here.guild.id, body.ids))
 
 
-@operation(commits=True)
+@operation(name="erase_deletions", commits=True)
 async def erase_deletions(here: InGuild) -> None:
     """Erase everything that moderators have deleted in a guild."""
     if here.who.kind != "system":

@@ -110,7 +110,7 @@ async def delete_saved_message(here: AsPerson, channel_id: int, message_id: int)
     raise Refused(UNKNOWN_MESSAGE)
 
 
-@operation(needs=P.READ_MESSAGE_HISTORY, rate=Rate(400, per=10))
+@operation(name="show_saved", needs=P.READ_MESSAGE_HISTORY, rate=Rate(400, per=10))
 async def show_saved(here: InMessages, body: Wanted) -> list[Summary]:
     """Return those of the caller's saved messages that still exist."""
     found = messages_of(here, body.message_ids)
@@ -206,7 +206,7 @@ async def remind_now(world: World) -> bool:
     return len(due) == AT_ONCE and not failed
 
 
-@operation(commits=True)
+@operation(name="tell_reminders", commits=True)
 async def tell_reminders(here: OfUser) -> None:
     """Tell a person's clients and devices about their due reminders."""
     world, user_id = here.world, int(here.params["user_id"])
@@ -228,7 +228,7 @@ async def tell_reminders(here: OfUser) -> None:
     await world.commit(here.home, [], [], tell, told)
 
 
-@operation(commits=True)
+@operation(name="settle_reminders", commits=True)
 async def settle_reminders(here: OfUser, body: Pushed) -> None:
     """Note that reminders have reached a person's devices, or that none needs them."""
     wanted = {*body.message_ids}
@@ -237,7 +237,7 @@ async def settle_reminders(here: OfUser, body: Pushed) -> None:
     await here.world.write([each for each in done if each.told])
 
 
-@operation(commits=True)
+@operation(name="repeat_reminders", commits=True)
 async def repeat_reminders(here: OfUser) -> None:
     """Make a person's reminders due again that have not reached the devices."""
     saved = await here.world.directory.saved_messages(int(here.params["user_id"]))

@@ -69,7 +69,7 @@ async def delete_my_authorization(here: AsPerson, application_id: int) -> None:
         raise Refused(UNKNOWN_APPLICATION)
 
 
-@operation(commits=True)
+@operation(name="end_authorization", commits=True)
 async def end_authorization(here: OfUser, application_id: int) -> None:
     """End an authorization under the person's lock."""
     await _end(here.world, int(here.params["user_id"]), application_id)

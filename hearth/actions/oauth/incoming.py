@@ -53,7 +53,7 @@ async def grant_webhook(
     return (await call(world, operation, who, params, WebhookWish(application_id))).value
 
 
-@operation(needs=P.MANAGE_WEBHOOKS, commits=True)
+@operation(name="create_incoming_webhook", needs=P.MANAGE_WEBHOOKS, commits=True)
 async def create_incoming_webhook(here: InChannel, body: WebhookWish) -> dict[str, Any]:
     """Create a webhook that belongs to an application and has its name."""
     require_room(here, here.channel)

@@ -56,7 +56,7 @@ async def install(world: World, who: Principal, guild_id: int, wish: Install) ->
     await call(world, OPERATIONS["install_application"], who, {"guild_id": guild_id}, wish)
 
 
-@operation(needs=P.MANAGE_GUILD, commits=True)
+@operation(name="install_application", needs=P.MANAGE_GUILD, commits=True)
 async def install_application(here: InGuild, body: Install) -> None:
     """Add an application to a guild. A person who adds a bot again becomes its sponsor."""
     if here.who.kind != "user":

@@ -195,7 +195,7 @@ async def _issue(
     return shown
 
 
-@operation(commits=True)
+@operation(name="store_oauth2_token", commits=True)
 async def store_oauth2_token(here: OfUser, body: Issue) -> None:
     """Store a token under the person's lock, so that each code and refresh token works once."""
     world, token = here.world, body.token

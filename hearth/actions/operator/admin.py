@@ -217,13 +217,13 @@ async def find_guild_id(world: World, text: str) -> int:
     return ids[0]
 
 
-@operation()
+@operation(name="find_guild")
 async def find_guild(here: AsOperator, body: GuildNamed) -> Found:
     """Find the guild with a name or ID."""
     return Found(str(await find_guild_id(here.world, body.guild)))
 
 
-@operation()
+@operation(name="create_user")
 async def create_user(here: AsOperator, body: UserCreate) -> UserMade:
     """Create a person's account. Return its first token."""
     user = await make_person(here.world, body.username, body.password)
@@ -245,13 +245,13 @@ async def make_person(world: World, username: str, password: str | None) -> User
     return user
 
 
-@operation()
+@operation(name="create_claim_link")
 async def create_claim_link(here: AsOperator) -> LinkMade:
     """Create a link to create an owner's account. Older links stop working."""
     return LinkMade(await make_link(here.world, "claim", person_of(here) or None))
 
 
-@operation()
+@operation(name="create_reset_link")
 async def create_reset_link(here: AsOperator, body: UserNamed) -> LinkMade:
     """Create a link to set a new password. Older links stop working."""
     user = await find_user(here.world, body.user)
@@ -262,7 +262,7 @@ async def create_reset_link(here: AsOperator, body: UserNamed) -> LinkMade:
     return LinkMade(await make_link(here.world, "reset", user.id, maker_id=person_of(here)))
 
 
-@operation()
+@operation(name="create_token")
 async def create_token(here: AsOperator, body: UserNamed) -> TokenMade:
     """Create another token for a person or bot."""
     user = await find_user(here.world, body.user)
@@ -270,7 +270,7 @@ async def create_token(here: AsOperator, body: UserNamed) -> TokenMade:
     return TokenMade(await give_token(here.world, user))
 
 
-@operation()
+@operation(name="create_guild")
 async def create_guild(here: AsOperator, body: GuildCreate) -> GuildMade:
     """Create a guild with a text and a voice channel."""
     world = here.world
@@ -288,7 +288,7 @@ async def create_guild(here: AsOperator, body: GuildCreate) -> GuildMade:
     return GuildMade(str(guild_id), [ChannelMade(str(c.id), c.name, c.type) for c in channels])
 
 
-@operation(commits=True)
+@operation(name="join_guild", commits=True)
 async def join_guild(here: AsOperatorInGuild, body: UserNamed) -> None:
     """Add a user to a guild. Members stay as they are."""
     user = await find_user(here.world, body.user)
@@ -301,7 +301,7 @@ async def join_guild(here: AsOperatorInGuild, body: UserNamed) -> None:
     await here.commit(save=[member], tell=[GuildMemberAdd(member)])
 
 
-@operation()
+@operation(name="create_bot")
 async def create_bot(here: AsOperator, body: BotCreate) -> BotMade:
     """Create an application and its bot, with all privileged intents. Return the bot's token."""
     world = here.world
@@ -312,7 +312,7 @@ async def create_bot(here: AsOperator, body: BotCreate) -> BotMade:
     return BotMade(str(made.id), str(made.bot_id), (await new_token(world, made.bot_id)).token)
 
 
-@operation(commits=True)
+@operation(name="join_bot", commits=True)
 async def join_bot(here: AsOperatorInGuild, body: BotJoin) -> None:
     """Add a bot to a guild, with a managed role that has `permissions`."""
     world = here.world
@@ -348,7 +348,7 @@ async def join_bot(here: AsOperatorInGuild, body: BotJoin) -> None:
     )
 
 
-@operation()
+@operation(name="explain_permission")
 async def explain_permission(here: AsOperator, body: WhyAsked) -> Why:
     """Explain which roles and channel rules give or deny a user a permission."""
     world = here.world
@@ -396,7 +396,7 @@ async def _find_channel(world: World, user: User, text: str) -> tuple[Snapshot, 
     return found[0]
 
 
-@operation()
+@operation(name="check_storage")
 async def check_storage(here: AsOperator) -> Checked:
     """Verify all stored data."""
     return Checked([*await check(here.world), *await future_ids.faults(here.world)])

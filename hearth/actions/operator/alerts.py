@@ -85,14 +85,14 @@ async def _send(world: World, wish: AlertPut) -> None:
         await call(world, OPERATIONS["put_alert"], SYSTEM, {}, wish)
 
 
-@operation()
+@operation(name="put_alert")
 async def put_alert(here: AsServer, body: AlertPut) -> None:
     """Raise, change or clear an alert."""
     here.world.alerts.waiting[body.key] = body.problem
     await settle_alerts(here.world)
 
 
-@operation()
+@operation(name="show_alerts")
 async def show_alerts(here: OfUser) -> None:
     """Send the alerts to the sessions of an operator who has just connected."""
     world, user_id = here.world, int(here.params["user_id"])
@@ -102,14 +102,14 @@ async def show_alerts(here: OfUser) -> None:
             tell_alerts(world, user_id, world.alerts.active())
 
 
-@operation()
+@operation(name="list_alerts")
 async def list_alerts(here: AsOperator) -> AlertsShown:
     """List the alerts, the newest first."""
     await settle_alerts(here.world)
     return AlertsShown([alert_object(each) for each in here.world.alerts.active()])
 
 
-@operation()
+@operation(name="delete_alert")
 async def delete_alert(here: AsOperator, body: AlertNamed) -> AlertDeleted:
     """Clear an alert. If its problem lasts, the alert returns."""
     await settle_alerts(here.world)

@@ -31,14 +31,14 @@ class Appeals(Struct):
     appeals: list[AppealObject]
 
 
-@operation()
+@operation(name="list_appeals_as_operator")
 async def list_appeals_as_operator(here: AsOperator, body: AppealsAsked) -> Appeals:
     """List the open or decided appeals of a guild, or of all guilds."""
     guild_id = None if body.guild is None else await find_guild_id(here.world, body.guild)
     return Appeals(await appeals_in(here.world, guild_id, body))
 
 
-@operation()
+@operation(name="decide_appeal_as_operator")
 async def decide_appeal_as_operator(here: AsOperator, body: AppealGiven) -> AppealObject:
     """Accept or deny an appeal, in the place of the guild's moderators."""
     appeal = await here.world.directory.appeal(body.appeal)

@@ -40,7 +40,7 @@ class BackupSend(Struct):
     take_over: bool = False
 
 
-@operation()
+@operation(name="send_backup")
 async def send_backup(here: AsOperator, body: BackupSend) -> Report:
     """Make the scheduled backup now, after recording it in the operator log."""
     schedule = here.world.backup_schedule
@@ -55,7 +55,7 @@ async def send_backup(here: AsOperator, body: BackupSend) -> Report:
     return await schedule.run(test=body.test, take_over=body.take_over)
 
 
-@operation()
+@operation(name="create_backup")
 async def create_backup(here: AsOperator, body: BackupCreate) -> BackupMade:
     """Back up all data while the server runs, after recording it in the operator log."""
     world = here.world

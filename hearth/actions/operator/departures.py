@@ -80,13 +80,13 @@ async def delete_my_account(here: AsPerson, body: PasswordGiven) -> None:
 # Operations of the operator
 
 
-@operation()
+@operation(name="suspend_user")
 async def suspend_user(here: AsOperator, body: UserNamed) -> None:
     """Suspend a person or bot: end their sessions and refuse log-ins."""
     await _ask(here, body, Suspension(SUSPENDED, keep_one=bool(person_of(here))))
 
 
-@operation()
+@operation(name="restore_user")
 async def restore_user(here: AsOperator, body: UserNamed) -> None:
     """Enable the account of a person or bot again."""
     await _ask(here, body, Suspension(ACTIVE))
@@ -99,7 +99,7 @@ async def _ask(here: AsOperator, body: UserNamed, wish: Suspension) -> None:
     await call(here.world, OPERATIONS["set_disabled"], SYSTEM, {"user_id": user.id}, wish)
 
 
-@operation(commits=True)
+@operation(name="set_disabled", commits=True)
 async def set_disabled(here: OfUser, body: Suspension) -> None:
     """Suspend or restore a user, under the lock of the user's home."""
     world, user_id = here.world, int(here.params["user_id"])
@@ -107,7 +107,7 @@ async def set_disabled(here: OfUser, body: Suspension) -> None:
         await _disable(world, here.home, user_id, body.disabled)
 
 
-@operation()
+@operation(name="delete_user")
 async def delete_user(here: AsOperator, body: UserDelete) -> None:
     """Delete the account of a person or bot, and with `purge` their messages.
 
@@ -123,7 +123,7 @@ async def delete_user(here: AsOperator, body: UserDelete) -> None:
         await purge_users(world, [user.id])
 
 
-@operation(commits=True)
+@operation(name="erase_user", commits=True)
 async def erase_user(here: OfUser) -> None:
     """Delete a user, under the lock of the user's home."""
     keep_one = bool(here.params.get("keep_one"))
@@ -216,7 +216,7 @@ async def finish_deletions(world: World) -> None:
         await purge_users(world, purged)
 
 
-@operation(commits=True)
+@operation(name="forget_user", commits=True)
 async def forget_user(here: OfUser) -> None:
     """Finish the deletion of a user, under the lock of the user's home."""
     user_id = int(here.params["user_id"])

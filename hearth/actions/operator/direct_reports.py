@@ -14,7 +14,7 @@ ALERT_KEY = "direct-reports"
 PAGE_SIZE = 200
 
 
-@operation()
+@operation(name="announce_direct_reports")
 async def announce_direct_reports(here: AsServer) -> None:
     """Alert the operators that a report about a direct message is waiting."""
     await _update_alert(here.world)

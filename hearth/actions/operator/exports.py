@@ -90,7 +90,7 @@ async def download_harvest(here: AsPerson, harvest_id: int) -> File:
 # Operations of the operator
 
 
-@operation()
+@operation(name="export_user")
 async def export_user(here: AsOperator, body: UserNamed) -> ExportMade:
     """Write all data of a person or bot to a file. The operator log records it first."""
     world = here.world

@@ -21,7 +21,7 @@ class HealthReport(Struct, frozen=True):
     backup_place: str | None
 
 
-@operation()
+@operation(name="report_health")
 async def report_health(here: AsOperator) -> HealthReport:
     """Return the facts that only the running server knows."""
     world = here.world

@@ -145,7 +145,7 @@ def recovery_summary(body: RecoveryAsked) -> str:
     return _STEPS[body.step].format(body.backup) + at
 
 
-@operation()
+@operation(name="show_server")
 async def show_server(here: AsOperator) -> ServerShown:
     """Return the state of the running server."""
     world = here.world
@@ -161,7 +161,7 @@ async def show_server(here: AsOperator) -> ServerShown:
     )
 
 
-@operation()
+@operation(name="show_figures")
 async def show_figures(here: AsOperator, body: FiguresAsked) -> FiguresShown:
     """Return the figures of now, and those of an hour, a day or a month."""
     step_s = STEPS[body.span]
@@ -170,13 +170,13 @@ async def show_figures(here: AsOperator, body: FiguresAsked) -> FiguresShown:
     return FiguresShown(now=now, first_s=first_s, step_s=step_s, slots=SLOTS[step_s], past=past)
 
 
-@operation()
+@operation(name="create_backup_key")
 async def create_backup_key(here: AsOperator) -> BackupKey:
     """Return a new key pair. Backups use it once its public key is in the settings."""
     return BackupKey(*await _machine(here.world).new_backup_key())
 
 
-@operation()
+@operation(name="compact_storage")
 async def compact_storage(here: AsOperator, body: CompactionAsked) -> Compacted:
     """Rewrite the data files without the remains of deleted data."""
     compactor = _compactor(here.world)
@@ -184,7 +184,7 @@ async def compact_storage(here: AsOperator, body: CompactionAsked) -> Compacted:
     return await compactor.run(delete_snapshot=body.delete_snapshot)
 
 
-@operation()
+@operation(name="start_task")
 async def start_task(here: AsOperator, body: TaskAsked) -> Task:
     """Start long work in the background, unless it runs already. `show_server` has its result."""
     world = here.world
@@ -199,7 +199,7 @@ async def start_task(here: AsOperator, body: TaskAsked) -> Task:
     return task
 
 
-@operation()
+@operation(name="start_recovery")
 async def start_recovery(here: AsOperator, body: RecoveryAsked) -> Task:
     """Start a step of a restore or a rollback in the background. `show_server` has its result."""
     world, tasks = here.world, here.world.console_tasks

@@ -202,7 +202,7 @@ async def _in_guild(world: World, body: GuildGiven) -> dict[str, int]:
 # Sessions and tokens
 
 
-@operation()
+@operation(name="end_sessions")
 async def end_sessions(here: AsOperator, body: SessionsEnd) -> Ended:
     """End one or all sessions of a person or bot. Their tokens stop working."""
     user = await find_user(here.world, body.user)
@@ -210,7 +210,7 @@ async def end_sessions(here: AsOperator, body: SessionsEnd) -> Ended:
     return Ended(await _end(here, user.id, body.session))
 
 
-@operation()
+@operation(name="reset_bot_token")
 async def reset_bot_token(here: AsOperator, body: UserNamed) -> TokenMade:
     """Replace all tokens of a bot by a new one."""
     user = await find_user(here.world, body.user)
@@ -226,7 +226,7 @@ async def _end(here: AsOperator, user_id: int, session: str | None) -> int:
     return (await call(here.world, operation, SYSTEM, {"user_id": user_id}, wish)).value.ended
 
 
-@operation(commits=True)
+@operation(name="end_sessions_of", commits=True)
 async def end_sessions_of(here: OfUser, body: SessionsOf) -> Ended:
     """End sessions of a user and close their connections, under the lock of the user's home."""
     world, user_id = here.world, int(here.params["user_id"])
@@ -244,7 +244,7 @@ async def end_sessions_of(here: OfUser, body: SessionsOf) -> Ended:
 # Guilds
 
 
-@operation()
+@operation(name="list_members_as_operator")
 async def list_members_as_operator(here: AsOperator, body: MembersPage) -> Members:
     """List a guild's members by ID, or search them by name."""
     guild_id = await find_guild_id(here.world, body.guild)
@@ -256,7 +256,7 @@ async def list_members_as_operator(here: AsOperator, body: MembersPage) -> Membe
     return Members(await _ask(here, "list_guild_members", {"guild_id": guild_id}, query=query))
 
 
-@operation()
+@operation(name="delete_guild_as_operator")
 async def delete_guild_as_operator(here: AsOperator, body: GuildNamed) -> Done:
     """Delete a guild and everything in it."""
     guild_id = await find_guild_id(here.world, body.guild)
@@ -265,7 +265,7 @@ async def delete_guild_as_operator(here: AsOperator, body: GuildNamed) -> Done:
     return Done(str(guild_id))
 
 
-@operation()
+@operation(name="erase_deleted_as_operator")
 async def erase_deleted_as_operator(here: AsOperator, body: GuildNamed) -> Done:
     """Erase the deleted channels, roles and messages of a guild before their time."""
     guild_id = await find_guild_id(here.world, body.guild)
@@ -274,7 +274,7 @@ async def erase_deleted_as_operator(here: AsOperator, body: GuildNamed) -> Done:
     return Done(str(guild_id))
 
 
-@operation()
+@operation(name="transfer_guild")
 async def transfer_guild(here: AsOperator, body: GuildGiven) -> Done:
     """Make a member the owner of a guild. Bots cannot own guilds."""
     where = await _in_guild(here.world, body)
@@ -287,14 +287,14 @@ async def transfer_guild(here: AsOperator, body: GuildGiven) -> Done:
 # Invites
 
 
-@operation()
+@operation(name="list_invites_as_operator")
 async def list_invites_as_operator(here: AsOperator, body: GuildNamed) -> Invites:
     """List a guild's invites and their uses."""
     guild_id = await find_guild_id(here.world, body.guild)
     return Invites(await _ask(here, "list_guild_invites", {"guild_id": guild_id}))
 
 
-@operation()
+@operation(name="create_invite")
 async def create_invite(here: AsOperator, body: InviteAdd) -> Done:
     """Create an invite to a channel. Return its code."""
     await write_down(here, "create_invite", body.channel)
@@ -303,7 +303,7 @@ async def create_invite(here: AsOperator, body: InviteAdd) -> Done:
     return Done(made.code)
 
 
-@operation()
+@operation(name="delete_invite")
 async def delete_invite(here: AsOperator, body: InviteNamed) -> Done:
     """Revoke an invite."""
     invite = await here.world.directory.invite(body.code)
@@ -315,20 +315,20 @@ async def delete_invite(here: AsOperator, body: InviteNamed) -> Done:
 # Roles
 
 
-@operation()
+@operation(name="list_roles_as_operator")
 async def list_roles_as_operator(here: AsOperator, body: GuildNamed) -> Roles:
     """List a guild's roles."""
     guild_id = await find_guild_id(here.world, body.guild)
     return Roles(await _ask(here, "list_guild_roles", {"guild_id": guild_id}))
 
 
-@operation()
+@operation(name="grant_role")
 async def grant_role(here: AsOperator, body: RoleGiven) -> Done:
     """Give a member a role."""
     return await _give(here, body, "grant_role", "add_guild_member_role")
 
 
-@operation()
+@operation(name="revoke_role")
 async def revoke_role(here: AsOperator, body: RoleGiven) -> Done:
     """Remove a role from a member."""
     return await _give(here, body, "revoke_role", "delete_guild_member_role")
@@ -358,14 +358,14 @@ def _named(nouns: Iterable[Role | Emoji | Sticker], what: str, text: str, unknow
 # Emojis and stickers
 
 
-@operation()
+@operation(name="list_emojis_as_operator")
 async def list_emojis_as_operator(here: AsOperator, body: GuildNamed) -> Emojis:
     """List a guild's emojis and their creators."""
     guild_id = await find_guild_id(here.world, body.guild)
     return Emojis(await _ask(here, "list_guild_emojis", {"guild_id": guild_id}))
 
 
-@operation()
+@operation(name="delete_emoji")
 async def delete_emoji(here: AsOperator, body: EmojiNamed) -> Done:
     """Delete an emoji and its picture. Messages keep its name."""
     guild_id = await find_guild_id(here.world, body.guild)
@@ -377,14 +377,14 @@ async def delete_emoji(here: AsOperator, body: EmojiNamed) -> Done:
     return Done(str(emoji_id))
 
 
-@operation()
+@operation(name="list_stickers_as_operator")
 async def list_stickers_as_operator(here: AsOperator, body: GuildNamed) -> Stickers:
     """List a guild's stickers and their creators."""
     guild_id = await find_guild_id(here.world, body.guild)
     return Stickers(await _ask(here, "list_guild_stickers", {"guild_id": guild_id}))
 
 
-@operation()
+@operation(name="delete_sticker")
 async def delete_sticker(here: AsOperator, body: StickerNamed) -> Done:
     """Delete a sticker and its picture. Messages keep its name."""
     guild_id = await find_guild_id(here.world, body.guild)
@@ -399,7 +399,7 @@ async def delete_sticker(here: AsOperator, body: StickerNamed) -> Done:
 # Bans
 
 
-@operation()
+@operation(name="list_bans_as_operator")
 async def list_bans_as_operator(here: AsOperator, body: GuildPage) -> Bans:
     """List a guild's bans, by user ID."""
     guild_id = await find_guild_id(here.world, body.guild)
@@ -407,7 +407,7 @@ async def list_bans_as_operator(here: AsOperator, body: GuildPage) -> Bans:
     return Bans(await _ask(here, "list_guild_bans", {"guild_id": guild_id}, query=query))
 
 
-@operation()
+@operation(name="add_ban")
 async def add_ban(here: AsOperator, body: BanAdd) -> Done:
     """Ban a user from a guild. The user need not be a member."""
     where = await _in_guild(here.world, body)
@@ -417,7 +417,7 @@ async def add_ban(here: AsOperator, body: BanAdd) -> Done:
     return Done(str(where["user_id"]))
 
 
-@operation()
+@operation(name="remove_ban")
 async def remove_ban(here: AsOperator, body: GuildGiven) -> Done:
     """Lift a ban."""
     where = await _in_guild(here.world, body)
@@ -429,7 +429,7 @@ async def remove_ban(here: AsOperator, body: GuildGiven) -> Done:
 # Messages
 
 
-@operation()
+@operation(name="show_message")
 async def show_message(here: AsOperator, body: MessageNamed) -> MessageShown:
     """Read one message, after recording it in the operator log."""
     private = await _is_private(here.world, body.channel)
@@ -438,7 +438,7 @@ async def show_message(here: AsOperator, body: MessageNamed) -> MessageShown:
     return MessageShown(private, await _ask(here, "get_message", where))
 
 
-@operation()
+@operation(name="delete_message_as_operator")
 async def delete_message_as_operator(here: AsOperator, body: MessageNamed) -> Done:
     """Delete a message of any channel, also a damaged one."""
     await _is_private(here.world, body.channel)
@@ -453,7 +453,7 @@ async def delete_message_as_operator(here: AsOperator, body: MessageNamed) -> Do
     return Done(str(body.message))
 
 
-@operation()
+@operation(name="delete_damaged_message")
 async def delete_damaged_message(here: InChannel) -> None:
     """Delete a message that cannot be read; its author is unknown, so no member may do this."""
     if here.who.kind != "system":

@@ -109,7 +109,7 @@ async def write_down(here: Scope, action: str, target_id: int = 0, summary: str 
     return entry.id
 
 
-@operation()
+@operation(name="read_messages")
 async def read_messages(here: AsOperator, body: MessagesAsked) -> MessagesRead:
     """Read the messages of any channel, after recording it in the operator log."""
     world, channel_id = here.world, body.channel
@@ -137,7 +137,7 @@ async def read_messages(here: AsOperator, body: MessagesAsked) -> MessagesRead:
     )
 
 
-@operation()
+@operation(name="read_operator_log")
 async def read_operator_log(here: AsOperator, body: LogAsked) -> LogRead:
     """List what operators have done, newest first."""
     world, text = here.world, body.query.strip()

@@ -39,7 +39,7 @@ class Appointment(Struct):
     keep_one: bool = False
 
 
-@operation()
+@operation(name="list_operators")
 async def list_operators(here: AsOperator) -> OperatorsShown:
     """List the people who can open the console and get the alerts of the server."""
     return OperatorsShown(
@@ -50,13 +50,13 @@ async def list_operators(here: AsOperator) -> OperatorsShown:
     )
 
 
-@operation()
+@operation(name="add_operator")
 async def add_operator(here: AsOperator, body: UserNamed) -> None:
     """Let a person open the console and get the alerts of the server."""
     await _appoint(here, body, Appointment(operator=True))
 
 
-@operation()
+@operation(name="remove_operator")
 async def remove_operator(here: AsOperator, body: UserNamed) -> None:
     """Take the console and the alerts of the server from a person."""
     await _appoint(here, body, Appointment(operator=False, keep_one=bool(person_of(here))))
@@ -70,7 +70,7 @@ async def _appoint(here: AsOperator, body: UserNamed, wish: Appointment) -> None
     await call(here.world, OPERATIONS["set_operator"], SYSTEM, {"user_id": user.id}, wish)
 
 
-@operation(commits=True)
+@operation(name="set_operator", commits=True)
 async def set_operator(here: OfUser, body: Appointment) -> None:
     """Add or remove an operator, under the lock of the person's home."""
     world, user_id = here.world, int(here.params["user_id"])

@@ -75,13 +75,13 @@ async def _erased_in(world: World, place: int, user_ids: list[int]) -> list[int]
     return [marks[mark] for mark, state in states.items() if state == ERASED]
 
 
-@operation()
+@operation(name="delete_messages_of")
 async def delete_messages_of(here: InChannel, body: Purged) -> None:
     """Delete the messages of users in a private channel, a page at a time."""
     await _delete_messages(here, here.channel.id, {*body.user_ids})
 
 
-@operation()
+@operation(name="delete_guild_messages_of")
 async def delete_guild_messages_of(here: InGuild, body: Purged) -> None:
     """Delete the messages of users in a channel or thread of a guild, also in a deleted one."""
     await _delete_messages(here, int(here.params["place_id"]), {*body.user_ids})

@@ -24,7 +24,7 @@ class PushReport(Struct, gc=False, kw_only=True):
     devices: list[DeviceReport]
 
 
-@operation()
+@operation(name="report_push")
 async def report_push(here: AsOperator, body: UserNamed) -> PushReport:
     """Send a test notification to each device of a person, and return the results."""
     world = here.world

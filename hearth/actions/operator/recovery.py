@@ -31,7 +31,7 @@ class Recovery(UserNamed):
     remove: Removal
 
 
-@operation()
+@operation(name="recover_user")
 async def recover_user(here: AsOperator, body: Recovery) -> LinkMade:
     """Remove a person's ways to log in or their second factor, and end their sessions.
 
@@ -49,7 +49,7 @@ async def recover_user(here: AsOperator, body: Recovery) -> LinkMade:
     return LinkMade(await make_link(world, "reset", user.id, maker_id=person_of(here)))
 
 
-@operation(commits=True)
+@operation(name="remove_ways_in", commits=True)
 async def remove_ways_in(here: OfUser, body: Removal) -> None:
     """Remove things from an account and end its sessions, under the lock of the user's home."""
     world, user_id = here.world, int(here.params["user_id"])

@@ -61,13 +61,13 @@ def _with_value(name: str, value: Any) -> str:
     return f"{name} to {one_line(text, VALUE_CHARACTERS)}"
 
 
-@operation()
+@operation(name="show_server_settings")
 async def show_server_settings(here: AsOperator) -> SettingsShown:
     """Return the settings of the console, without their secrets."""
     return _settings(here).show()
 
 
-@operation()
+@operation(name="change_server_settings")
 async def change_server_settings(here: AsOperator, body: SettingsChange) -> SettingsShown:
     """Change all named settings or none, after recording it in the operator log."""
     settings = _settings(here)

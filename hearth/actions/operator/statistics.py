@@ -202,7 +202,7 @@ class Stats(Struct):
     damage: Damage
 
 
-@operation()
+@operation(name="list_users")
 async def list_users(here: AsOperator, body: Page) -> UsersShown:
     """List people, by ID."""
     found = await here.world.directory.accounts_after(body.after, body.limit, bots=False)
@@ -212,7 +212,7 @@ async def list_users(here: AsOperator, body: Page) -> UsersShown:
     )  # fmt: skip
 
 
-@operation()
+@operation(name="list_bots")
 async def list_bots(here: AsOperator, body: Page) -> BotsShown:
     """List bots and their owners, by ID."""
     world = here.world
@@ -224,7 +224,7 @@ async def list_bots(here: AsOperator, body: Page) -> BotsShown:
     return BotsShown(shown)
 
 
-@operation()
+@operation(name="show_account")
 async def show_account(here: AsOperator, body: UserNamed) -> UserShown:
     """Show a person or bot with their guilds and number of sessions."""
     world = here.world
@@ -258,7 +258,7 @@ async def show_account(here: AsOperator, body: UserNamed) -> UserShown:
     )
 
 
-@operation()
+@operation(name="list_sessions")
 async def list_sessions(here: AsOperator, body: UserNamed) -> SessionsShown:
     """List the sessions of a person or bot."""
     world = here.world
@@ -283,14 +283,14 @@ async def list_sessions(here: AsOperator, body: UserNamed) -> SessionsShown:
     )
 
 
-@operation()
+@operation(name="list_guilds")
 async def list_guilds(here: AsOperator, body: Page) -> GuildsShown:
     """List guilds, by ID."""
     found = await here.world.directory.guilds_after(body.after, body.limit)
     return GuildsShown([guild_shown(each) for each in found])
 
 
-@operation()
+@operation(name="show_guild")
 async def show_guild(here: AsOperator, body: GuildNamed) -> GuildDetails:
     """Show a guild with its owner and channels."""
     world = here.world
@@ -310,7 +310,7 @@ async def show_guild(here: AsOperator, body: GuildNamed) -> GuildDetails:
     )
 
 
-@operation()
+@operation(name="measure_guild")
 async def measure_guild(here: AsOperator, body: GuildNamed) -> Usage:
     """Measure a guild's messages and files. Reads every message, beside everything else."""
     world = here.world
@@ -328,7 +328,7 @@ async def measure_guild(here: AsOperator, body: GuildNamed) -> Usage:
     return Usage(str(line.id), line.name, count, size, line.files, line.file_bytes)
 
 
-@operation()
+@operation(name="show_stats")
 async def show_stats(here: AsOperator) -> Stats:
     """Return the statistics of the server."""
     world = here.world

@@ -413,7 +413,7 @@ async def reset_password(here: Open, body: Reset) -> ResetObject:
     return ResetObject(token=await give_token(world, user, here))
 
 
-@operation(commits=True)
+@operation(name="set_password", commits=True)
 async def set_password(here: OfUser, body: NewPassword) -> None:
     """Use a reset link and store the new password. The home's lock lets one request win."""
     world, user_id = here.world, int(here.params["user_id"])

@@ -320,7 +320,7 @@ async def _begin_session(here: Scope, user: User, mark: str) -> str:
     return token
 
 
-@operation(commits=True)
+@operation(name="confirm_login", commits=True)
 async def confirm_login(here: OfUser, body: NewLogin) -> None:
     """Take back a new token if the ways to log in have changed during its login.
 
@@ -347,7 +347,7 @@ async def _renewed(world: World, credential: Credential, password: str) -> Crede
     return credential
 
 
-@operation(commits=True)
+@operation(name="renew_password_hash", commits=True)
 async def renew_password_hash(here: OfUser, body: HashRenewal) -> None:
     """Store a new hash of an unchanged password, unless the password has changed meanwhile."""
     user_id = int(here.params["user_id"])
@@ -432,7 +432,7 @@ async def _second_step(here: Open, body: MfaLogin, *, recovery: bool) -> MfaLogi
     return MfaLoginObject(user_id=user_id, token=token, user_settings=settings)
 
 
-@operation(commits=True)
+@operation(name="take_code", commits=True)
 async def take_code(here: OfUser, body: CodeGiven) -> None:
     """Use a code of a user's second factor. The home's lock makes each code work only once."""
     await spend_code(here.world, int(here.params["user_id"]), body)

@@ -98,7 +98,7 @@ async def get_bot_gateway(here: AsBot) -> GatewayBotObject:
     )
 
 
-@operation(rate=Rate(IDENTIFIES.limit * MAX_CONCURRENCY, per=IDENTIFIES.per))
+@operation(name="start_session", rate=Rate(IDENTIFIES.limit * MAX_CONCURRENCY, per=IDENTIFIES.per))
 async def start_session(here: AsBot) -> None:
     """Count an IDENTIFY of a bot's shard. Refused ones do not count for the daily limit.
 
@@ -110,7 +110,7 @@ async def start_session(here: AsBot) -> None:
     await here.world.applications.find(here.who.user_id)
 
 
-@operation(op=8, rate=Rate(60, per=60))
+@operation(name="request_guild_members", op=8, rate=Rate(60, per=60))
 async def request_guild_members(here: InGuild, body: RequestGuildMembers) -> MembersAsked:
     """Return members of a guild: by ID, by the start of their name, or all of them."""
     members = here.snapshot.members
@@ -144,7 +144,7 @@ class SoundboardSounds(Struct, kw_only=True):
     soundboard_sounds: list[SoundObject]
 
 
-@operation(op=31, rate=Rate(120, per=60))
+@operation(name="request_soundboard_sounds", op=31, rate=Rate(120, per=60))
 async def request_soundboard_sounds(
     here: InGuild, body: RequestSoundboardSounds
 ) -> SoundboardSounds:
@@ -175,13 +175,13 @@ class ChannelInfo(Struct, kw_only=True):
     channels: list[ChannelInfoObject]
 
 
-@operation(op=36, rate=Rate(60, per=60))
+@operation(name="request_channel_statuses", op=36, rate=Rate(60, per=60))
 async def request_channel_statuses(here: InGuild, body: RequestChannelInfo) -> ChannelInfo:
     """Return the statuses of a guild's visible voice channels."""
     return _info(here, {"status"})
 
 
-@operation(op=43, rate=Rate(60, per=60))
+@operation(name="request_channel_info", op=43, rate=Rate(60, per=60))
 async def request_channel_info(here: InGuild, body: RequestChannelInfo) -> ChannelInfo:
     """Return statuses and start times of a guild's visible voice channels."""
     return _info(here, {*body.fields})
@@ -217,7 +217,7 @@ class LastMessages(Struct, kw_only=True):
     messages: list[MessageObject]
 
 
-@operation(op=34, rate=Rate(30, per=60))
+@operation(name="request_last_messages", op=34, rate=Rate(30, per=60))
 async def request_last_messages(here: InGuild, body: RequestLastMessages) -> LastMessages:
     """Return the newest message of each channel whose history the caller can read."""
     messages: list[MessageObject] = []

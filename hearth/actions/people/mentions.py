@@ -129,7 +129,7 @@ async def _shown(here: AsPerson, query: RecentMentionsQuery, rows: list[Mention]
     return sorted(shown, key=lambda each: each.id, reverse=True)
 
 
-@operation(needs=P.READ_MESSAGE_HISTORY, rate=Rate(200, per=10))
+@operation(name="show_mentions", needs=P.READ_MESSAGE_HISTORY, rate=Rate(200, per=10))
 async def show_mentions(here: InMessages, body: Asked) -> list[Named]:
     """Return the messages that exist and still mention the caller."""
     found = [each for each in messages_of(here, body.message_ids) if _names(here, body, each)]

@@ -115,7 +115,7 @@ async def _answered(
     return passkey, tried
 
 
-@operation(commits=True)
+@operation(name="use_passkey", commits=True)
 async def use_passkey(here: OfUser, body: PasskeyUse) -> None:
     """Check the answer of a passkey. The home's lock makes each challenge work only once."""
     world, user_id = here.world, int(here.params["user_id"])

@@ -45,7 +45,7 @@ LOADS = 8
 _PLAIN = PresencePut()
 
 
-@operation(op=3, rate=Rate(120, per=60))
+@operation(name="update_presence", op=3, rate=Rate(120, per=60))
 async def update_presence(here: SignedIn, body: PresencePut) -> None:
     """Set the presence of one of the caller's sessions."""
     if not body.afk:
@@ -55,7 +55,7 @@ async def update_presence(here: SignedIn, body: PresencePut) -> None:
     await _set(here.world, [replace(_of_call(here, here.who.user_id, body), was_seen=was_seen)])
 
 
-@operation()
+@operation(name="set_session_presence")
 async def set_session_presence(here: OfUser, body: PresencePut | None) -> None:
     """Set the presence of a session that begins or ends, without a rate limit.
 
@@ -64,13 +64,13 @@ async def set_session_presence(here: OfUser, body: PresencePut | None) -> None:
     await _set(here.world, [_of_call(here, int(here.params["user_id"]), body)])
 
 
-@operation()
+@operation(name="set_session_presences")
 async def set_session_presences(here: AsServer, body: SessionPresences) -> None:
     """Set the presences of several sessions that begin or end, in the given order."""
     await _set(here.world, body.sessions)
 
 
-@operation()
+@operation(name="show_presence")
 async def show_presence(here: OfUser) -> None:
     """Show a user's presence to a guild that the user has just joined."""
     user_id, guild_id = int(here.params["user_id"]), int(here.params["guild_id"])
@@ -185,7 +185,7 @@ class Announced(Struct):
     changes: list[PresenceChange]
 
 
-@operation()
+@operation(name="announce_presence")
 async def announce_presence(here: InGuild, body: Announced) -> None:
     """Store presences of members in the guild's snapshot, and tell its sessions."""
     members, shown = here.snapshot.members, here.snapshot.presences
@@ -218,7 +218,7 @@ async def announce_presence(here: InGuild, body: Announced) -> None:
         here.tell(tell, save=save, delete=delete)
 
 
-@operation()
+@operation(name="find_presence")
 async def find_presence(here: OfUser) -> Presence | None:
     """Return a user's presence as others see it."""
     return merge(int(here.params["user_id"]), here.home.presences)
@@ -241,7 +241,7 @@ async def presences_of(world: World, user_ids: Sequence[int]) -> dict[int, Prese
     return dict(zip(user_ids, found, strict=True))
 
 
-@operation()
+@operation(name="is_connected")
 async def is_connected(here: OfUser) -> bool:
     """Return whether a user has a session, with or without a connection."""
     return bool(here.home.presences)
@@ -255,7 +255,7 @@ async def end_stays(world: World) -> None:
             await call(world, OPERATIONS["end_temporary_stay"], SYSTEM, at)
 
 
-@operation(commits=True)
+@operation(name="end_temporary_stay", commits=True)
 async def end_temporary_stay(here: InGuild) -> None:
     """Remove a temporary member whose last session has ended.
 

@@ -115,7 +115,7 @@ async def _keep(
     return after
 
 
-@operation(commits=True)
+@operation(name="restrict_guild", commits=True)
 async def restrict_guild(here: OfUser, guild_id: int) -> None:
     """Turn off direct messages from a guild that a person has just joined."""
     user_id = int(here.params["user_id"])
@@ -126,7 +126,7 @@ async def restrict_guild(here: OfUser, guild_id: int) -> None:
     await _keep(here, user_id, before, UserSettingsPatch(restricted_guilds=restricted))
 
 
-@operation(commits=True)
+@operation(name="learn_locale", commits=True)
 async def learn_locale(here: OfUser, body: Spoken) -> None:
     """Keep the language of a person's client, unless their settings have one."""
     await keep_spoken(here, int(here.params["user_id"]), body.language)

@@ -186,7 +186,7 @@ class NewLink(Struct, kw_only=True):
     session: bytes
 
 
-@operation(commits=True)
+@operation(name="save_identity", commits=True)
 async def save_identity(here: OfUser, body: NewLink) -> None:
     """Store a link, unless its session ended while the provider was asked."""
     world = here.world

@@ -7,7 +7,7 @@ from hearth.core.operations import operation
 from hearth.world.scopes import InGuild
 
 
-@operation(op=14, rate=Rate(120, per=60))
+@operation(name="subscribe_guild", op=14, rate=Rate(120, per=60))
 async def subscribe_guild(here: InGuild, body: SubscribeGuild) -> Subscription:
     """Follow parts of a guild's member lists, some members, and typing. For people only.
 
@@ -16,7 +16,7 @@ async def subscribe_guild(here: InGuild, body: SubscribeGuild) -> Subscription:
     return _subscribe(here, body)
 
 
-@operation(op=37, rate=Rate(120, per=60))
+@operation(name="subscribe_guilds", op=37, rate=Rate(120, per=60))
 async def subscribe_guilds(here: InGuild, body: SubscribeGuilds) -> Subscription:
     """Follow parts of several guilds, each as in opcode 14. For people only."""
     return _subscribe(here, body.subscriptions[here.guild.id])

@@ -247,7 +247,7 @@ async def _bannered(
     return replace(account, banner=made.hash), made
 
 
-@operation(commits=True)
+@operation(name="show_user", commits=True)
 async def show_user(here: InGuild) -> None:
     """Tell a guild that a member's name or avatar has changed, and keep the former names."""
     if here.who.kind != "system":
@@ -267,7 +267,7 @@ async def show_user(here: InGuild) -> None:
             await here.world.write(names, oldest)
 
 
-@operation(commits=True)
+@operation(name="confirm_address", commits=True)
 async def confirm_address(here: OfUser, body: Confirmation) -> None:
     """Mark a person's e-mail address as confirmed, unless it has changed since the mail."""
     world, user_id = here.world, int(here.params["user_id"])

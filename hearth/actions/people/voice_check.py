@@ -70,7 +70,7 @@ async def check_voice(here: Open) -> VoiceCheckObject:
     return VoiceCheckObject(CHECK_S, routes, list(relays))
 
 
-@operation()
+@operation(name="report_voice")
 async def report_voice(here: AsOperator) -> VoiceReport:
     """Return the ways to the media server, for the operator to test."""
     world = here.world

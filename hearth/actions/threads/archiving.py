@@ -49,7 +49,7 @@ async def archive_idle(world: World) -> None:
                 await world.calls.let_pass()
 
 
-@operation(commits=True)
+@operation(name="archive_idle_threads", commits=True)
 async def archive_idle_threads(here: InGuild) -> bool:
     """Archive some of a guild's idle threads; return whether there are more."""
     if here.who.kind != "system":

@@ -48,7 +48,7 @@ async def sweep_threads(world: World, guild_id: int, sweeps: Sequence[TitleSweep
             await call(world, OPERATIONS["sweep_thread"], SYSTEM, at, sweep)
 
 
-@operation(commits=True)
+@operation(name="sweep_thread", commits=True)
 async def sweep_thread(here: InGuild, body: TitleSweep) -> None:
     """Delete a thread whose owner's messages were deleted, or only its title if others wrote."""
     if here.who.kind != "system":

@@ -53,7 +53,7 @@ def _private(here: InChannel) -> None:
         raise Refused(USERS_ONLY)
 
 
-@operation(rate=Rate(60, per=60), commits=True)
+@operation(name="request_call_state", rate=Rate(60, per=60), commits=True)
 async def request_call_state(here: InChannel, body: UpdateVoiceState) -> None:
     """Join the call of a private channel, or change your own flags there.
 
@@ -85,7 +85,7 @@ async def _begin(here: InChannel) -> None:
     here.tell([CallCreate(made)], save=[made])
 
 
-@operation(op=13, rate=Rate(60, per=60))
+@operation(name="request_call_connect", op=13, rate=Rate(60, per=60))
 async def request_call_connect(here: InChannel, body: CallConnect) -> Any:
     """Return the call of a private channel like CALL_CREATE, if there is one."""
     _private(here)
@@ -142,7 +142,7 @@ def _rang_long(world: World, home_id: int, rung: Rung) -> None:
     world.tasks.start(end(), name="end-ringing")
 
 
-@operation(commits=True)
+@operation(name="end_ringing", commits=True)
 async def end_ringing(here: InHome, body: Rung) -> None:
     """Stop ringing people who did not answer in time."""
     made = here.snapshot.calls.get(here.home.key)
@@ -165,7 +165,7 @@ async def hang_up_on(world: World, user_id: int, blocked_id: int) -> None:
         await call(world, OPERATIONS["end_call"], SYSTEM, {"home_id": channel_id})
 
 
-@operation(commits=True)
+@operation(name="end_call", commits=True)
 async def end_call(here: InHome) -> None:
     """Disconnect everybody from the call of a private channel, which also stops its ringing."""
     if states := here.snapshot.voice_states:

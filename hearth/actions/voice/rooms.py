@@ -34,7 +34,7 @@ def _nodes(here: Scope) -> VoiceNodes:
     return here.world.voice_nodes
 
 
-@operation()
+@operation(name="hear_voice_node")
 async def hear_voice_node(here: AsNode, body: VoiceNode) -> bool:
     """Note the heartbeat of a node with voice. Return whether another node can take its rooms."""
     nodes = _nodes(here)
@@ -42,7 +42,7 @@ async def hear_voice_node(here: AsNode, body: VoiceNode) -> bool:
     return any(each.id != body.id for each in nodes.working())
 
 
-@operation()
+@operation(name="find_voice_node")
 async def find_voice_node(here: AsNode) -> VoiceNode | None:
     """Return the node that carries the voice connection `session_id` of the home `home_id`."""
     home = here.world.homes.get(int(here.params["home_id"]))
@@ -52,7 +52,7 @@ async def find_voice_node(here: AsNode) -> VoiceNode | None:
     return None
 
 
-@operation(commits=True)
+@operation(name="place_rooms", commits=True)
 async def place_rooms(here: InHome) -> None:
     """Move the rooms of a home to the nodes where they belong. Their people get new tokens."""
     rooms: dict[int, list[VoiceState]] = {}
@@ -72,7 +72,7 @@ def _move(here: InHome, states: list[VoiceState], node: str) -> None:
     world.publish(home, moved, tell=[told for each in moved for told in admit(world, home, each)])
 
 
-@operation(commits=True)
+@operation(name="adopt_voice", commits=True)
 async def adopt_voice(here: InHome, body: KeptVoice) -> None:
     """Continue the voice states of the owner before this one.
 

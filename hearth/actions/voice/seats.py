@@ -57,7 +57,7 @@ class VoiceToken(Struct, frozen=True):
     token: str
 
 
-@operation(commits=True)
+@operation(name="enter_voice", commits=True)
 async def enter_voice(here: InHome, body: VoiceToken) -> int:
     """Accept a voice token, and return the channel.
 
@@ -79,7 +79,7 @@ async def enter_voice(here: InHome, body: VoiceToken) -> int:
     return state.channel_id
 
 
-@operation(commits=True)
+@operation(name="leave_voice", commits=True)
 async def leave_voice(here: InHome) -> None:
     """Disconnect `user_id` from voice if the named session or connection is still current.
 
@@ -93,7 +93,7 @@ async def leave_voice(here: InHome) -> None:
         change(here.world, here.home, [(state, None)])
 
 
-@operation(commits=True)
+@operation(name="move_to_afk", commits=True)
 async def move_to_afk(here: InHome) -> None:
     """Move `user_id`, who is idle, to the guild's AFK channel."""
     guild = here.snapshot.guild
@@ -112,7 +112,7 @@ async def move_to_afk(here: InHome) -> None:
     move(here.world, here.home, state, channel)
 
 
-@operation(commits=True)
+@operation(name="set_streaming", commits=True)
 async def set_streaming(here: InHome) -> None:
     """Note whether `user_id` shares a screen by the connection `session_id`."""
     state = _carried(here)
@@ -122,7 +122,7 @@ async def set_streaming(here: InHome) -> None:
     change(here.world, here.home, [(state, replace(state, self_stream=on))])
 
 
-@operation(commits=True)
+@operation(name="readmit_voice", commits=True)
 async def readmit_voice(here: InHome) -> None:
     """Let `user_id` reconnect after the connection `session_id` has crashed."""
     state = _carried(here)
@@ -133,7 +133,7 @@ async def readmit_voice(here: InHome) -> None:
     here.tell(admit(here.world, here.home, state))
 
 
-@operation(commits=True)
+@operation(name="pass_voice", commits=True)
 async def pass_voice(here: InHome) -> None:
     """Give the call of `user_id` from a lost gateway `session` to its `successor`.
 
@@ -157,7 +157,7 @@ class Returned(Struct):
     user_ids: list[int]
 
 
-@operation(commits=True)
+@operation(name="restore_voice", commits=True)
 async def restore_voice(here: InHome, body: Returned) -> None:
     """Restore voice states after a restart.
 

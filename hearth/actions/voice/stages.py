@@ -48,7 +48,7 @@ async def create_stage_instance(here: SignedIn, body: StageCreate) -> StageInsta
     return (await call(here.world, operation, here.who, at, body, None, here.reason)).value
 
 
-@operation(needs=MODERATES_STAGE, commits=True)
+@operation(name="open_stage", needs=MODERATES_STAGE, commits=True)
 async def open_stage(here: InChannel, body: StageCreate) -> StageInstanceObject:
     """Open the stage of a channel, and announce it in its chat.
 

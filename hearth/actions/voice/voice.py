@@ -65,7 +65,7 @@ def _spoken(here: InGuild, channel_id: int) -> tuple[Channel, int]:
     return channel, permissions
 
 
-@operation(op=4, rate=Rate(60, per=60), commits=True)
+@operation(name="request_voice_state", op=4, rate=Rate(60, per=60), commits=True)
 async def request_voice_state(here: InGuild, body: UpdateVoiceState) -> None:
     """Join a voice channel, move to another one, leave voice, or change your own flags.
 

@@ -97,7 +97,7 @@ async def _deliver(world: World, deliveries: list[Delivery]) -> None:
             raise outcome
 
 
-@operation()
+@operation(name="deliver_crosspost")
 async def deliver_crosspost(here: InChannel, body: Delivery) -> None:
     """Post, edit or empty the copy of a published message. A repetition changes nothing."""
     row, original = body.crosspost, body.original

@@ -77,7 +77,7 @@ async def follow_channel(here: InMessages, body: Follow) -> FollowerObject:
     return (await call(here.world, add, here.who, params, followed, reason=here.reason)).value
 
 
-@operation(needs=P.MANAGE_WEBHOOKS, commits=True)
+@operation(name="add_follower", needs=P.MANAGE_WEBHOOKS, commits=True)
 async def add_follower(here: InChannel, body: Followed) -> FollowerObject:
     """Create the webhook with which this channel follows another, unless there is one.
 

@@ -191,7 +191,7 @@ async def _create_post(here: ByWebhook, body: WebhookExecute, via: Via) -> Messa
     return cast("MessageObject", reply.value)
 
 
-@operation(commits=True)
+@operation(name="open_webhook_post", commits=True)
 async def open_webhook_post(here: ByWebhook, body: NewPost) -> MessageObject:
     """Store the post of a webhook. Other messages of webhooks need no lock."""
     if here.channel.id != body.thread.parent_id:  # The webhook was moved meanwhile.

@@ -12,11 +12,13 @@ from hearth.core.models.members import Member
 from hearth.core.permissions import P
 from hearth.core.report_access import ReportSubject
 from hearth.core.thread_access import NO_TIMEOUT_MS
+from hearth.core.wire_names import wire_name
 
 _RULES, _ACTIONS = Intent.AUTO_MODERATION_CONFIGURATION, Intent.AUTO_MODERATION_EXECUTION
 
 
 @event("AUTO_MODERATION_RULE_CREATE", intent=_RULES, needs=P.MANAGE_GUILD)
+@wire_name("RuleCreated")
 class RuleCreated(Event):
     """An automod rule was created."""
 
@@ -27,11 +29,13 @@ class RuleCreated(Event):
 
 
 @event("AUTO_MODERATION_RULE_UPDATE", intent=_RULES, needs=P.MANAGE_GUILD)
+@wire_name("RuleUpdated")
 class RuleUpdated(RuleCreated):
     """An automod rule was changed."""
 
 
 @event("AUTO_MODERATION_RULE_DELETE", intent=_RULES, needs=P.MANAGE_GUILD)
+@wire_name("RuleDeleted")
 class RuleDeleted(RuleCreated):
     """An automod rule was deleted."""
 
@@ -58,6 +62,7 @@ class Execution(Struct, frozen=True, gc=False, kw_only=True):
     needs=P.MANAGE_GUILD,
     content=True,
 )
+@wire_name("ActionExecuted")
 class ActionExecuted(Event):
     """An automod rule took an action. For a member's name, no channel limits the audience."""
 
@@ -91,6 +96,7 @@ class ActionExecuted(Event):
         }
 
 
+@wire_name("ProfileActionExecuted")
 class ProfileActionExecuted(ActionExecuted):
     """An automod rule took an action because of a member's name."""
 
@@ -98,6 +104,7 @@ class ProfileActionExecuted(ActionExecuted):
 
 
 @event("REPORTS_UPDATE", intent=PEOPLE, needs=P.MODERATE_MEMBERS)
+@wire_name("ReportsUpdate")
 class ReportsUpdate(Event):
     """The reports of a guild changed. Each moderator reads the list again, as far as they may."""
 
@@ -111,16 +118,19 @@ class ReportsUpdate(Event):
 
 
 @event("APPEALS_UPDATE", intent=PEOPLE, needs=P.BAN_MEMBERS)
+@wire_name("AppealsUpdate")
 class AppealsUpdate(ReportsUpdate):
     """An appeal against a ban was made or decided."""
 
 
 @event("CLAIM_REQUESTS_UPDATE", intent=PEOPLE, needs=P.ADMINISTRATOR)
+@wire_name("ClaimRequestsUpdate")
 class ClaimRequestsUpdate(ReportsUpdate):
     """The requests for imported authors may have changed."""
 
 
 @event("USER_CASES_UPDATE", intent=PEOPLE, to="user")
+@wire_name("CasesUpdate")
 class CasesUpdate(ToUser):
     """One of the user's reports or appeals was decided, or the user has read the outcomes."""
 

@@ -16,11 +16,13 @@ from hearth.core.models.stickers import sticker_object
 from hearth.core.models.users import user_json
 from hearth.core.permissions import P
 from hearth.core.wire import timestamp
+from hearth.core.wire_names import wire_name
 
 # Guilds
 
 
 @event("GUILD_UPDATE", intent=Intent.GUILDS)
+@wire_name("GuildUpdate")
 class GuildUpdate(Event):
     """The guild's settings changed."""
 
@@ -34,6 +36,7 @@ Removal = Literal["kicked", "banned", "deleted"]
 
 
 @event("GUILD_DELETE", intent=Intent.GUILDS, to="user")
+@wire_name("GuildDelete")
 class GuildDelete(Event):
     """The user is no longer a member of the guild, or the guild was deleted."""
 
@@ -54,6 +57,7 @@ class GuildDelete(Event):
 
 
 @event("CHANNEL_CREATE", intent=Intent.GUILDS, to="channel")
+@wire_name("ChannelCreate")
 class ChannelCreate(Event):
     """A channel was created, or has become visible to the session."""
 
@@ -70,11 +74,13 @@ class ChannelCreate(Event):
 
 
 @event("CHANNEL_UPDATE", intent=Intent.GUILDS, to="channel")
+@wire_name("ChannelUpdate")
 class ChannelUpdate(ChannelCreate):
     """A channel's settings changed."""
 
 
 @event("CHANNEL_DELETE", intent=Intent.GUILDS, to="channel")
+@wire_name("ChannelDelete")
 class ChannelDelete(ChannelCreate):
     """A channel was deleted, or is no longer visible to the session."""
 
@@ -83,6 +89,7 @@ class ChannelDelete(ChannelCreate):
 
 
 @event("GUILD_ROLE_CREATE", intent=Intent.GUILDS)
+@wire_name("GuildRoleCreate")
 class GuildRoleCreate(Event):
     """A role was created."""
 
@@ -93,11 +100,13 @@ class GuildRoleCreate(Event):
 
 
 @event("GUILD_ROLE_UPDATE", intent=Intent.GUILDS)
+@wire_name("GuildRoleUpdate")
 class GuildRoleUpdate(GuildRoleCreate):
     """A role changed."""
 
 
 @event("GUILD_ROLE_DELETE", intent=Intent.GUILDS)
+@wire_name("GuildRoleDelete")
 class GuildRoleDelete(Event):
     """A role was deleted."""
 
@@ -119,6 +128,7 @@ class _MemberEvent(Event):
 
 
 @event("GUILD_MEMBER_ADD", intent=Intent.GUILD_MEMBERS, small=True)
+@wire_name("GuildMemberAdd")
 class GuildMemberAdd(_MemberEvent):
     """A user joined the guild."""
 
@@ -127,11 +137,13 @@ class GuildMemberAdd(_MemberEvent):
 
 
 @event("GUILD_MEMBER_UPDATE", intent=Intent.GUILD_MEMBERS, small=True, own=True)
+@wire_name("GuildMemberUpdate")
 class GuildMemberUpdate(GuildMemberAdd):
     """A member's roles, name or timeout changed."""
 
 
 @event("GUILD_MEMBER_REMOVE", intent=Intent.GUILD_MEMBERS, small=True)
+@wire_name("GuildMemberRemove")
 class GuildMemberRemove(_MemberEvent):
     """A member left the guild or was removed."""
 
@@ -144,6 +156,7 @@ class GuildMemberRemove(_MemberEvent):
 
 
 @event("GUILD_AUDIT_LOG_ENTRY_CREATE", intent=Intent.GUILD_MODERATION, needs=P.VIEW_AUDIT_LOG)
+@wire_name("AuditLogEntryCreate")
 class AuditLogEntryCreate(Event):
     """The audit log has a new entry."""
 
@@ -165,6 +178,7 @@ class AuditLogEntryCreate(Event):
 
 
 @event("GUILD_EMOJIS_UPDATE", intent=Intent.GUILD_EXPRESSIONS)
+@wire_name("GuildEmojisUpdate")
 class GuildEmojisUpdate(Event):
     """The guild's emojis changed. `d` lists all emojis."""
 
@@ -180,6 +194,7 @@ class GuildEmojisUpdate(Event):
 
 
 @event("GUILD_STICKERS_UPDATE", intent=Intent.GUILD_EXPRESSIONS)
+@wire_name("GuildStickersUpdate")
 class GuildStickersUpdate(Event):
     """The guild's stickers changed. `d` lists all stickers."""
 
@@ -198,6 +213,7 @@ class GuildStickersUpdate(Event):
 
 
 @event("GUILD_BAN_ADD", intent=Intent.GUILD_MODERATION, needs=P.BAN_MEMBERS | P.VIEW_AUDIT_LOG)
+@wire_name("GuildBanAdd")
 class GuildBanAdd(Event):
     """A user was banned."""
 
@@ -208,6 +224,7 @@ class GuildBanAdd(Event):
 
 
 @event("GUILD_BAN_REMOVE", intent=Intent.GUILD_MODERATION, needs=P.BAN_MEMBERS | P.VIEW_AUDIT_LOG)
+@wire_name("GuildBanRemove")
 class GuildBanRemove(GuildBanAdd):
     """A user was unbanned."""
 
@@ -216,6 +233,7 @@ class GuildBanRemove(GuildBanAdd):
 
 
 @event("INVITE_CREATE", intent=Intent.GUILD_INVITES, to="channel", needs=P.MANAGE_CHANNELS)
+@wire_name("InviteCreate")
 class InviteCreate(Event):
     """An invite was created."""
 
@@ -249,6 +267,7 @@ class InviteCreate(Event):
 
 
 @event("INVITE_DELETE", intent=Intent.GUILD_INVITES, to="channel", needs=P.MANAGE_CHANNELS)
+@wire_name("InviteDelete")
 class InviteDelete(Event):
     """An invite was revoked."""
 

@@ -10,6 +10,7 @@ from msgspec import Raw
 
 from hearth.core.events.base import PEOPLE, Context, event
 from hearth.core.events.social import ToUser
+from hearth.core.wire_names import wire_name
 
 TIMEOUT = 2
 """The `reason_code` of a failure if the bot did not answer in time."""
@@ -25,6 +26,7 @@ class Rendered(ToUser):
 
 
 @event("INTERACTION_CREATE", to="user")
+@wire_name("InteractionCreate")
 class InteractionCreate(Rendered):
     """A person used a command, component or modal of the bot. The person gets `id` and `nonce`."""
 
@@ -36,6 +38,7 @@ class InteractionCreate(Rendered):
 
 
 @event("INTERACTION_SUCCESS", intent=PEOPLE, to="user")
+@wire_name("InteractionSuccess")
 class InteractionSuccess(ToUser):
     """The bot has answered the user's interaction."""
 
@@ -47,6 +50,7 @@ class InteractionSuccess(ToUser):
 
 
 @event("INTERACTION_FAILURE", intent=PEOPLE, to="user")
+@wire_name("InteractionFailure")
 class InteractionFailure(InteractionSuccess):
     """The bot did not answer the user's interaction in time. `offline` can tell why."""
 
@@ -57,11 +61,13 @@ class InteractionFailure(InteractionSuccess):
 
 
 @event("INTERACTION_MODAL_CREATE", intent=PEOPLE, to="user")
+@wire_name("InteractionModalCreate")
 class InteractionModalCreate(Rendered):
     """The bot has answered the user's interaction with a modal."""
 
 
 @event("APPLICATION_COMMAND_AUTOCOMPLETE_RESPONSE", intent=PEOPLE, to="user")
+@wire_name("AutocompleteResponse")
 class AutocompleteResponse(Rendered):
     """The bot suggests values for the option that the user is typing."""
 
@@ -69,18 +75,21 @@ class AutocompleteResponse(Rendered):
 # Ephemeral messages have the names of other events, so `EVENTS` does not list them.
 
 
+@wire_name("EphemeralCreate")
 class EphemeralCreate(Rendered):
     """A bot sent the user an ephemeral message."""
 
     name, intent, to = "MESSAGE_CREATE", PEOPLE, "user"
 
 
+@wire_name("EphemeralUpdate")
 class EphemeralUpdate(Rendered):
     """A bot edited an ephemeral message."""
 
     name, intent, to = "MESSAGE_UPDATE", PEOPLE, "user"
 
 
+@wire_name("EphemeralDelete")
 class EphemeralDelete(Rendered):
     """A bot deleted an ephemeral message."""
 

@@ -4,9 +4,11 @@ from typing import Any
 
 from hearth.core.events.base import PEOPLE, Context, Event, event
 from hearth.core.permissions import P
+from hearth.core.wire_names import wire_name
 
 
 @event("GUILD_JOIN_REQUEST_CREATE", intent=PEOPLE, needs=P.KICK_MEMBERS)
+@wire_name("JoinRequestCreate")
 class JoinRequestCreate(Event):
     """A person asks to join the guild."""
 
@@ -18,11 +20,13 @@ class JoinRequestCreate(Event):
 
 
 @event("GUILD_JOIN_REQUEST_DELETE", intent=PEOPLE, needs=P.KICK_MEMBERS)
+@wire_name("JoinRequestDelete")
 class JoinRequestDelete(JoinRequestCreate):
     """A request to join waits no longer: it was decided or withdrawn."""
 
 
 @event("GUILD_JOIN_REQUEST_UPDATE", intent=PEOPLE, to="user")
+@wire_name("JoinRequestUpdate")
 class JoinRequestUpdate(Event):
     """A moderator decided the user's request to join a guild."""
 

@@ -19,6 +19,7 @@ from hearth.core.models.messages import (
 )
 from hearth.core.models.reactions import ReactionEmoji, reaction_emoji_object
 from hearth.core.wire import timestamp
+from hearth.core.wire_names import wire_name
 
 
 def concerns(message: Message | None, user_id: int) -> bool:
@@ -33,6 +34,7 @@ def _without_open_results(shown: MessageObject) -> None:
 
 
 @event("MESSAGE_CREATE", intent=Intent.GUILD_MESSAGES, to="messages", content=True)
+@wire_name("MessageCreate")
 class MessageCreate(Event):
     """A message was sent. `nonce` is the value that its author's client sent."""
 
@@ -111,6 +113,7 @@ class MessageCreate(Event):
 
 
 @event("MESSAGE_UPDATE", intent=Intent.GUILD_MESSAGES, to="messages", content=True)
+@wire_name("MessageUpdate")
 class MessageUpdate(MessageCreate):
     """A message was edited. `d` is the whole message."""
 
@@ -123,6 +126,7 @@ class MessageUpdate(MessageCreate):
 
 
 @event("MESSAGE_DELETE", intent=Intent.GUILD_MESSAGES, to="messages")
+@wire_name("MessageDelete")
 class MessageDelete(Event):
     """A message was deleted."""
 
@@ -142,6 +146,7 @@ class MessageDelete(Event):
 
 
 @event("MESSAGE_ACK", to="user")
+@wire_name("MessageAck")
 class MessageAck(Event):
     """The user has read a channel up to a message."""
 
@@ -207,6 +212,7 @@ class _Reaction(_OfMessage):
 
 
 @event("MESSAGE_REACTION_ADD", intent=Intent.GUILD_MESSAGE_REACTIONS, to="messages")
+@wire_name("ReactionAdd")
 class ReactionAdd(_Reaction):
     """A user reacted to a message."""
 
@@ -222,16 +228,19 @@ class ReactionAdd(_Reaction):
 
 
 @event("MESSAGE_REACTION_REMOVE", intent=Intent.GUILD_MESSAGE_REACTIONS, to="messages")
+@wire_name("ReactionRemove")
 class ReactionRemove(_Reaction):
     """A reaction was removed."""
 
 
 @event("MESSAGE_REACTION_REMOVE_ALL", intent=Intent.GUILD_MESSAGE_REACTIONS, to="messages")
+@wire_name("ReactionRemoveAll")
 class ReactionRemoveAll(_OfMessage):
     """All reactions of a message were removed."""
 
 
 @event("MESSAGE_REACTION_REMOVE_EMOJI", intent=Intent.GUILD_MESSAGE_REACTIONS, to="messages")
+@wire_name("ReactionRemoveEmoji")
 class ReactionRemoveEmoji(_OfMessage):
     """All reactions of a message with one emoji were removed."""
 
@@ -242,6 +251,7 @@ class ReactionRemoveEmoji(_OfMessage):
 
 
 @event("MESSAGE_DELETE_BULK", intent=Intent.GUILD_MESSAGES, to="messages")
+@wire_name("MessageDeleteBulk")
 class MessageDeleteBulk(Event):
     """Several messages were deleted at once."""
 
@@ -261,11 +271,13 @@ class MessageDeleteBulk(Event):
 
 
 @event("MESSAGES_RESTORE", intent=PEOPLE, to="messages")
+@wire_name("MessagesRestore")
 class MessagesRestore(MessageDeleteBulk):
     """Deleted messages are back. Bots get no event, because they would run commands again."""
 
 
 @event("CHANNEL_PINS_UPDATE", intent=Intent.GUILDS, direct=Intent.DIRECT_MESSAGES, to="messages")
+@wire_name("ChannelPinsUpdate")
 class ChannelPinsUpdate(Event):
     """A message was pinned or unpinned. Deleting a pinned message sends no such event."""
 

@@ -5,9 +5,11 @@ from typing import Any
 from hearth.core.events.base import PEOPLE, Context, event
 from hearth.core.events.social import ToUser
 from hearth.core.models.operators import AlertObject
+from hearth.core.wire_names import wire_name
 
 
 @event("SERVER_ALERTS_UPDATE", intent=PEOPLE, to="user")
+@wire_name("ServerAlertsUpdate")
 class ServerAlertsUpdate(ToUser):
     """All alerts of the server, for an operator: after READY if there are any, and on changes."""
 

@@ -3,9 +3,11 @@
 from typing import Any
 
 from hearth.core.events.base import Context, Event, Intent, event, of_guild
+from hearth.core.wire_names import wire_name
 
 
 @event("MESSAGE_POLL_VOTE_ADD", intent=Intent.GUILD_MESSAGE_POLLS, to="messages")
+@wire_name("PollVoteAdd")
 class PollVoteAdd(Event):
     """A user voted for an answer. Each answer has an event of its own."""
 
@@ -29,5 +31,6 @@ class PollVoteAdd(Event):
 
 
 @event("MESSAGE_POLL_VOTE_REMOVE", intent=Intent.GUILD_MESSAGE_POLLS, to="messages")
+@wire_name("PollVoteRemove")
 class PollVoteRemove(PollVoteAdd):
     """A user took back the vote for an answer."""

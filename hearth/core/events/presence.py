@@ -5,9 +5,11 @@ from typing import Any
 from hearth.core.events.base import Context, Event, Intent, event, guild_id_of, of_guild
 from hearth.core.models.members import Member, member_object
 from hearth.core.models.presence import Presence, presence_object
+from hearth.core.wire_names import wire_name
 
 
 @event("PRESENCE_UPDATE", intent=Intent.GUILD_PRESENCES, small=True, followed=True, to_others=True)
+@wire_name("PresenceUpdate")
 class PresenceUpdate(Event):
     """A member's status or activities changed."""
 
@@ -23,6 +25,7 @@ class PresenceUpdate(Event):
 
 
 @event("TYPING_START", intent=Intent.GUILD_MESSAGE_TYPING, to="messages", small=True, followed=True)
+@wire_name("TypingStart")
 class TypingStart(Event):
     """A member is typing. Show this for ten seconds."""
 

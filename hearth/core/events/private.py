@@ -6,8 +6,10 @@ from hearth.core.events.base import PEOPLE, Audience, Context, Event, event
 from hearth.core.models.channels import Channel
 from hearth.core.models.private import private_channel_object
 from hearth.core.models.users import user_json
+from hearth.core.wire_names import wire_name
 
 
+@wire_name("PrivateChannelCreate")
 class PrivateChannelCreate(Event):
     """A private channel appeared in the user's list. `others` are the other members.
 
@@ -33,12 +35,14 @@ class PrivateChannelCreate(Event):
         return private_channel_object(self.channel, others, last_id, last_pin_ms)
 
 
+@wire_name("PrivateChannelUpdate")
 class PrivateChannelUpdate(PrivateChannelCreate):
     """A group DM has another name, picture or owner."""
 
     name: ClassVar[str] = "CHANNEL_UPDATE"
 
 
+@wire_name("PrivateChannelDelete")
 class PrivateChannelDelete(PrivateChannelCreate):
     """A private channel disappeared from the user's list: it was closed or left."""
 
@@ -46,6 +50,7 @@ class PrivateChannelDelete(PrivateChannelCreate):
 
 
 @event("CHANNEL_RECIPIENT_ADD", intent=PEOPLE, to="channel", to_others=True)
+@wire_name("ChannelRecipientAdd")
 class ChannelRecipientAdd(Event):
     """A user was added to a group DM. The user's own sessions get CHANNEL_CREATE instead."""
 
@@ -65,5 +70,6 @@ class ChannelRecipientAdd(Event):
 
 
 @event("CHANNEL_RECIPIENT_REMOVE", intent=PEOPLE, to="channel", to_others=True)
+@wire_name("ChannelRecipientRemove")
 class ChannelRecipientRemove(ChannelRecipientAdd):
     """A user left a group DM or was removed from it."""

@@ -7,9 +7,11 @@ from msgspec import Raw
 from hearth.core.events.base import PEOPLE, Context, event
 from hearth.core.events.social import ToUser
 from hearth.core.ports.ways import Notice
+from hearth.core.wire_names import wire_name
 
 
 @event("SAVED_MESSAGE_CREATE", intent=PEOPLE, to="user")
+@wire_name("SavedMessageCreate")
 class SavedMessageCreate(ToUser):
     """The user saved a message, or changed its reminder."""
 
@@ -21,6 +23,7 @@ class SavedMessageCreate(ToUser):
 
 
 @event("SAVED_MESSAGE_DELETE", intent=PEOPLE, to="user")
+@wire_name("SavedMessageDelete")
 class SavedMessageDelete(ToUser):
     """The user removed a saved message."""
 
@@ -32,6 +35,7 @@ class SavedMessageDelete(ToUser):
 
 
 @event("MESSAGE_REMINDER_DUE", intent=PEOPLE, to="user")
+@wire_name("MessageReminderDue")
 class MessageReminderDue(SavedMessageCreate):
     """The time of a reminder has come."""
 

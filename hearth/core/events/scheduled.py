@@ -6,9 +6,11 @@ from hearth.core.events.base import PEOPLE, Context, event
 from hearth.core.events.social import ToUser
 from hearth.core.models.scheduled import ScheduledMessageObject
 from hearth.core.ports.ways import Notice
+from hearth.core.wire_names import wire_name
 
 
 @event("SCHEDULED_MESSAGE_UPDATE", intent=PEOPLE, to="user")
+@wire_name("ScheduledMessageUpdate")
 class ScheduledMessageUpdate(ToUser):
     """The user scheduled or changed a message, or the server sends it a little later."""
 
@@ -19,6 +21,7 @@ class ScheduledMessageUpdate(ToUser):
 
 
 @event("SCHEDULED_MESSAGE_REFUSED", intent=PEOPLE, to="user")
+@wire_name("ScheduledMessageRefused")
 class ScheduledMessageRefused(ScheduledMessageUpdate):
     """The server could not send a message. It waits until its author changes it."""
 
@@ -27,6 +30,7 @@ class ScheduledMessageRefused(ScheduledMessageUpdate):
 
 
 @event("SCHEDULED_MESSAGE_DELETE", intent=PEOPLE, to="user")
+@wire_name("ScheduledMessageDelete")
 class ScheduledMessageDelete(ToUser):
     """A scheduled message was sent or deleted."""
 

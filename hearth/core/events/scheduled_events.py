@@ -11,11 +11,13 @@ from hearth.core.models.event_objects import (
 )
 from hearth.core.models.scheduled_events import Attendance, EventException, ScheduledEvent
 from hearth.core.ports.ways import Notice
+from hearth.core.wire_names import wire_name
 
 _INTENT = Intent.GUILD_SCHEDULED_EVENTS
 
 
 @event("GUILD_SCHEDULED_EVENT_CREATE", intent=_INTENT, to="place")
+@wire_name("ScheduledEventCreate")
 class ScheduledEventCreate(Event):
     """An event was scheduled, or its channel became visible."""
 
@@ -33,6 +35,7 @@ class ScheduledEventCreate(Event):
 
 
 @event("GUILD_SCHEDULED_EVENT_UPDATE", intent=_INTENT, to="place")
+@wire_name("ScheduledEventUpdate")
 class ScheduledEventUpdate(ScheduledEventCreate):
     """An event changed, started, ended, or went on to the next date of its series."""
 
@@ -41,11 +44,13 @@ class ScheduledEventUpdate(ScheduledEventCreate):
 
 
 @event("GUILD_SCHEDULED_EVENT_DELETE", intent=_INTENT, to="place")
+@wire_name("ScheduledEventDelete")
 class ScheduledEventDelete(ScheduledEventCreate):
     """An event was deleted, or its channel is not visible any more."""
 
 
 @event("GUILD_SCHEDULED_EVENT_EXCEPTION_CREATE", intent=_INTENT, to="place")
+@wire_name("EventExceptionCreate")
 class EventExceptionCreate(Event):
     """One occurrence of a series was moved or cancelled."""
 
@@ -65,16 +70,19 @@ class EventExceptionCreate(Event):
 
 
 @event("GUILD_SCHEDULED_EVENT_EXCEPTION_UPDATE", intent=_INTENT, to="place")
+@wire_name("EventExceptionUpdate")
 class EventExceptionUpdate(EventExceptionCreate):
     """The exception of an occurrence changed."""
 
 
 @event("GUILD_SCHEDULED_EVENT_EXCEPTION_DELETE", intent=_INTENT, to="place")
+@wire_name("EventExceptionDelete")
 class EventExceptionDelete(EventExceptionCreate):
     """An occurrence follows its series again."""
 
 
 @event("GUILD_SCHEDULED_EVENT_USER_ADD", intent=_INTENT, to="place")
+@wire_name("AttendeeAdd")
 class AttendeeAdd(Event):
     """A member attends an event, or one occurrence of it."""
 
@@ -92,11 +100,13 @@ class AttendeeAdd(Event):
 
 
 @event("GUILD_SCHEDULED_EVENT_USER_REMOVE", intent=_INTENT, to="place")
+@wire_name("AttendeeRemove")
 class AttendeeRemove(AttendeeAdd):
     """A member does not attend an event any more, or stays away from one occurrence."""
 
 
 @event("GUILD_SCHEDULED_EVENT_REMINDER", intent=PEOPLE, to="user")
+@wire_name("EventReminder")
 class EventReminder(ToUser):
     """An event that the user attends starts soon, or has started."""
 

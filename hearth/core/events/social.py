@@ -13,6 +13,7 @@ from hearth.core.models.presence import NO_ACTIVITIES, Presence, SessionObject, 
 from hearth.core.models.settings import NotificationSettingsObject
 from hearth.core.models.social import RelationshipObject
 from hearth.core.wire import timestamp
+from hearth.core.wire_names import wire_name
 
 
 class ToUser(Event):
@@ -26,6 +27,7 @@ class ToUser(Event):
 
 
 @event("RELATIONSHIP_ADD", intent=PEOPLE, to="user")
+@wire_name("RelationshipAdd")
 class RelationshipAdd(ToUser):
     """A user became a friend, sent or got a friend request, or was blocked."""
 
@@ -49,11 +51,13 @@ class RelationshipAdd(ToUser):
 
 
 @event("RELATIONSHIP_UPDATE", intent=PEOPLE, to="user")
+@wire_name("RelationshipUpdate")
 class RelationshipUpdate(RelationshipAdd):
     """A friend's nickname changed."""
 
 
 @event("RELATIONSHIP_REMOVE", intent=PEOPLE, to="user")
+@wire_name("RelationshipRemove")
 class RelationshipRemove(ToUser):
     """A user is no longer a friend or blocked, or a friend request was withdrawn."""
 
@@ -65,6 +69,7 @@ class RelationshipRemove(ToUser):
         return {"id": str(self.other), "type": self.type, "nickname": self.nickname}
 
 
+@wire_name("FriendPresence")
 class FriendPresence(ToUser):
     """The presence of a friend, or of the other user of an open DM. Its name is PRESENCE_UPDATE."""
 
@@ -90,6 +95,7 @@ def friend_presence(user_id: int, presence: Presence | Showing | None) -> dict[s
 
 
 @event("USER_NOTE_UPDATE", intent=PEOPLE, to="user")
+@wire_name("UserNoteUpdate")
 class UserNoteUpdate(ToUser):
     """A note about a user changed. An empty note was deleted."""
 
@@ -101,6 +107,7 @@ class UserNoteUpdate(ToUser):
 
 
 @event("USER_GIFS_UPDATE", intent=PEOPLE, to="user")
+@wire_name("UserGifsUpdate")
 class UserGifsUpdate(ToUser):
     """The user's favorite or recent GIFs changed. Clients fetch them again."""
 
@@ -109,6 +116,7 @@ class UserGifsUpdate(ToUser):
 
 
 @event("USER_SETTINGS_UPDATE", intent=PEOPLE, to="user")
+@wire_name("UserSettingsUpdate")
 class UserSettingsUpdate(ToUser):
     """Settings that clients share changed. `d` has the changed settings."""
 
@@ -119,6 +127,7 @@ class UserSettingsUpdate(ToUser):
 
 
 @event("USER_SETTINGS_PROTO_UPDATE", intent=PEOPLE, to="user")
+@wire_name("UserSettingsProtoUpdate")
 class UserSettingsProtoUpdate(ToUser):
     """Settings in the form of protocol buffers changed. `d` has all settings of their type."""
 
@@ -130,6 +139,7 @@ class UserSettingsProtoUpdate(ToUser):
 
 
 @event("USER_GUILD_SETTINGS_UPDATE", intent=PEOPLE, to="user")
+@wire_name("UserGuildSettingsUpdate")
 class UserGuildSettingsUpdate(ToUser):
     """The notification settings of a guild or of private channels changed."""
 
@@ -140,6 +150,7 @@ class UserGuildSettingsUpdate(ToUser):
 
 
 @event("CHANNEL_PINS_ACK", intent=PEOPLE, to="user")
+@wire_name("ChannelPinsAck")
 class ChannelPinsAck(ToUser):
     """The user has seen all pins of a channel."""
 
@@ -156,6 +167,7 @@ class ChannelPinsAck(ToUser):
 
 
 @event("RECENT_MENTION_DELETE", intent=PEOPLE, to="user")
+@wire_name("RecentMentionDelete")
 class RecentMentionDelete(ToUser):
     """The user removed a message from the list of recent mentions."""
 
@@ -166,6 +178,7 @@ class RecentMentionDelete(ToUser):
 
 
 @event("SESSIONS_REPLACE", intent=PEOPLE, to="user")
+@wire_name("SessionsReplace")
 class SessionsReplace(ToUser):
     """The user's sessions or their presences changed. `d` lists all sessions."""
 

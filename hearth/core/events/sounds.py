@@ -4,9 +4,11 @@ from typing import Any
 
 from hearth.core.events.base import Context, Event, Intent, event, of_guild
 from hearth.core.models.sounds import Sound, sound_object
+from hearth.core.wire_names import wire_name
 
 
 @event("GUILD_SOUNDBOARD_SOUND_CREATE", intent=Intent.GUILD_EXPRESSIONS)
+@wire_name("SoundCreated")
 class SoundCreated(Event):
     """A sound was added to the guild's soundboard."""
 
@@ -17,11 +19,13 @@ class SoundCreated(Event):
 
 
 @event("GUILD_SOUNDBOARD_SOUND_UPDATE", intent=Intent.GUILD_EXPRESSIONS)
+@wire_name("SoundUpdated")
 class SoundUpdated(SoundCreated):
     """A sound's name, volume or emoji changed."""
 
 
 @event("GUILD_SOUNDBOARD_SOUND_DELETE", intent=Intent.GUILD_EXPRESSIONS)
+@wire_name("SoundDeleted")
 class SoundDeleted(SoundCreated):
     """A sound was deleted."""
 
@@ -30,6 +34,7 @@ class SoundDeleted(SoundCreated):
 
 
 @event("VOICE_CHANNEL_EFFECT_SEND", intent=Intent.GUILD_VOICE_STATES, to="channel")
+@wire_name("SoundPlayed")
 class SoundPlayed(Event):
     """A user played a sound. The clients that are in the voice channel play its file."""
 

@@ -15,6 +15,7 @@ from hearth.core.models.threads import (
     thread_member_object,
     thread_object,
 )
+from hearth.core.wire_names import wire_name
 
 
 def shown_thread(at: Context, thread: Thread, reader_id: int = 0) -> ThreadObject:
@@ -40,6 +41,7 @@ class ThreadEvent(Event):
 
 
 @event("THREAD_CREATE", intent=Intent.GUILDS, to="channel")
+@wire_name("ThreadCreate")
 class ThreadCreate(ThreadEvent):
     """A thread was created, or the user was added to a thread. Its members get `member`."""
 
@@ -54,6 +56,7 @@ class ThreadCreate(ThreadEvent):
 
 
 @event("THREAD_UPDATE", intent=Intent.GUILDS, to="channel")
+@wire_name("ThreadUpdate")
 class ThreadUpdate(ThreadEvent):
     """A thread's settings changed, or it was archived or unarchived. Counters send no event."""
 
@@ -64,6 +67,7 @@ class ThreadUpdate(ThreadEvent):
 
 
 @event("THREAD_DELETE", intent=Intent.GUILDS, to="channel")
+@wire_name("ThreadDelete")
 class ThreadDelete(ThreadEvent):
     """A thread was deleted, or a person was removed from a private thread."""
 
@@ -81,6 +85,7 @@ class ThreadDelete(ThreadEvent):
 
 
 @event("THREAD_MEMBERS_UPDATE", intent=Intent.GUILD_MEMBERS, to="channel", own=True)
+@wire_name("ThreadMembersUpdate")
 class ThreadMembersUpdate(ThreadEvent):
     """Users joined or left a thread."""
 
@@ -112,6 +117,7 @@ def _added(at: Context, joined: ThreadMember) -> ThreadMemberObject:
 
 
 @event("THREAD_MEMBER_UPDATE", intent=Intent.GUILDS, to="user")
+@wire_name("ThreadMemberUpdate")
 class ThreadMemberUpdate(Event):
     """A thread that the user has joined was unarchived."""
 
@@ -124,6 +130,7 @@ class ThreadMemberUpdate(Event):
 
 
 @event("THREAD_LIST_SYNC", intent=Intent.GUILDS, to="user")
+@wire_name("ThreadListSync")
 class ThreadListSync(Event):
     """The user has gained channels with active threads, or a person's client asked for all."""
 

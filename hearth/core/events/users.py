@@ -4,9 +4,11 @@ from typing import Any
 
 from hearth.core.events.base import PEOPLE, Context, Event, event
 from hearth.core.models.users import PrivateUserObject
+from hearth.core.wire_names import wire_name
 
 
 @event("USER_UPDATE", to="user")
+@wire_name("UserUpdate")
 class UserUpdate(Event):
     """The user's own account changed. `d` is the whole account."""
 
@@ -22,6 +24,7 @@ class UserUpdate(Event):
 
 
 @event("AUTH_SESSION_CHANGE", intent=PEOPLE, to="user")
+@wire_name("AuthSessionChange")
 class AuthSessionChange(Event):
     """The session's token was replaced by a new one."""
 

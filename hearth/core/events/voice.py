@@ -11,9 +11,11 @@ from hearth.core.models.voice import (
     voice_state_object,
     whole_voice_state,
 )
+from hearth.core.wire_names import wire_name
 
 
 @event("VOICE_STATE_UPDATE", intent=Intent.GUILD_VOICE_STATES, to="channel")
+@wire_name("VoiceStateUpdate")
 class VoiceStateUpdate(Event):
     """A user joined or left a voice channel, moved, or changed a voice state."""
 
@@ -47,6 +49,7 @@ class VoiceStateUpdate(Event):
 
 
 @event("VOICE_SERVER_UPDATE", to="user")
+@wire_name("VoiceServerUpdate")
 class VoiceServerUpdate(Event):
     """The address and token for the voice connection of the session that asked for it."""
 
@@ -73,6 +76,7 @@ class VoiceServerUpdate(Event):
 
 
 @event("VOICE_CHANNEL_STATUS_UPDATE", intent=Intent.GUILDS, to="channel")
+@wire_name("VoiceChannelStatusUpdate")
 class VoiceChannelStatusUpdate(Event):
     """A voice channel's status text changed."""
 
@@ -88,6 +92,7 @@ class VoiceChannelStatusUpdate(Event):
 
 
 @event("VOICE_CHANNEL_START_TIME_UPDATE", intent=Intent.GUILDS, to="channel")
+@wire_name("VoiceChannelStartTimeUpdate")
 class VoiceChannelStartTimeUpdate(Event):
     """The first user joined a voice channel, or the last one left it."""
 
@@ -106,6 +111,7 @@ class VoiceChannelStartTimeUpdate(Event):
 
 
 @event("STAGE_INSTANCE_CREATE", intent=Intent.GUILDS, to="channel")
+@wire_name("StageInstanceCreate")
 class StageInstanceCreate(Event):
     """A stage started."""
 
@@ -120,11 +126,13 @@ class StageInstanceCreate(Event):
 
 
 @event("STAGE_INSTANCE_UPDATE", intent=Intent.GUILDS, to="channel")
+@wire_name("StageInstanceUpdate")
 class StageInstanceUpdate(StageInstanceCreate):
     """A stage's topic changed."""
 
 
 @event("STAGE_INSTANCE_DELETE", intent=Intent.GUILDS, to="channel")
+@wire_name("StageInstanceDelete")
 class StageInstanceDelete(StageInstanceCreate):
     """A stage ended."""
 
@@ -141,6 +149,7 @@ class _CallEvent(Event):
 
 
 @event("CALL_UPDATE", intent=PEOPLE, to="channel")
+@wire_name("CallUpdate")
 class CallUpdate(_CallEvent):
     """The list of users that a call rings changed."""
 
@@ -154,6 +163,7 @@ class CallUpdate(_CallEvent):
 
 
 @event("CALL_CREATE", intent=PEOPLE, to="channel")
+@wire_name("CallCreate")
 class CallCreate(CallUpdate):
     """A call started."""
 
@@ -165,6 +175,7 @@ class CallCreate(CallUpdate):
 
 
 @event("CALL_DELETE", intent=PEOPLE, to="channel")
+@wire_name("CallDelete")
 class CallDelete(_CallEvent):
     """A call ended."""
 

@@ -11,6 +11,7 @@ from typing import Literal
 from msgspec import Struct
 
 from hearth.core.imports.foreign import Loss
+from hearth.core.wire_names import wire_name
 
 SourceKind = Literal["discord", "dce", "slack", "hearth"]
 """Discord's API, DiscordChatExporter's files, Slack's export, or the export of another Hearth."""
@@ -92,6 +93,7 @@ class Check(Struct, frozen=True, kw_only=True):
     losses: tuple[Loss, ...] = ()
 
 
+@wire_name("Import")
 class Import(Struct, frozen=True, kw_only=True):
     """One run of an import."""
 
@@ -131,6 +133,7 @@ class Import(Struct, frozen=True, kw_only=True):
         return self.checked is not None and self.checked.again
 
 
+@wire_name("ImportCursor")
 class ImportCursor(Struct, frozen=True, gc=False, kw_only=True):
     """The newest message that a run has read in a channel or thread."""
 
@@ -139,6 +142,7 @@ class ImportCursor(Struct, frozen=True, gc=False, kw_only=True):
     last_id: int
 
 
+@wire_name("ImportedThing")
 class ImportedThing(Struct, frozen=True, gc=False, kw_only=True):
     """Something that has come over.
 
@@ -152,6 +156,7 @@ class ImportedThing(Struct, frozen=True, gc=False, kw_only=True):
     id: int
 
 
+@wire_name("ImportedPage")
 class ImportedPage(Struct, frozen=True, gc=False, kw_only=True):
     """Messages of one channel that have come over. `ids` has 8 bytes for each, ascending."""
 

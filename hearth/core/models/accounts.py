@@ -11,6 +11,7 @@ from hearth.core.models.mail import Email
 from hearth.core.models.members import MemberObject
 from hearth.core.models.users import LoginSettings, Token, UserObject
 from hearth.core.wire import Form, Problem, Snowflake, timestamp
+from hearth.core.wire_names import wire_name
 
 PASSWORD_LENGTH = 8, 128
 """Minimum and maximum characters of a new password. Hashing a longer one takes too much time."""
@@ -48,6 +49,7 @@ ACTIVE, DISABLED, SUSPENDED, DELETED = range(4)
 """The values of `Account.disabled`: no, by the owner, by the operator, and deleted."""
 
 
+@wire_name("Account")
 class Account(Struct, frozen=True, gc=False, kw_only=True):
     """Data of a person or bot that others do not see. Accounts without a row have the defaults."""
 
@@ -62,6 +64,7 @@ class Account(Struct, frozen=True, gc=False, kw_only=True):
     banner: str | None = None
 
 
+@wire_name("TokenUse")
 class TokenUse(Struct, frozen=True, gc=False, kw_only=True):
     """When a token was last used, to within ten minutes."""
 
@@ -69,6 +72,7 @@ class TokenUse(Struct, frozen=True, gc=False, kw_only=True):
     used_at_ms: int
 
 
+@wire_name("SecondFactor")
 class SecondFactor(Struct, frozen=True, gc=False, kw_only=True):
     """An authenticator (RFC 6238): its sealed secret, and the time step of the last code."""
 
@@ -77,6 +81,7 @@ class SecondFactor(Struct, frozen=True, gc=False, kw_only=True):
     step: int = 0
 
 
+@wire_name("RecoveryCode")
 class RecoveryCode(Struct, frozen=True, gc=False, kw_only=True):
     """The keyed hash of a backup code."""
 
@@ -84,6 +89,7 @@ class RecoveryCode(Struct, frozen=True, gc=False, kw_only=True):
     hash: bytes
 
 
+@wire_name("OneTimeLink")
 class OneTimeLink(Struct, frozen=True, gc=False, kw_only=True):
     """A link that works once: "claim" creates the owner's account, "reset" sets a password."""
 
@@ -229,6 +235,7 @@ class HashRenewal(Struct, kw_only=True):
     after: str
 
 
+@wire_name("accounts.TokenObject")
 class TokenObject(Struct, gc=False, kw_only=True):
     """A new token that replaces the old one."""
 

@@ -5,11 +5,13 @@ from msgspec import Struct
 from hearth.core.models.users import UserObject
 from hearth.core.models.webhooks import SourceGuildObject
 from hearth.core.wire import Snowflake
+from hearth.core.wire_names import wire_name
 
 DELETED_TEXT = "[Original Message Deleted]"
 """The content of a copy whose original is gone."""
 
 
+@wire_name("Crosspost")
 class Crosspost(Struct, frozen=True, gc=False, kw_only=True):
     """The copy of a published message for one follower's webhook, in the channel `channel_id`.
 

@@ -2,7 +2,10 @@
 
 from msgspec import Struct
 
+from hearth.core.wire_names import wire_name
 
+
+@wire_name("Asset")
 class Asset(Struct, frozen=True, gc=False, kw_only=True):
     """The blob of a picture at a CDN address. It is deleted together with any of its owners.
 

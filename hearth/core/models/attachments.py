@@ -17,6 +17,7 @@ from hearth.core.file_names import address_name, written_name
 from hearth.core.media import FileContent
 from hearth.core.seal import keyed
 from hearth.core.wire import Snowflake
+from hearth.core.wire_names import wire_name
 
 MOST_FILES = 10
 """Maximum files of a message."""
@@ -53,6 +54,7 @@ class Attachment(Struct, frozen=True, gc=False, array_like=True, kw_only=True):
     waveform: str | None = None
 
 
+@wire_name("StoredFile")
 class StoredFile(Struct, frozen=True, gc=False, kw_only=True):
     """The database row of an attachment, by which its address finds the blob.
 
@@ -74,6 +76,7 @@ class StoredFile(Struct, frozen=True, gc=False, kw_only=True):
     reader_id: int | None = None
 
 
+@wire_name("PendingUpload")
 class PendingUpload(FileContent, frozen=True, gc=False, kw_only=True):
     """An upload that is sent before its message. `blob` is None until the bytes have arrived."""
 

@@ -13,6 +13,7 @@ from hearth.core.models.threads import ThreadObject
 from hearth.core.models.users import UserObject
 from hearth.core.models.webhooks import WebhookObject
 from hearth.core.wire import Snowflake
+from hearth.core.wire_names import wire_name
 
 
 class AuditAction(IntEnum):
@@ -101,6 +102,7 @@ TARGETS_USER = frozenset(
 """Actions whose target is a user: of a message, its author."""
 
 
+@wire_name("AuditEntry")
 class AuditEntry(Struct, frozen=True, gc=False, kw_only=True):
     """One action in a guild. `changes` and `options` are JSON in the form of the API.
 

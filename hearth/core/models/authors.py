@@ -2,6 +2,8 @@
 
 from msgspec import Struct
 
+from hearth.core.wire_names import wire_name
+
 DISCORD = "discord"
 """The service whose accounts a bot can reach, and with which people can log in."""
 
@@ -9,6 +11,7 @@ PRESENT, NAMELESS, ERASED = range(3)
 """The states of an author: shown by name, shown without a name, or left out with all messages."""
 
 
+@wire_name("Origin")
 class Origin(Struct, frozen=True, gc=False, kw_only=True):
     """The service that a guild was imported from, and the guild's ID there.
 
@@ -23,6 +26,7 @@ class Origin(Struct, frozen=True, gc=False, kw_only=True):
     invite_code: str | None = None
 
 
+@wire_name("ImportedAuthor")
 class ImportedAuthor(Struct, frozen=True, gc=False, kw_only=True):
     """A person or bot of one imported guild. The `User` with the same `id` has name and picture.
 
@@ -44,6 +48,7 @@ class ImportedAuthor(Struct, frozen=True, gc=False, kw_only=True):
     state: int = PRESENT
 
 
+@wire_name("FormerAccess")
 class FormerAccess(Struct, frozen=True, gc=False, kw_only=True):
     """An author's overwrite in a channel, or their membership in a private `thread`."""
 
@@ -54,6 +59,7 @@ class FormerAccess(Struct, frozen=True, gc=False, kw_only=True):
     deny: int = 0
 
 
+@wire_name("Claim")
 class Claim(Struct, frozen=True, gc=False, kw_only=True):
     """The account that an author's messages belong to.
 
@@ -77,6 +83,7 @@ class Move(Struct, frozen=True, gc=False, array_like=True):
     mentioned: bool
 
 
+@wire_name("ClaimRequest")
 class ClaimRequest(Struct, frozen=True, gc=False, kw_only=True):
     """A claim that waits for an administrator. It has a `proof` if only a ban stands in its way."""
 
@@ -88,6 +95,7 @@ class ClaimRequest(Struct, frozen=True, gc=False, kw_only=True):
     proof: str | None = None
 
 
+@wire_name("ClaimSecret")
 class ClaimSecret(Struct, frozen=True, gc=False, kw_only=True):
     """The keyed hash of an author's newest code or personal link (`kind`).
 
@@ -103,6 +111,7 @@ class ClaimSecret(Struct, frozen=True, gc=False, kw_only=True):
     guesses: int = 0
 
 
+@wire_name("AuthorSweep")
 class AuthorSweep(Struct, frozen=True, gc=False, kw_only=True):
     """A change of an author's claim or state that the messages do not show yet.
 
@@ -115,6 +124,7 @@ class AuthorSweep(Struct, frozen=True, gc=False, kw_only=True):
     user_id: int | None = None
 
 
+@wire_name("Objection")
 class Objection(Struct, frozen=True, gc=False, kw_only=True):
     """The `state` in which imports bring a person who asked for deletion.
 

@@ -9,6 +9,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from hearth.core.display_names import limits
 from hearth.core.models.users import UserObject
 from hearth.core.wire import Form, Problem, Snowflake
+from hearth.core.wire_names import wire_name
 
 
 class Trigger(IntEnum):
@@ -64,6 +65,7 @@ class RuleAction(Struct, frozen=True, gc=False, kw_only=True, omit_defaults=True
     duration_s: int = 0
 
 
+@wire_name("AutomodRule")
 class AutomodRule(Struct, frozen=True, gc=False, kw_only=True):
     """A rule of a guild. Alerts quote only channels that `editor_id`, its last editor, can read.
 

@@ -6,10 +6,12 @@ from msgspec import Meta, Struct
 
 from hearth.core.models.users import User, UserObject, user_json
 from hearth.core.wire import Snowflake
+from hearth.core.wire_names import wire_name
 
 DAY_S = 24 * 3600
 
 
+@wire_name("Ban")
 class Ban(Struct, frozen=True, gc=False, kw_only=True):
     """A user who cannot join a guild.
 
@@ -24,6 +26,7 @@ class Ban(Struct, frozen=True, gc=False, kw_only=True):
     reason_shown: bool = False
 
 
+@wire_name("BanSweep")
 class BanSweep(Struct, frozen=True, gc=False, kw_only=True):
     """A running deletion of a banned user's messages, with IDs from `oldest` to `newest`.
 

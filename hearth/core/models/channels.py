@@ -20,6 +20,7 @@ from hearth.core.models.forums import (
     tag_object,
 )
 from hearth.core.wire import Bits, Form, Problem, Snowflake, timestamp
+from hearth.core.wire_names import wire_name
 
 
 class ChannelType(IntEnum):
@@ -81,6 +82,7 @@ class Overwrite(Struct, frozen=True, gc=False):
     deny: int = 0
 
 
+@wire_name("Channel")
 class Channel(Struct, frozen=True, gc=False, kw_only=True):
     """A channel or thread. A private channel has no guild (`hearth.core.models.private`).
 

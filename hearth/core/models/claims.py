@@ -6,6 +6,7 @@ from msgspec import Meta, Struct
 
 from hearth.core.models.users import UserObject
 from hearth.core.wire import Snowflake
+from hearth.core.wire_names import wire_name
 
 Name = Annotated[str, Meta(max_length=100)]
 Secret = Annotated[str, Meta(max_length=500)]
@@ -18,6 +19,7 @@ class VisitorAsked(Struct, kw_only=True):
     username: Name = ""
 
 
+@wire_name("claims.GreetingObject")
 class GreetingObject(Struct, kw_only=True):
     """The reply to a visitor: whether the bot sends links, and the author of their link."""
 

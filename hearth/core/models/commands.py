@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from hearth.core.models.users import UserObject
 from hearth.core.operations import Created
+from hearth.core.wire_names import wire_name
 
 
 class CommandType:
@@ -91,6 +92,7 @@ class Option(Struct, frozen=True, gc=False, kw_only=True):
     description_localized: str | UnsetType = UNSET
 
 
+@wire_name("Command")
 class Command(Struct, frozen=True, gc=False, kw_only=True):
     """A command of an application. A global command has no `guild_id`.
 
@@ -125,6 +127,7 @@ class CommandOverwrite(Struct, frozen=True, gc=False):
     permission: bool
 
 
+@wire_name("CommandPermissions")
 class CommandPermissions(Struct, frozen=True, gc=False, kw_only=True):
     """A guild's overwrites for one command, or for all commands of an application.
 

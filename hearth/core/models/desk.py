@@ -9,6 +9,7 @@ from hearth.core.models.audit import AuditEntryObject
 from hearth.core.models.members import MAX_TIMEOUT_MS, MemberObject
 from hearth.core.models.users import UserObject
 from hearth.core.wire import Form, Problem, Snowflake, parse_timestamp, timestamp
+from hearth.core.wire_names import wire_name
 
 DAY_MS = 86_400_000
 
@@ -16,6 +17,7 @@ MOST_AT_ONCE = 200
 """Maximum members in one action."""
 
 
+@wire_name("Arrival")
 class Arrival(Struct, frozen=True, gc=False, kw_only=True):
     """The invite with which a person last joined a guild. It outlives invite and membership."""
 
@@ -25,6 +27,7 @@ class Arrival(Struct, frozen=True, gc=False, kw_only=True):
     inviter_id: int | None = None
 
 
+@wire_name("FormerName")
 class FormerName(Struct, frozen=True, gc=False, kw_only=True):
     """A name that a person had as a member of a guild. `folded` is its form for searches."""
 
@@ -35,6 +38,7 @@ class FormerName(Struct, frozen=True, gc=False, kw_only=True):
     until_ms: int
 
 
+@wire_name("MemberFlag")
 class MemberFlag(Struct, frozen=True, gc=False, kw_only=True):
     """A moderator's mark on a person. It stays if the person leaves and comes back."""
 
@@ -42,6 +46,7 @@ class MemberFlag(Struct, frozen=True, gc=False, kw_only=True):
     user_id: int
 
 
+@wire_name("ModeratorNote")
 class ModeratorNote(Struct, frozen=True, gc=False, kw_only=True):
     """A text about a person, for the moderators of a guild."""
 
@@ -52,6 +57,7 @@ class ModeratorNote(Struct, frozen=True, gc=False, kw_only=True):
     content: str
 
 
+@wire_name("Visit")
 class Visit(Struct, frozen=True, gc=False, kw_only=True):
     """The last day on which an account used the server, in days since 1970 (UTC)."""
 

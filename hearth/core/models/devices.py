@@ -8,6 +8,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from hearth.core.display_names import limits
 from hearth.core.push_faults import fault_name
 from hearth.core.wire import Form, Problem, timestamp
+from hearth.core.wire_names import wire_name
 
 MOST_DEVICES = 20
 """Maximum devices per person. One more replaces the device whose login was unused the longest."""
@@ -19,6 +20,7 @@ Provider = Literal["web_push", "unified_push", "gcm"]
 """The kind of a push service. `gcm` is Discord's name for Firebase Cloud Messaging."""
 
 
+@wire_name("StoredDevice")
 class StoredDevice(Struct, frozen=True, gc=False, kw_only=True):
     """A registered device. `address` and `auth` are sealed, because they allow sending to it.
 
@@ -38,6 +40,7 @@ class StoredDevice(Struct, frozen=True, gc=False, kw_only=True):
     created_at_ms: int
 
 
+@wire_name("DeviceUse")
 class DeviceUse(Struct, frozen=True, gc=False, kw_only=True):
     """The result of sending to a device: the time of the last success, and the last fault since."""
 

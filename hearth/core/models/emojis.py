@@ -6,6 +6,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.models.users import User, UserObject, user_json
 from hearth.core.wire import Snowflake
+from hearth.core.wire_names import wire_name
 
 MOST_EMOJIS = 50
 """Maximum static emojis of a guild, and maximum animated ones."""
@@ -13,6 +14,7 @@ MOST_EMOJIS = 50
 MOST_IMAGE_BYTES = 256 * 1024
 
 
+@wire_name("Emoji")
 class Emoji(Struct, frozen=True, gc=False, kw_only=True):
     """An emoji of a guild. If `roles` is not empty, only they may use it. `user_id` created it."""
 
@@ -27,6 +29,7 @@ class Emoji(Struct, frozen=True, gc=False, kw_only=True):
     require_colons: bool = True
 
 
+@wire_name("EmojiImage")
 class EmojiImage(Struct, frozen=True, gc=False, kw_only=True):
     """The picture of an emoji as early versions stored it. Today it is an `Asset`."""
 

@@ -2,10 +2,13 @@
 
 from msgspec import Struct
 
+from hearth.core.wire_names import wire_name
+
 DELETED_NAME = "[Deleted]"
 """Stands in for a title, name or text that was erased."""
 
 
+@wire_name("Copy")
 class Copy(Struct, frozen=True, gc=False, kw_only=True):
     """A message that repeats text of the message, thread or user `source_id`.
 
@@ -20,6 +23,7 @@ class Copy(Struct, frozen=True, gc=False, kw_only=True):
     hidden: bool = False
 
 
+@wire_name("KeptTitle")
 class KeptTitle(Struct, frozen=True, gc=False, kw_only=True):
     """The title of a thread that a ban has removed, for the undo."""
 
@@ -29,6 +33,7 @@ class KeptTitle(Struct, frozen=True, gc=False, kw_only=True):
     name: str
 
 
+@wire_name("Erasure")
 class Erasure(Struct, frozen=True, gc=False, kw_only=True):
     """The finished step of an account's deletion: NAMELESS, or ERASED after a purge."""
 

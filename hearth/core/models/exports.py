@@ -6,6 +6,7 @@ from typing import Annotated, Literal
 from msgspec import Meta, Struct
 
 from hearth.core.wire import timestamp
+from hearth.core.wire_names import wire_name
 
 QUEUED, RUNNING, FAILED, COMPLETED = range(4)
 """The values of `Harvest.status`. They are stored, so never change them. RUNNING is not stored."""
@@ -14,6 +15,7 @@ KEEP_MS = 7 * 24 * 3_600_000
 """Time for which the file of an export is kept: a week."""
 
 
+@wire_name("Harvest")
 class Harvest(Struct, frozen=True, gc=False, kw_only=True):
     """The last export that a person requested. `id` is the name of its file."""
 
@@ -69,6 +71,7 @@ def harvest_object(harvest: Harvest) -> HarvestObject:
 # Exports of guilds
 
 
+@wire_name("GuildExport")
 class GuildExport(Struct, frozen=True, gc=False, kw_only=True):
     """The last export that the owner of a guild requested. `id` is the name of its file."""
 

@@ -23,8 +23,10 @@ from hearth.core.models.users import User
 from hearth.core.models.voice import Call, StageInstance, VoiceChannel, VoiceState
 from hearth.core.models.webhooks import Webhook
 from hearth.core.wire import Snowflake, timestamp
+from hearth.core.wire_names import wire_name
 
 
+@wire_name("Guild")
 class Guild(Struct, frozen=True, gc=False, kw_only=True):
     """A guild (Discord reference, "Guild resource"). The @everyone role has the ID of the guild."""
 

@@ -6,11 +6,13 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.models.users import Application, User, UserObject, user_object
 from hearth.core.wire import Bits, Snowflake
+from hearth.core.wire_names import wire_name
 
 BOT = "bot"
 COMMANDS = "applications.commands"
 
 
+@wire_name("Integration")
 class Integration(Struct, frozen=True, gc=False, kw_only=True):
     """An application in a guild. `user_id` is the person who added it, member or not.
 

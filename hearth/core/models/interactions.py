@@ -7,6 +7,7 @@ from msgspec import UNSET, Struct, UnsetType
 
 from hearth.core.models.interaction_metadata import InteractionRecord
 from hearth.core.models.messages import MessageObject
+from hearth.core.wire_names import wire_name
 
 TOKEN_MS = 15 * 60_000
 """Time from the start of an interaction until its token expires."""
@@ -31,6 +32,7 @@ class CallbackType(IntEnum):
     MODAL = 9
 
 
+@wire_name("Interaction")
 class Interaction(Struct, frozen=True, gc=False, kw_only=True):
     """An interaction. It is stored once it has an answer.
 
@@ -55,6 +57,7 @@ class Interaction(Struct, frozen=True, gc=False, kw_only=True):
         return _record(self.record)
 
 
+@wire_name("EphemeralMessage")
 class EphemeralMessage(Struct, frozen=True, gc=False, kw_only=True):
     """A message that only the user `user_id` sees. `record` has the form of the message log."""
 

@@ -10,6 +10,7 @@ from hearth.core.models.guilds import Guild
 from hearth.core.models.roles import Role, RoleColorsObject, role_object
 from hearth.core.models.users import User, UserObject, user_json
 from hearth.core.wire import Form, Snowflake, path_id, timestamp
+from hearth.core.wire_names import wire_name
 
 HAS_TARGET_USERS = 1 << 4
 """The flag of an invite that only certain users can accept."""
@@ -18,6 +19,7 @@ STREAM = 1
 """The `target_type` of an invite to a member's stream."""
 
 
+@wire_name("Invite")
 class Invite(Struct, frozen=True, gc=False, kw_only=True):
     """An invite to a guild. A `max_age_s` or `max_uses` of 0 means no limit.
 

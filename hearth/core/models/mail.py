@@ -8,6 +8,7 @@ from msgspec import Meta, Struct
 
 from hearth.core.text.addresses import deliverable_email
 from hearth.core.wire import Problem
+from hearth.core.wire_names import wire_name
 
 MOST_ADDRESS = 254
 """Maximum characters of an address (RFC 5321)."""
@@ -16,6 +17,7 @@ _LABEL = r"[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?"
 _ADDRESS = re.compile(rf"[\w.!#$%&'*+/=?^`{{|}}~-]{{1,64}}@{_LABEL}(?:\.{_LABEL})*", re.A | re.I)
 
 
+@wire_name("MailAddress")
 class MailAddress(Struct, frozen=True, gc=False, kw_only=True):
     """A person's e-mail address: sealed, and as a keyed hash that finds it."""
 
@@ -26,6 +28,7 @@ class MailAddress(Struct, frozen=True, gc=False, kw_only=True):
     """When the person confirmed the address; None until then."""
 
 
+@wire_name("QueuedLetter")
 class QueuedLetter(Struct, frozen=True, gc=False, kw_only=True):
     """A letter that waits for the mail server. `content` is a sealed `Letter`."""
 
@@ -37,6 +40,7 @@ class QueuedLetter(Struct, frozen=True, gc=False, kw_only=True):
     tries: int = 0
 
 
+@wire_name("Digest")
 class Digest(Struct, frozen=True, gc=False, kw_only=True):
     """The last digest that a person got, and the newest message in it."""
 
@@ -45,6 +49,7 @@ class Digest(Struct, frozen=True, gc=False, kw_only=True):
     message_id: int
 
 
+@wire_name("KnownDevice")
 class KnownDevice(Struct, frozen=True, gc=False, kw_only=True):
     """A device from which a person has logged in, as a keyed hash."""
 

@@ -9,8 +9,10 @@ from hearth.core.backup_records import Record
 from hearth.core.ports.backups import Counts
 from hearth.core.ports.voice import Health
 from hearth.core.take_over import Doubt
+from hearth.core.wire_names import wire_name
 
 
+@wire_name("StoredSettings")
 class StoredSettings(Struct, frozen=True, gc=False, kw_only=True):
     """The one row with all settings of the console. `content` is a sealed JSON object."""
 
@@ -42,6 +44,7 @@ class SettingsShown(Struct):
     settings: dict[str, SettingShown]
 
 
+@wire_name("Figures")
 class Figures(Struct, frozen=True, gc=False, kw_only=True):
     """The figures of the `step_s` seconds from `at_s` on, of which `minutes` were measured.
 

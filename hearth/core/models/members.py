@@ -18,6 +18,7 @@ from hearth.core.wire import (
     skipping_null,
     timestamp,
 )
+from hearth.core.wire_names import wire_name
 
 MAX_TIMEOUT_MS = 28 * 24 * 3600 * 1000
 """Maximum length of a timeout in milliseconds."""
@@ -40,6 +41,7 @@ class Hold:
     """The member is a bot whose owner was kicked or banned. It cannot even read."""
 
 
+@wire_name("Member")
 class Member(Struct, frozen=True, gc=False, kw_only=True):
     """A user's membership in a guild. `roles` are ascending IDs without @everyone.
 
@@ -76,6 +78,7 @@ class Member(Struct, frozen=True, gc=False, kw_only=True):
         return (self.communication_disabled_until_ms or 0) > wall_ms
 
 
+@wire_name("Departure")
 class Departure(Struct, frozen=True, gc=False, kw_only=True):
     """The sanctions that a member had when they last left a guild."""
 

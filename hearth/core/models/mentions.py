@@ -2,7 +2,10 @@
 
 from msgspec import Struct
 
+from hearth.core.wire_names import wire_name
 
+
+@wire_name("Mention")
 class Mention(Struct, frozen=True, gc=False, kw_only=True):
     """A message that mentions `target_id`: a user, a role, or the guild for everyone.
 

@@ -11,6 +11,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from hearth.core.models.settings import NotificationSettings, Setting
 from hearth.core.push_faults import fault_name
 from hearth.core.wire import Form, Problem, Snowflake, timestamp
+from hearth.core.wire_names import wire_name
 
 PREFERENCES = 16
 """The kind of `Setting` with notification preferences. Kinds below it belong to Discord."""
@@ -94,6 +95,7 @@ class Decision(Struct, frozen=True, gc=False, array_like=True, kw_only=True):
     detail: str = ""
 
 
+@wire_name("Decisions")
 class Decisions(Struct, frozen=True, gc=False, kw_only=True):
     """A person's last decisions as they are stored: `data` is their MessagePack, oldest first."""
 

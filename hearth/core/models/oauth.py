@@ -8,6 +8,7 @@ from hearth.core.models.guilds import GuildObject
 from hearth.core.models.integrations import BOT, COMMANDS
 from hearth.core.models.users import Application, User, UserObject, user_object
 from hearth.core.wire import Bits, Snowflake
+from hearth.core.wire_names import wire_name
 
 WEBHOOK = "webhook.incoming"
 UPDATE_COMMANDS = "applications.commands.update"
@@ -42,6 +43,7 @@ def scopes_in(text: str) -> tuple[str, ...]:
 # Stored types
 
 
+@wire_name("Authorization")
 class Authorization(Struct, frozen=True, gc=False, kw_only=True):
     """All scopes that a person has granted an application. Its codes and tokens end with it."""
 
@@ -51,6 +53,7 @@ class Authorization(Struct, frozen=True, gc=False, kw_only=True):
     created_at_ms: int
 
 
+@wire_name("AuthorizationCode")
 class AuthorizationCode(Struct, frozen=True, gc=False, kw_only=True):
     """A code that an application exchanges for tokens. Only its SHA-256 is stored.
 
@@ -74,6 +77,7 @@ class AuthorizationCode(Struct, frozen=True, gc=False, kw_only=True):
     used: bool = False
 
 
+@wire_name("AccessToken")
 class AccessToken(Struct, frozen=True, gc=False, kw_only=True):
     """A Bearer token with its refresh token and the code that both descend from, each as SHA-256.
 
@@ -89,6 +93,7 @@ class AccessToken(Struct, frozen=True, gc=False, kw_only=True):
     code_hash: bytes | None = None
 
 
+@wire_name("SigningKey")
 class SigningKey(Struct, frozen=True, gc=False, kw_only=True):
     """An RSA key that signs ID tokens: PKCS 8, sealed with the server's key."""
 
@@ -190,6 +195,7 @@ class AuthorizeObject(Struct, gc=False, kw_only=True):
     guilds: list[GuildChoice]
 
 
+@wire_name("oauth.LocationObject")
 class LocationObject(Struct, gc=False):
     """The address that the browser opens next."""
 

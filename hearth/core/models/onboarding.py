@@ -14,10 +14,12 @@ from hearth.core.models.welcome_screens import (
     settings_emoji_object,
 )
 from hearth.core.wire import Snowflake
+from hearth.core.wire_names import wire_name
 
 Ids = Annotated[list[Snowflake], Meta(max_length=50)]
 
 
+@wire_name("onboarding.OptionForm")
 class OptionForm(Struct, kw_only=True):
     """An answer in a request. An unknown `id` stands for a new answer."""
 

@@ -4,11 +4,13 @@ from msgspec import Struct
 
 from hearth.core.take_over import Doubt, doubt_of
 from hearth.core.wire import timestamp
+from hearth.core.wire_names import wire_name
 
 NOBODY = (1 << 32) - 1
 """The system user of a call whose caller is unknown."""
 
 
+@wire_name("OperatorEntry")
 class OperatorEntry(Struct, frozen=True, gc=False, kw_only=True):
     """One access by an operator. `uid` is the user of the operating system, for commands."""
 
@@ -25,6 +27,7 @@ class OperatorEntry(Struct, frozen=True, gc=False, kw_only=True):
     """Whether the request ended with an error."""
 
 
+@wire_name("Alert")
 class Alert(Struct, frozen=True, gc=False, kw_only=True):
     """A problem of the server, and what to do about it."""
 

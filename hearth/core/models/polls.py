@@ -13,6 +13,7 @@ from hearth.core.models.embeds import EmbedFieldObject, EmbedObject
 from hearth.core.models.reactions import ReactionEmoji, ReactionEmojiObject, reaction_emoji_object
 from hearth.core.models.users import UserObject
 from hearth.core.wire import Problem, Snowflake, encode, timestamp
+from hearth.core.wire_names import wire_name
 
 MOST_ANSWERS = 10
 """Maximum answers of a poll."""
@@ -66,6 +67,7 @@ class Poll(Struct, frozen=True, gc=False, array_like=True, kw_only=True):
         return self.counts is None and wall_ms < self.ends_at_ms
 
 
+@wire_name("OpenPoll")
 class OpenPoll(Struct, frozen=True, gc=False, kw_only=True):
     """A poll that has no result message yet, and the time at which it gets one."""
 

@@ -9,11 +9,13 @@ from hearth.core.models.channels import Channel, ChannelType
 from hearth.core.models.members import Member, Nick
 from hearth.core.models.users import User, UserObject, user_json
 from hearth.core.wire import Form, Problem, Snowflake, timestamp
+from hearth.core.wire_names import wire_name
 
 MOST_RECIPIENTS = 10
 """Maximum people in a group DM, with its owner."""
 
 
+@wire_name("Recipient")
 class Recipient(Struct, frozen=True, gc=False, kw_only=True):
     """A person in a private channel. `open` tells whether the channel is in their list."""
 

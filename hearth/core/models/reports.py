@@ -7,6 +7,7 @@ from msgspec import Meta, Struct
 from hearth.core.ids import created_ms
 from hearth.core.models.users import UserObject
 from hearth.core.wire import Snowflake, timestamp
+from hearth.core.wire_names import wire_name
 
 OPEN = "open"
 """The state of a report or appeal until somebody decides it."""
@@ -25,6 +26,7 @@ class Quote(Struct, frozen=True, gc=False, kw_only=True):
     files: tuple[str, ...] = ()
 
 
+@wire_name("Report")
 class Report(Struct, frozen=True, gc=False, kw_only=True):
     """A member's report on the person `user_id`, and on their message if there is a `message_id`.
 
@@ -55,6 +57,7 @@ class Report(Struct, frozen=True, gc=False, kw_only=True):
     seen: bool = False
 
 
+@wire_name("Appeal")
 class Appeal(Struct, frozen=True, gc=False, kw_only=True):
     """A request to lift the ban `ban_id`. If the operator decides, there is no `moderator_id`."""
 

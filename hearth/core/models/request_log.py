@@ -6,6 +6,8 @@ from typing import Literal
 from msgspec import Struct
 from msgspec.structs import replace
 
+from hearth.core.wire_names import wire_name
+
 MOST_REFUSALS = 100
 """Maximum entries in the request log of one application."""
 
@@ -32,6 +34,7 @@ class Refusal(Struct, frozen=True, gc=False, kw_only=True):
     count: int = 1
 
 
+@wire_name("RequestLog")
 class RequestLog(Struct, frozen=True, gc=False, kw_only=True):
     """The refusals of an application, the newest first."""
 

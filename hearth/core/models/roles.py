@@ -7,11 +7,13 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.display_names import limits
 from hearth.core.wire import Bits, Form, Problem
+from hearth.core.wire_names import wire_name
 
 MOST_ROLES = 250
 """Maximum roles of a guild."""
 
 
+@wire_name("Role")
 class Role(Struct, frozen=True, gc=False, kw_only=True):
     """A role of a guild.
 

@@ -6,6 +6,7 @@ from msgspec import UNSET, Struct, UnsetType
 
 from hearth.core.models.messages import MessageObject
 from hearth.core.wire import Form, Problem, parse_timestamp, timestamp
+from hearth.core.wire_names import wire_name
 
 MOST_SAVED = 200
 """Maximum saved messages per person."""
@@ -14,6 +15,7 @@ SUMMARY = 100
 """Maximum characters of a message in its summary."""
 
 
+@wire_name("SavedMessage")
 class SavedMessage(Struct, frozen=True, gc=False, kw_only=True):
     """A message that a person saved. `due_at_ms` is the time of the reminder, if there is one.
 

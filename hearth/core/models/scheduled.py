@@ -9,6 +9,7 @@ from hearth.core.models.attachments import Attachment, AttachmentObject
 from hearth.core.models.messages import Files, StickerIds
 from hearth.core.models.stickers import StickerItem, StickerItemObject, sticker_item
 from hearth.core.wire import Form, Nonce, Problem, Snowflake, parse_timestamp, timestamp
+from hearth.core.wire_names import wire_name
 
 MOST_SCHEDULED = 100
 """Maximum waiting messages per person."""
@@ -19,6 +20,7 @@ NONCES = 17
 Text = Annotated[str, Meta(max_length=2000)]
 
 
+@wire_name("ScheduledMessage")
 class ScheduledMessage(Struct, frozen=True, gc=False, kw_only=True):
     """A message that waits for its time. With an error, it waits for its author instead.
 
@@ -42,6 +44,7 @@ class ScheduledMessage(Struct, frozen=True, gc=False, kw_only=True):
     pushed: bool = True
 
 
+@wire_name("ScheduledLogin")
 class ScheduledLogin(Struct, frozen=True, gc=False, kw_only=True):
     """The login session that last wrote a scheduled message. `login` is the hash of its token."""
 

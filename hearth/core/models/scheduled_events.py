@@ -5,6 +5,7 @@ from typing import Final
 from msgspec import Struct
 
 from hearth.core.ids import first_id
+from hearth.core.wire_names import wire_name
 
 STAGE: Final = 1
 VOICE: Final = 2
@@ -57,6 +58,7 @@ class EventException(Struct, frozen=True, gc=False, kw_only=True, omit_defaults=
         return first_id(self.original_ms)
 
 
+@wire_name("ScheduledEvent")
 class ScheduledEvent(Struct, frozen=True, gc=False, kw_only=True):
     """An event of a guild. Snapshots hold the events that are scheduled or active.
 
@@ -93,6 +95,7 @@ class ScheduledEvent(Struct, frozen=True, gc=False, kw_only=True):
         return self.status in (SCHEDULED, ACTIVE)
 
 
+@wire_name("Attendance")
 class Attendance(Struct, frozen=True, gc=False, kw_only=True):
     """A member's answer to an event. It is deleted when the member leaves.
 

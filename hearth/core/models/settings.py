@@ -8,6 +8,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from hearth.core.models.social import Note, Relationship
 from hearth.core.models.users import ReadState
 from hearth.core.wire import Form, Problem, Snowflake, parse_timestamp, timestamp
+from hearth.core.wire_names import wire_name
 
 LEGACY = 0
 """The kind of settings in JSON. The kinds 1 to 3 are protocol buffers of clients."""
@@ -21,6 +22,7 @@ INHERIT = 3
 MOST_OVERRIDES = 1000
 
 
+@wire_name("Setting")
 class Setting(Struct, frozen=True, gc=False, kw_only=True):
     """One kind of a person's settings, as bytes."""
 
@@ -45,6 +47,7 @@ class ChannelOverride(Struct, frozen=True, gc=False, kw_only=True):
         return self.muted and (self.mute_until_ms is None or wall_ms < self.mute_until_ms)
 
 
+@wire_name("NotificationSettings")
 class NotificationSettings(Struct, frozen=True, gc=False, kw_only=True):
     """The notification settings of a guild, or of private channels if `guild_id` is 0."""
 
@@ -69,6 +72,7 @@ class NotificationSettings(Struct, frozen=True, gc=False, kw_only=True):
         return self.muted and (self.mute_until_ms is None or wall_ms < self.mute_until_ms)
 
 
+@wire_name("PinAck")
 class PinAck(Struct, frozen=True, gc=False, kw_only=True):
     """The newest pin of a channel that a person has seen."""
 
@@ -77,6 +81,7 @@ class PinAck(Struct, frozen=True, gc=False, kw_only=True):
     at_ms: int
 
 
+@wire_name("DismissedMention")
 class DismissedMention(Struct, frozen=True, gc=False, kw_only=True):
     """A mention that a person removed from the list of recent mentions."""
 

@@ -9,6 +9,7 @@ from hearth.core.models.channels import OverwriteRequest
 from hearth.core.models.desk import MOST_AT_ONCE
 from hearth.core.models.members import MemberObject
 from hearth.core.wire import Bits, Form, Problem, Snowflake
+from hearth.core.wire_names import wire_name
 
 
 class ViewQuery(Form, kw_only=True):
@@ -81,6 +82,7 @@ class EffectObject(Struct, gc=False, kw_only=True):
     includes_you: bool
 
 
+@wire_name("sight.DryRunObject")
 class DryRunObject(Struct, gc=False, kw_only=True):
     """The effects of a change, in the channels that the caller sees."""
 

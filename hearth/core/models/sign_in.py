@@ -10,6 +10,7 @@ from hearth.core.ids import created_ms
 from hearth.core.models.accounts import GivenPassword, GlobalName
 from hearth.core.models.users import LoginObject
 from hearth.core.wire import timestamp
+from hearth.core.wire_names import wire_name
 
 Ticket = Annotated[str, Meta(max_length=4096)]
 """A sealed text that an earlier reply gave to the client."""
@@ -21,6 +22,7 @@ PasskeyName = Annotated[str, limits(1, 32)]
 ProviderId = Annotated[str, Meta(max_length=32)]
 
 
+@wire_name("Passkey")
 class Passkey(Struct, frozen=True, gc=False, kw_only=True):
     """The public part of a passkey. It works only while the server has the same `domain`."""
 
@@ -34,6 +36,7 @@ class Passkey(Struct, frozen=True, gc=False, kw_only=True):
     used_at_ms: int | None = None
 
 
+@wire_name("UsedChallenge")
 class UsedChallenge(Struct, frozen=True, gc=False, kw_only=True):
     """A challenge that a passkey has answered. It is kept until its ticket expires."""
 
@@ -42,6 +45,7 @@ class UsedChallenge(Struct, frozen=True, gc=False, kw_only=True):
     expires_at_ms: int
 
 
+@wire_name("Identity")
 class Identity(Struct, frozen=True, gc=False, kw_only=True):
     """A person's account at a provider of OpenID Connect. `issuer` has no slash at its end."""
 

@@ -7,6 +7,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.models.users import User, UserObject, user_object
 from hearth.core.wire import timestamp
+from hearth.core.wire_names import wire_name
 
 MOST_RELATIONSHIPS = 1000
 """Maximum friends and requests of a person, and maximum blocked users."""
@@ -26,6 +27,7 @@ class RelationshipType(IntEnum):
     OUTGOING = 4
 
 
+@wire_name("Relationship")
 class Relationship(Struct, frozen=True, gc=False, kw_only=True):
     """The relationship of `user_id` to `other_id`. The other user has a row too, unless blocked."""
 
@@ -36,6 +38,7 @@ class Relationship(Struct, frozen=True, gc=False, kw_only=True):
     nickname: str | None = None
 
 
+@wire_name("Note")
 class Note(Struct, frozen=True, gc=False, kw_only=True):
     """A private note of a user about another user."""
 

@@ -7,6 +7,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from hearth.core.display_names import limits
 from hearth.core.models.users import User, UserObject, user_json
 from hearth.core.wire import Snowflake
+from hearth.core.wire_names import wire_name
 
 MOST_SOUNDS = 48
 """Maximum sounds of a guild."""
@@ -24,6 +25,7 @@ FULL_VOLUME = 1_000_000
 """The stored form of the volume 1."""
 
 
+@wire_name("Sound")
 class Sound(Struct, frozen=True, gc=False, kw_only=True):
     """A sound of a guild, or with `guild_id` 0 a default sound. `user_id` created it."""
 

@@ -6,6 +6,7 @@ from typing import Annotated, Any
 from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.models.users import User, UserObject, user_json
+from hearth.core.wire_names import wire_name
 
 MOST_STICKERS = 60
 """Maximum stickers of a guild."""
@@ -20,6 +21,7 @@ PNG, APNG, GIF = 1, 2, 4
 """Format types. 3 is Lottie, which is not supported."""
 
 
+@wire_name("Sticker")
 class Sticker(Struct, frozen=True, gc=False, kw_only=True):
     """A sticker of a guild. `tags` names a related emoji, `user_id` created it."""
 

@@ -9,6 +9,7 @@ from hearth.core.models.channels import OverwriteObject
 from hearth.core.models.guild_forms import GuildName
 from hearth.core.models.roles import RoleColorsObject
 from hearth.core.models.users import UserObject
+from hearth.core.wire_names import wire_name
 
 
 class TemplateRole(Struct, gc=False, kw_only=True):
@@ -94,6 +95,7 @@ class TemplateGuild(Struct, gc=False, kw_only=True):
     region: None = None
 
 
+@wire_name("Template")
 class Template(Struct, frozen=True, gc=False, kw_only=True):
     """The template of a guild. Everybody who knows its `code` can read and use it."""
 

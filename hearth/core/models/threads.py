@@ -13,6 +13,7 @@ from hearth.core.models.channels import ArchiveMinutes, Channel, ChannelName, Ch
 from hearth.core.models.members import MemberObject
 from hearth.core.text.words import words
 from hearth.core.wire import Form, Problem, Snowflake, parse_timestamp, timestamp
+from hearth.core.wire_names import wire_name
 
 PINNED = 1 << 1
 """The flag of a post that stays at the top of its forum. It is never archived automatically."""
@@ -21,6 +22,7 @@ MOST_COUNTED_MEMBERS = 50
 """Maximum `member_count`, as on Discord."""
 
 
+@wire_name("ThreadMember")
 class ThreadMember(Struct, frozen=True, gc=False, kw_only=True):
     """A member of a guild who has joined one of its threads."""
 
@@ -30,6 +32,7 @@ class ThreadMember(Struct, frozen=True, gc=False, kw_only=True):
     joined_at_ms: int
 
 
+@wire_name("ThreadCount")
 class ThreadCount(Struct, frozen=True, gc=False, kw_only=True):
     """The counters of a thread. They follow the message log within a second.
 

@@ -12,6 +12,7 @@ from hearth.core.models.bans import Ban
 from hearth.core.models.channels import Overwrite
 from hearth.core.models.members import Member
 from hearth.core.models.roles import Role
+from hearth.core.wire_names import wire_name
 
 Subject = Literal["guild", "channel", "role", "member"]
 
@@ -99,6 +100,7 @@ Effect = (
 )
 
 
+@wire_name("ModeratorAction")
 class ModeratorAction(Struct, frozen=True, kw_only=True):
     """One action in a guild with its effects. Deleted messages are rows of `KeptMessage`.
 
@@ -117,6 +119,7 @@ class ModeratorAction(Struct, frozen=True, kw_only=True):
     undone: bool = False
 
 
+@wire_name("DeletedChannel")
 class DeletedChannel(Struct, frozen=True, gc=False, kw_only=True):
     """Marks a channel as deleted. Its row, and every row that belongs to it, stays hidden."""
 
@@ -124,6 +127,7 @@ class DeletedChannel(Struct, frozen=True, gc=False, kw_only=True):
     action_id: int
 
 
+@wire_name("KeptMember")
 class KeptMember(Struct, frozen=True, gc=False, kw_only=True):
     """A membership as it was before its removal."""
 
@@ -141,6 +145,7 @@ class KeptMark(Struct, frozen=True, gc=False, array_like=True):
     user_ids: tuple[int, ...]
 
 
+@wire_name("KeptMessage")
 class KeptMessage(Struct, frozen=True, gc=False, kw_only=True):
     """The copy of a deleted message. `author_id` is None for a webhook."""
 
@@ -153,6 +158,7 @@ class KeptMessage(Struct, frozen=True, gc=False, kw_only=True):
     marks: tuple[KeptMark, ...] = ()
 
 
+@wire_name("KeptBlob")
 class KeptBlob(Struct, frozen=True, gc=False, kw_only=True):
     """Keeps the file of a deleted message, or a picture, which has its `asset`.
 

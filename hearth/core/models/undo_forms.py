@@ -7,6 +7,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from hearth.core.models.bans import DAY_S
 from hearth.core.models.users import UserObject
 from hearth.core.wire import Snowflake
+from hearth.core.wire_names import wire_name
 
 HOUR_S = 3600
 
@@ -18,6 +19,7 @@ Outlook = Literal["ready", "done", "changed", "gone", "forbidden", "limit"]
 subject no longer exists, or the caller lacks a right, or a limit of the guild is in the way."""
 
 
+@wire_name("undo_forms.EffectObject")
 class EffectObject(Struct, kw_only=True):
     """One effect of an action. `id` and `name` belong to its channel, role or user.
 
@@ -37,6 +39,7 @@ class EffectObject(Struct, kw_only=True):
     new_value: Any = UNSET
 
 
+@wire_name("undo_forms.ActionObject")
 class ActionObject(Struct, kw_only=True):
     """An action of a moderator. After `expires_at` it cannot be undone."""
 

@@ -8,8 +8,10 @@ from typing import Annotated
 from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.wire import raw
+from hearth.core.wire_names import wire_name
 
 
+@wire_name("User")
 class User(Struct, frozen=True, gc=False, cache_hash=True, kw_only=True):
     """The account of a person or bot. `flags` are the public user flags.
 
@@ -40,6 +42,7 @@ def deleted_username(user_id: int) -> str:
     return f"deleted_user_{user_id:x}"
 
 
+@wire_name("Credential")
 class Credential(Struct, frozen=True, gc=False, kw_only=True):
     """The argon2id hash of a person's password, in PHC form.
 
@@ -50,6 +53,7 @@ class Credential(Struct, frozen=True, gc=False, kw_only=True):
     password_hash: str
 
 
+@wire_name("Token")
 class Token(Struct, frozen=True, gc=False, kw_only=True):
     """A token. Only the SHA-256 of its text is stored.
 
@@ -68,6 +72,7 @@ CONTENT_FLAGS = 1 << 18 | 1 << 19
 """Two application flags. One of them is enough for the intent MESSAGE_CONTENT."""
 
 
+@wire_name("Application")
 class Application(Struct, frozen=True, gc=False, kw_only=True):
     """A bot's application. `flags` has the privileged intents that it may use.
 
@@ -109,6 +114,7 @@ def is_client_secret(application: Application, secret: str) -> bool:
     return stored is not None and hmac.compare_digest(stored, hash_of_secret(secret))
 
 
+@wire_name("ReadState")
 class ReadState(Struct, frozen=True, gc=False, kw_only=True):
     """The last message that a user has read in a channel."""
 

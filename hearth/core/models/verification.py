@@ -4,6 +4,8 @@ from typing import Literal
 
 from msgspec import Struct
 
+from hearth.core.wire_names import wire_name
+
 NONE, LOW, MEDIUM, HIGH, VERY_HIGH = range(5)
 
 MIN_ACCOUNT_AGE_MS = 5 * 60_000
@@ -20,6 +22,7 @@ class Requirement(Struct, frozen=True, gc=False):
     retry_after: float | None = None
 
 
+@wire_name("verification.VerificationObject")
 class VerificationObject(Struct, gc=False, kw_only=True):
     """A guild's level, what the caller still lacks, and the checks that this server skips."""
 

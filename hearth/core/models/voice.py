@@ -10,10 +10,12 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from hearth.core.models.members import Member, MemberObject, member_object
 from hearth.core.models.users import User
 from hearth.core.wire import Snowflake, timestamp
+from hearth.core.wire_names import wire_name
 
 # Stored in memory
 
 
+@wire_name("VoiceState")
 class VoiceState(Struct, frozen=True, gc=False, kw_only=True):
     """A user's place in voice. There is at most one in each guild or private channel (`home_id`).
 
@@ -41,6 +43,7 @@ class VoiceState(Struct, frozen=True, gc=False, kw_only=True):
     """In a cluster, the ID of the node that carries the room, once there is one."""
 
 
+@wire_name("VoiceChannel")
 class VoiceChannel(Struct, frozen=True, gc=False, kw_only=True):
     """A voice channel with people in it: since when (epoch seconds), and its status text."""
 
@@ -49,6 +52,7 @@ class VoiceChannel(Struct, frozen=True, gc=False, kw_only=True):
     status: str | None = None
 
 
+@wire_name("StageInstance")
 class StageInstance(Struct, frozen=True, gc=False, kw_only=True):
     """A live stage."""
 
@@ -61,6 +65,7 @@ class StageInstance(Struct, frozen=True, gc=False, kw_only=True):
     event_id: int | None = None
 
 
+@wire_name("Call")
 class Call(Struct, frozen=True, gc=False, kw_only=True):
     """A call in a private channel: its message, the people who are called, and those who joined."""
 

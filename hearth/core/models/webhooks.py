@@ -10,6 +10,7 @@ from hearth.core.models.forums import AppliedTags
 from hearth.core.models.messages import FieldsWithPoll, MessageCreate
 from hearth.core.models.users import UserObject
 from hearth.core.wire import Snowflake
+from hearth.core.wire_names import wire_name
 
 MOST_IN_CHANNEL, MOST_IN_GUILD = 15, 1000
 """Maximum webhooks."""
@@ -18,6 +19,7 @@ NAME_LENGTH = 80
 """Maximum characters in the name of a webhook."""
 
 
+@wire_name("Webhook")
 class Webhook(Struct, frozen=True, gc=False, kw_only=True):
     """A secret address that posts into a channel. `user_id` created it.
 
@@ -44,6 +46,7 @@ class Webhook(Struct, frozen=True, gc=False, kw_only=True):
         return 1 if self.source_channel_id is None else 2
 
 
+@wire_name("WebhookUse")
 class WebhookUse(Struct, frozen=True, gc=False, kw_only=True):
     """The time at which a webhook last posted or changed a message."""
 

@@ -4,6 +4,8 @@ from typing import Literal
 
 from msgspec import Struct
 
+from hearth.core.wire_names import wire_name
+
 FieldType = Literal["TERMS", "TEXT_INPUT", "PARAGRAPH", "MULTIPLE_CHOICE"]
 
 STARTED, SUBMITTED, REJECTED, APPROVED = "STARTED", "SUBMITTED", "REJECTED", "APPROVED"
@@ -65,6 +67,7 @@ class Prompt(Struct, frozen=True, gc=False, kw_only=True):
     type: int = 0
 
 
+@wire_name("Welcome")
 class Welcome(Struct, frozen=True, gc=False, kw_only=True):
     """A guild's welcome screen, rules and questions, onboarding and guide.
 
@@ -94,6 +97,7 @@ class Welcome(Struct, frozen=True, gc=False, kw_only=True):
         return any(field.field_type != "TERMS" for field in self.form_fields)
 
 
+@wire_name("OnboardingAnswers")
 class OnboardingAnswers(Struct, frozen=True, gc=False, kw_only=True):
     """The options of the onboarding that a member chose."""
 
@@ -102,6 +106,7 @@ class OnboardingAnswers(Struct, frozen=True, gc=False, kw_only=True):
     option_ids: tuple[int, ...]
 
 
+@wire_name("JoinRequest")
 class JoinRequest(Struct, frozen=True, gc=False, kw_only=True):
     """A person's request to join a guild. `role_ids` are those that the invite gives."""
 
@@ -118,6 +123,7 @@ class JoinRequest(Struct, frozen=True, gc=False, kw_only=True):
     rejection_reason: str | None = None
 
 
+@wire_name("VanityAddress")
 class VanityAddress(Struct, frozen=True, gc=False, kw_only=True):
     """A guild's invite with a code of its own choice. The guild repeats the code."""
 
@@ -126,6 +132,7 @@ class VanityAddress(Struct, frozen=True, gc=False, kw_only=True):
     uses: int = 0
 
 
+@wire_name("InviteTargets")
 class InviteTargets(Struct, frozen=True, gc=False, kw_only=True):
     """The only users who can use an invite."""
 

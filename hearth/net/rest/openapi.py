@@ -8,8 +8,8 @@ from typing import cast
 
 from msgspec.structs import fields
 
+import hearth.actions.all  # noqa: F401  # pyright: ignore[reportUnusedImport]
 from hearth import __version__
-from hearth.actions.all import MODULES
 from hearth.core.deferred import ROWS as DEFERRED
 from hearth.core.deferred import Deferred
 from hearth.core.errors import ROWS
@@ -20,6 +20,7 @@ from hearth.core.permissions import names
 from hearth.net.rest.oauth import TOKEN_ROUTES
 from hearth.net.rest.routes import is_text
 from hearth.net.rest.schemas import ID, Json, Schemas
+from hearth.net.rest.tags import TAGS, find_tag
 from hearth.world.scopes import AsBot, AsPerson, Open, Scope
 
 ABOUT = """\
@@ -77,21 +78,16 @@ def caller(operation: Operation) -> str:
     return re.sub(r" `\w+`", "", said)
 
 
-def resource(operation: Operation) -> str:
-    """Return the subject of an operation: the name of its file."""
-    return operation.verb.__module__.rpartition(".")[2]
-
-
 def document() -> Json:
     """Return the whole OpenAPI document."""
     operations = [each for each in OPERATIONS.values() if each.path]
+    operations.sort(key=lambda operation: (operation.path, operation.method))
     schemas = Schemas()
     paths: dict[str, Json] = {}
     for each in operations:
         paths.setdefault(each.path, {})[each.method.lower()] = _operation(each, schemas)
     for row in DEFERRED:
         _say_waits(schemas, row)
-    used = {each.verb.__module__ for each in operations}
     return {
         "openapi": "3.1.1",
         "info": {
@@ -103,15 +99,8 @@ def document() -> Json:
         },
         "jsonSchemaDialect": "https://spec.openapis.org/oas/3.1/dialect/base",
         "servers": [{"url": "/api/v10"}],
-        "tags": [
-            {
-                "name": module.__name__.rpartition(".")[2],
-                "description": cleandoc(module.__doc__ or "").partition("\n")[0],
-            }
-            for module in MODULES
-            if module.__name__ in used
-        ],
-        "paths": {path: paths[path] for path in sorted(paths)},
+        "tags": [{"name": tag.name, "description": tag.description} for tag in TAGS],
+        "paths": paths,
         "components": {
             "schemas": dict(sorted((schemas.named | _errors()).items())),
             "responses": _refusals(),
@@ -157,7 +146,7 @@ def _operation(operation: Operation, schemas: Schemas) -> Json:
     scope: type[Scope] = operation.scope
     shown: Json = {
         "operationId": operation.name,
-        "tags": [resource(operation)],
+        "tags": [find_tag(operation.path).name],
         "summary": operation.summary,
         "description": "\n\n".join(part for part in (said, _conditions(operation)) if part),
         "parameters": [*_in_path(operation), *_in_query(operation, schemas)],

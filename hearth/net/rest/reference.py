@@ -39,11 +39,12 @@ def page(document: Json) -> str:
     parts: list[str] = [f'<section id="about"><h1>Hearth</h1>{_text(document["info"])}</section>']
     for tag in document["tags"]:
         name = tag["name"]
+        anchor = "tag-" + name.lower().replace(" ", "-")
         own = [each for each in operations if name in each["tags"]]
-        menu.append(_menu(f"tag-{name}", name, [(each["operationId"], each) for each in own]))
+        menu.append(_menu(anchor, name, [(each["operationId"], each) for each in own]))
         shown = "".join(_operation(each, schemas) for each in own)
         parts.append(
-            f'<section id="tag-{name}"><h2>{escape(name)}</h2>'
+            f'<section id="{anchor}"><h2>{escape(name)}</h2>'
             f"<p>{_inline(tag['description'])}</p>{shown}</section>"
         )
     parts += [

@@ -14,6 +14,7 @@ from msgspec import NODEFAULT, UNSET, Meta, Raw, Struct, UnsetType, to_builtins
 from msgspec.structs import fields
 
 from hearth.core.ids import MAX_ID
+from hearth.core.wire_names import get_wire_name
 
 Json = dict[str, Any]
 
@@ -34,7 +35,7 @@ class Schemas:
 
     def __init__(self) -> None:
         self.named: dict[str, Json] = {}
-        self._names: dict[type[Struct], str] = {}
+        self.structs: dict[str, type[Struct]] = {}
         self._forms: set[type[Struct]] = set()
 
     def reply(self, kind: Any) -> Json:
@@ -111,13 +112,11 @@ class Schemas:
         return {"$ref": f"#/components/schemas/{name}"}
 
     def _name(self, struct: type[Struct]) -> str:
-        """Return the Struct's name. If two Structs share it, the name of the file comes first."""
-        if struct not in self._names:
-            name = struct.__name__
-            if name in self._names.values():
-                name = f"{struct.__module__.rpartition('.')[2]}.{name}"
-            self._names[struct] = name
-        return self._names[struct]
+        """Return the Struct's schema name, which must be unique."""
+        name = get_wire_name(struct)
+        if (other := self.structs.setdefault(name, struct)) is not struct:
+            raise TypeError(f"{struct} and {other} share a schema name; give one a @wire_name")
+        return name
 
     def _field(self, field: Any, form: bool) -> Json:
         schema = self._schema(field.type, form)
