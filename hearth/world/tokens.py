@@ -66,6 +66,8 @@ class Tokens:
 
     def learn(self, commit: Commit) -> None:
         """Forget the tokens that a commit deletes, and those of applications that it changes."""
+        if commit.unknown_types:  # It may revoke any token.
+            self.clear()
         for noun in commit.save:
             if isinstance(noun, Application):
                 # The bot's right to read contents may have changed.

@@ -560,6 +560,12 @@ class World:
         state = ReadState(user_id=user_id, channel_id=channel_id, last_message_id=0)
         await self.write([], [state])
 
+    def clear_caches(self) -> None:
+        """Invalidate the caches that grant access, because a change may have been missed."""
+        self.tokens.clear()
+        self.applications.clear()
+        self.ties.clear()
+
     def receive(self, commit: Commit) -> None:
         """Apply a commit from this or another process: first the snapshot, then the receivers.
 
@@ -569,6 +575,8 @@ class World:
         waiting = self._waiting.get(commit.home)
         if waiting is not None:
             waiting.append(commit)
+        if commit.unknown_types:
+            self.clear_caches()
         is_presence = commit.is_presence
         if (commit.save or commit.delete) and not is_presence:
             self.users.learn(commit)
@@ -586,10 +594,11 @@ class World:
             )
             if follows and commit.n <= home.n:
                 return  # The snapshot that was loaded has this commit.
-            if follows and commit.n != home.n + 1:
-                # A commit was missed. Drop the copy; its sessions have to identify again.
-                logger.warning("missed commit home=%d n=%d expected=%d", home.key, commit.n,
-                               home.n + 1)  # fmt: skip
+            if follows and (commit.unknown_types or commit.n != home.n + 1):
+                # A change was missed. Drop the replica; its sessions have to identify again.
+                if not commit.unknown_types:
+                    logger.warning("missed commit home=%d n=%d expected=%d", home.key, commit.n,
+                                   home.n + 1)  # fmt: skip
                 del self.homes[home.key]
                 home = None
                 commit = Commit(commit.home, commit.epoch, 0)

@@ -178,3 +178,52 @@ async def test_nothing_is_repeated_after_an_owner_of_an_earlier_version(machine:
     await machine.say("two")
     await machine.level()
     assert messages(bob) == [("CREATE", "two")]
+
+
+def send_unknown_commit(machine: Machine, aggregate_id: int, n: int, part: str = "saved") -> None:
+    """Send the worker a commit with a type from a newer version."""
+    counts = int(part == "saved"), int(part == "deleted")
+    data = msgspec.msgpack.encode((aggregate_id, machine.epoch, n, *counts, [("Future", b"\x80")]))
+    bus = machine.world.bus
+    assert isinstance(bus, OwnerBus)
+    for wire in bus.wires:
+        wire.say(Kind.COMMIT, data)
+
+
+@pytest.mark.parametrize("part", ["saved", "deleted", "event"])
+async def test_an_unknown_type_reloads_the_replica(machine: Machine, part: str) -> None:
+    bob, follower = await machine.connect(), machine.gateway.world
+    guild_id = await follower.home_of(TEXT)
+    assert guild_id is not None
+    stale = await follower.home(guild_id)
+    send_unknown_commit(machine, guild_id, stale.n + 1, part)
+    await until(lambda: INVALID_SESSION in bob.ops())
+    assert await follower.home(guild_id) is not stale
+    bob.take()
+    bob.say((2, {"token": f"token{BOB}", "properties": {}}))
+    await told(bob, "READY")
+    await machine.say("after")
+    await machine.level()
+    assert messages(bob) == [("CREATE", "after")]
+
+
+async def test_an_unknown_type_for_a_user_invalidates_only_their_sessions(machine: Machine) -> None:
+    bob = await machine.connect()
+    send_unknown_commit(machine, ANN, 1)
+    await machine.level()
+    await machine.line.tasks.wait("reload")
+    assert len(machine.gateway.sessions) == 1
+    send_unknown_commit(machine, BOB, 1)
+    await until(lambda: INVALID_SESSION in bob.ops())
+
+
+async def test_an_unknown_type_reloads_tokens_and_users(machine: Machine) -> None:
+    await machine.connect()
+    follower = machine.gateway.world
+    tokens = await follower.directory.tokens_of(BOB)
+    renamed = msgspec.structs.replace(follower.user(ANN), global_name="Renamed")
+    await machine.world.write([renamed], tokens)
+    assert await follower.tokens.authenticate(f"token{BOB}") is not None
+    send_unknown_commit(machine, 0, 0)
+    await until(lambda: not machine.gateway.sessions and follower.user(ANN) == renamed)
+    assert await follower.tokens.authenticate(f"token{BOB}") is None

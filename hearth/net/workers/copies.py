@@ -15,6 +15,8 @@ from msgspec.structs import replace
 from hearth.core.commits import Commit, apply, unpack
 from hearth.core.fingerprints import fingerprint, stored_parts
 from hearth.core.models.guilds import Snapshot
+from hearth.core.models.members import Member
+from hearth.core.models.private import Recipient
 from hearth.core.models.threads import Thread, ThreadCount
 from hearth.net.gateway.connection import Gateway
 from hearth.net.workers.door import Gap, Line
@@ -46,6 +48,8 @@ class Copies:
         """Set while the owner has all sessions and guilds of this worker."""
         self._doubts_users = False
         """Whether users may have changed, although no commit said so."""
+        self._reload_task: asyncio.Task[None] | None = None
+        self._needs_reload = False
         world.confirm = lambda home: self._confirm([home], is_urgent=True)
         self._former: dict[int, Home] = {}
         """The copies that are older than the present wire."""
@@ -53,6 +57,7 @@ class Copies:
         gateway.hub.doubts.settle = self._joins.settle
         line.joining = self._join
         world.bus.subscribe(self._receive)
+        world.bus.subscribe(self._handle_unknown_types)
 
     def _join(self) -> frozenset[int]:
         self._finished.clear()
@@ -74,6 +79,8 @@ class Copies:
         homes, self._former = self._former, {}
         if gap.complete and gap.rows is not None:
             gap = await self._with_missed(gap, *gap.rows, homes)
+        if undecoded := {commit.home for commit in gap.missed if commit.unknown_types}:
+            gap = replace(gap, unsure={*gap.unsure, *undecoded})
         if gap.is_new or not gap.complete:
             self._doubts_users = True
             await self._read_again()
@@ -110,9 +117,7 @@ class Copies:
     async def _read_again(self) -> None:
         """Read the tokens, because an owner may have revoked them without telling it."""
         world, gateway = self._world, self._gateway
-        world.tokens.clear()
-        world.applications.clear()
-        world.ties.clear()
+        world.clear_caches()
         sessions = list(gateway.sessions.values())
         valid = await world.directory.token_hashes({each.user_id for each in sessions})
         for session in sessions:
@@ -172,6 +177,30 @@ class Copies:
         else:
             logger.info("copy differs home=%d", home.key)
             self._go_on(home, None)
+
+    def _handle_unknown_types(self, commit: Commit) -> None:
+        """Reload what a partly decoded commit may have changed, besides the dropped replica."""
+        if not commit.unknown_types:
+            return
+        types = ",".join(sorted({*commit.unknown_types}))
+        logger.warning("reloading after unknown commit aggregate=%d types=%s", commit.home, types)
+        # No replica leads to these sessions: a user's aggregate has none, and others just joined.
+        user_ids = {commit.home}
+        user_ids.update(row.user_id for row in commit.save if isinstance(row, Member | Recipient))
+        user_ids.update(event.user_id for event in commit.tell if event.to == "user")
+        for user_id in user_ids:
+            for session in [*self._gateway.hub.of_user.get(user_id, ())]:
+                self._gateway.invalidate(session)
+        self._needs_reload = True
+        if self._reload_task is None or self._reload_task.done():
+            self._reload_task = self._world.tasks.start(self._reload_accounts(), name="reload")
+
+    async def _reload_accounts(self) -> None:
+        """Reload tokens and users. Commits that arrive meanwhile share one more pass."""
+        while self._needs_reload:
+            self._needs_reload = False
+            await insist(self._read_again)
+            await insist(self._world.users.read_again)
 
     async def _confirm(self, homes: Sequence[Home], *, is_urgent: bool = False) -> None:
         """Let the owner load homes. A copy that gets no fingerprint belongs to a deleted one."""
