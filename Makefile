@@ -101,6 +101,7 @@ tables: $(DEV)
 		PYTHONPATH=. $(BIN)/python tests/unit/test_docs_$$page.py || exit 1; done
 	@$(BIN)/python -m hearth.config >config.example.toml
 	@$(BIN)/python -m hearth.config page >docs/configure.md
+	@$(BIN)/python -m tests.compatibility.inventory
 
 docs: $(DOCS)
 	@$(BIN)/zensical build --clean --strict
