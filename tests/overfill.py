@@ -7,6 +7,7 @@ from msgspec import Raw, inspect
 from msgspec.json import encode
 
 from hearth.core.json_limits import MAX_CONTAINERS, MAX_ITEMS, MAX_VALUES
+from hearth.core.wire_names import get_wire_name
 
 _HOLE = Raw(b"\0")
 """Stands for the field in a request that is otherwise complete."""
@@ -101,7 +102,7 @@ def _fields(kind: inspect.Type, name: str, seen: set[type]) -> Iterator[Field]:
             seen.add(kind.cls)
             for member in kind.fields:
                 key = member.encode_name
-                for field in _fields(member.type, f"{kind.cls.__name__}.{key}", seen):
+                for field in _fields(member.type, f"{get_wire_name(kind.cls)}.{key}", seen):
                     request = smallest(kind) | {key: field.request}
                     yield field._replace(path=(key, *field.path), request=request)
         case inspect.CollectionType():

@@ -19,6 +19,7 @@ from hearth.core.models.roles import Role
 from hearth.core.models.settings import DismissedMention
 from hearth.core.models.users import Application, ReadState, Token, User
 from hearth.core.ports.failures import Conflict, StorageFull
+from hearth.core.wire_names import get_wire_name
 from hearth.store.directory import SqlDirectory
 from hearth.store.directory.schema import TABLES
 from hearth.store.sql.database import Connection
@@ -670,7 +671,7 @@ async def test_settings_are_found_by_channel(world: SqlDirectory) -> None:
 
 
 async def test_totals_and_lists(world: SqlDirectory, directory: SqlDirectory) -> None:
-    nouns = [type(each).__name__ for each in WORLD if each not in (*THREADS, deleted)]
+    nouns = [get_wire_name(type(each)) for each in WORLD if each not in (*THREADS, deleted)]
     totals = await world.totals()
     assert totals.users + totals.bots == nouns.count("User") - 1  # One is imported.
     assert totals.bots == len([each for each in WORLD if isinstance(each, User) and each.bot])
