@@ -114,7 +114,15 @@ async def test_guild_operations_are_refused_in_dms(house: House):
     channel = await dm(house, ANN, BOB)
     sent = await say(house, ANN, channel)
     where = {"channel_id": channel}
-    await refused(house, NOT_IN_DM, "set_channel_permission_overwrite", ANN, {"type": 1}, **where, overwrite_id=BOB)  # noqa: E501  # fmt: skip
+    await refused(
+        house,
+        NOT_IN_DM,
+        "set_channel_permission_overwrite",
+        ANN,
+        {"type": 1},
+        **where,
+        overwrite_id=BOB,
+    )
     await refused(house, NOT_IN_DM, "delete_message", BOB, **where, message_id=int(sent["id"]))
     await refused(house, WRONG_CHANNEL_TYPE, "update_channel", ANN, {"name": "x"}, **where)
     await refused(house, WRONG_CHANNEL_TYPE, "delete_group_dm_user", ANN, **where, user_id=BOB)

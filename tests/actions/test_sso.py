@@ -50,86 +50,86 @@ def running() -> Iterator[Provider]:
 
 
 @pytest.fixture
-def club(running: Provider) -> Provider:
+def idp(running: Provider) -> Provider:
     running.reset()
     return running
 
 
-def use(house: House, club: Provider, mode: str = "open") -> None:
+def use(house: House, idp: Provider, mode: str = "open") -> None:
     """Give the server its provider, which has the real time."""
-    config = load(None, club.settings(new_accounts=mode))
+    config = load(None, idp.settings(new_accounts=mode))
     house.owner.providers = {**providers_of(config, Clock())}
 
 
-async def back(house: House, club: Provider, subject: str) -> dict[str, Any]:
+async def back(house: House, idp: Provider, subject: str) -> dict[str, Any]:
     """Return the body that finishes a log-in."""
-    return await club.visit(await do(house, None, "start_sso_login", {"provider": "club"}), subject)
+    return await idp.visit(await do(house, None, "start_sso_login", {"provider": "club"}), subject)
 
 
-async def newcomer(house: House, club: Provider, subject: str) -> dict[str, Any]:
+async def newcomer(house: House, idp: Provider, subject: str) -> dict[str, Any]:
     """Return the body that creates an account."""
-    found = (await do(house, None, LOGIN, await back(house, club, subject)))["newcomer"]
+    found = (await do(house, None, LOGIN, await back(house, idp, subject)))["newcomer"]
     return {key: found[key] for key in ("ticket", "global_name")} | {"username": subject}
 
 
-async def member(house: House, club: Provider, subject: str = "dan") -> str:
+async def member(house: House, idp: Provider, subject: str = "dan") -> str:
     """Return the token of a new account without a password."""
-    use(house, club)
-    return (await do(house, None, REGISTER, await newcomer(house, club, subject)))["token"]
+    use(house, idp)
+    return (await do(house, None, REGISTER, await newcomer(house, idp, subject)))["token"]
 
 
-async def mine(house: House, club: Provider, token: str, purpose: str, subject: str) -> Any:
+async def mine(house: House, idp: Provider, token: str, purpose: str, subject: str) -> Any:
     """Return the body that finishes a visit of somebody who is logged in."""
-    club.claims = {"auth_time": int(house.clock.wall()), **club.claims}
+    idp.claims = {"auth_time": int(house.clock.wall()), **idp.claims}
     body = {"provider": "club", "purpose": purpose, "password": PASSWORD}
-    return await club.visit(await do(house, token, "start_my_sso", body), subject)
+    return await idp.visit(await do(house, token, "start_my_sso", body), subject)
 
 
-async def proof(house: House, club: Provider, token: str) -> str:
-    body = await mine(house, club, token, "proof", "dan")
+async def proof(house: House, idp: Provider, token: str) -> str:
+    body = await mine(house, idp, token, "proof", "dan")
     return (await do(house, token, "prove_with_sso", body))["proof"]
 
 
-async def test_the_first_log_in_creates_an_account(house: House, club: Provider) -> None:
-    use(house, club)
+async def test_the_first_log_in_creates_an_account(house: House, idp: Provider) -> None:
+    use(house, idp)
     await join(house, "dan")
-    club.claims = {"preferred_username": "Dän Ray@example.org", "name": "Dan\nRay"}
-    found = (await do(house, None, LOGIN, await back(house, club, "dan")))["newcomer"]
+    idp.claims = {"preferred_username": "Dän Ray@example.org", "name": "Dan\nRay"}
+    found = (await do(house, None, LOGIN, await back(house, idp, "dan")))["newcomer"]
     assert (found["username"], found["global_name"]) == ("dan.ray", "Dan Ray")
     body = {"ticket": found["ticket"], "username": "dan"}
     assert await problem(house, None, REGISTER, body) == "USERNAME_ALREADY_TAKEN"
     token = (await do(house, None, REGISTER, {**body, "username": "ray"}))["token"]
     assert await problem(house, None, REGISTER, {**body, "username": "roy"}) == "INVALID_TICKET"
-    club.claims = {}
-    again = (await do(house, None, LOGIN, await back(house, club, "dan")))["login"]
+    idp.claims = {}
+    again = (await do(house, None, LOGIN, await back(house, idp, "dan")))["login"]
     assert again["user_id"] == (await do(house, token, "get_my_user"))["id"]
     await refused(house, INVALID_FORM, None, "login", {"login": "ray", "password": "x"})
 
 
-async def test_the_operator_decides_who_gets_an_account(house: House, club: Provider) -> None:
-    use(house, club, "registration")
+async def test_the_operator_decides_who_gets_an_account(house: House, idp: Provider) -> None:
+    use(house, idp, "registration")
     invite = (await house.call("create_channel_invite", ANN, channel_id=TEXT))["code"]
-    body = await newcomer(house, club, "dan")
+    body = await newcomer(house, idp, "dan")
     await refused(house, REGISTRATION_CLOSED, None, REGISTER, body)
     await refused(house, UNKNOWN_INVITE, None, REGISTER, {**body, "invite": "none"})
-    use(house, club, "closed")
+    use(house, idp, "closed")
     await refused(house, REGISTRATION_CLOSED, None, REGISTER, {**body, "invite": invite})
-    use(house, club, "registration")
+    use(house, idp, "registration")
     token = (await do(house, None, REGISTER, {**body, "invite": invite}))["token"]
     me = int((await do(house, token, "get_my_user"))["id"])
     assert await house.owner.directory.guilds_of(me) == [GUILD]
 
     await house.call("ban_user_from_guild", ANN, guild_id=GUILD, user_id=me)
-    token = (await do(house, None, LOGIN, await back(house, club, "dan")))["login"]["token"]
+    token = (await do(house, None, LOGIN, await back(house, idp, "dan")))["login"]["token"]
     await refused(house, BANNED, token, "accept_invite", None, code=invite)
     await operate(house, "suspend_user", {"user": "dan"})
-    body = {**await back(house, club, "dan"), "undelete": True}
+    body = {**await back(house, idp, "dan"), "undelete": True}
     await refused(house, ACCOUNT_DISABLED, None, LOGIN, body)
 
 
-async def test_an_answer_needs_the_ticket_of_its_browser(house: House, club: Provider) -> None:
-    use(house, club)
-    body, other = await back(house, club, "dan"), await back(house, club, "eve")
+async def test_an_answer_needs_the_ticket_of_its_browser(house: House, idp: Provider) -> None:
+    use(house, idp)
+    body, other = await back(house, idp, "dan"), await back(house, idp, "eve")
     for change in (
         {"ticket": other["ticket"]},
         {"state": "ü"},
@@ -138,48 +138,46 @@ async def test_an_answer_needs_the_ticket_of_its_browser(house: House, club: Pro
     ):
         assert await problem(house, None, LOGIN, body | change) == "INVALID_TICKET"
     assert await problem(house, None, LOGIN, {**body, "code": other["code"]}) == "PROVIDER_FAILED"
-    await do(house, None, LOGIN, {**other, "iss": club.issuer})
+    await do(house, None, LOGIN, {**other, "iss": idp.issuer})
     house.clock.seconds += VISIT_S
     assert await problem(house, None, LOGIN, body) == "INVALID_TICKET"
 
 
-async def test_an_operator_without_a_password_uses_the_console(
-    house: House, club: Provider
-) -> None:
-    token = await member(house, club)
+async def test_an_operator_without_a_password_uses_the_console(house: House, idp: Provider) -> None:
+    token = await member(house, idp)
     await command(house, "add_operator", user="dan")
     console = await Console.of(house, token)
     await refused(house, INVALID_FORM, token, "create_console_proof", {})
-    await console.prove(password=await proof(house, club, token))
+    await console.prove(password=await proof(house, idp, token))
     assert (await console.call("create_person", username="fay"))["username"] == "fay"
 
 
-async def test_a_ticket_works_once(house: House, club: Provider) -> None:
-    use(house, club)
-    body = await newcomer(house, club, "dan")
+async def test_a_ticket_works_once(house: House, idp: Provider) -> None:
+    use(house, idp)
+    body = await newcomer(house, idp, "dan")
     token = (await do(house, None, REGISTER, body))["token"]
     started = await do(house, None, "start_sso_login", {"provider": "club"})
     # The provider gives a new code for each visit to the same address.
-    visits = [await club.visit(started, "dan") for _ in range(3)]
+    visits = [await idp.visit(started, "dan") for _ in range(3)]
     both = [do(house, None, LOGIN, each) for each in visits[:2]]
     assert (
         sum(isinstance(r, dict) for r in await asyncio.gather(*both, return_exceptions=True)) == 1
     )
     assert await problem(house, None, LOGIN, visits[2]) == "INVALID_TICKET"
-    await do(house, token, "delete_my_account", {"password": await proof(house, club, token)})
+    await do(house, token, "delete_my_account", {"password": await proof(house, idp, token)})
     assert await problem(house, None, REGISTER, {**body, "username": "roy"}) == "INVALID_TICKET"
     house.clock.seconds += 2 * VISIT_S + 1
-    await newcomer(house, club, "dan")
+    await newcomer(house, idp, "dan")
     assert len(await house.owner.directory.links(SPENT)) == 1
 
 
 @pytest.mark.parametrize("house", [1], indirect=True)
 async def test_wrong_id_tokens_are_refused(
-    house: House, club: Provider, caplog: pytest.LogCaptureFixture
+    house: House, idp: Provider, caplog: pytest.LogCaptureFixture
 ) -> None:
     from joserfc.jwk import ECKey, OctKey
 
-    use(house, club)
+    use(house, idp)
     for claims, key, reason in (
         ({"iss": "https://other.example.org"}, None, "another issuer"),
         ({"aud": "other"}, None, "another client"),
@@ -192,61 +190,61 @@ async def test_wrong_id_tokens_are_refused(
         ({"name": "Dan"}, ECKey.generate_key(), "not signed"),
         ({"name": "Dan"}, OctKey.generate_key(), "not signed"),
     ):
-        club.claims, club.key = claims, key
-        body = await back(house, club, "dan")
+        idp.claims, idp.key = claims, key
+        body = await back(house, idp, "dan")
         caplog.clear()
         assert await problem(house, None, LOGIN, body) == "PROVIDER_FAILED"
         assert reason in caplog.text
         assert body["code"] not in caplog.text
 
 
-async def test_accounts_are_linked_and_unlinked(house: House, club: Provider) -> None:
-    use(house, club)
+async def test_accounts_are_linked_and_unlinked(house: House, idp: Provider) -> None:
+    use(house, idp)
     token, other, link = await join(house, "dan"), await join(house, "eve"), "link_identity"
     body = {"provider": "club", "purpose": "link"}
     assert await problem(house, token, "start_my_sso", body) == "PASSWORD_DOES_NOT_MATCH"
-    for wrong in (await back(house, club, "d"), await mine(house, club, token, "proof", "d")):
+    for wrong in (await back(house, idp, "d"), await mine(house, idp, token, "proof", "d")):
         assert await problem(house, token, link, wrong) == "INVALID_TICKET"
-    body = await mine(house, club, token, "link", "d")
+    body = await mine(house, idp, token, "link", "d")
     assert await problem(house, other, link, body) == "INVALID_TICKET"
     id = int((await do(house, token, link, body))["id"])
     for who, subject in ((other, "d"), (token, "e")):
-        body = await mine(house, club, who, "link", subject)
+        body = await mine(house, idp, who, "link", subject)
         assert await problem(house, who, link, body) == "IDENTITY_LINKED"
-    assert "login" in await do(house, None, LOGIN, await back(house, club, "d"))
+    assert "login" in await do(house, None, LOGIN, await back(house, idp, "d"))
     body = {"password": PASSWORD}
     await refused(house, ROUTE_NOT_FOUND, other, "unlink_identity", body, identity_id=id)
     await problem(house, token, "unlink_identity", {"password": "wrong horse"}, identity_id=id)
     await do(house, token, "unlink_identity", body, identity_id=id)
-    assert "newcomer" in await do(house, None, LOGIN, await back(house, club, "d"))
+    assert "newcomer" in await do(house, None, LOGIN, await back(house, idp, "d"))
 
 
-async def test_an_account_needs_no_password(house: House, club: Provider) -> None:
-    token = await member(house, club)
-    await member(house, club, "eve")
-    body = await mine(house, club, token, "proof", "eve")
+async def test_an_account_needs_no_password(house: House, idp: Provider) -> None:
+    token = await member(house, idp)
+    await member(house, idp, "eve")
+    body = await mine(house, idp, token, "proof", "eve")
     assert await problem(house, token, "prove_with_sso", body) == "OTHER_IDENTITY"
-    club.claims = {"auth_time": int(house.clock.wall()) - 3600}
-    body = await mine(house, club, token, "proof", "dan")
+    idp.claims = {"auth_time": int(house.clock.wall()) - 3600}
+    body = await mine(house, idp, token, "proof", "dan")
     assert await problem(house, token, "prove_with_sso", body) == "PROVIDER_FAILED"
-    club.claims = {}
+    idp.claims = {}
 
-    token = (await enable(house, token, await proof(house, club, token)))["token"]
-    asked = (await do(house, None, LOGIN, await back(house, club, "dan")))["login"]
+    token = (await enable(house, token, await proof(house, idp, token)))["token"]
+    asked = (await do(house, None, LOGIN, await back(house, idp, "dan")))["login"]
     assert "token" not in asked
     house.clock.seconds += PERIOD_S
     await do(house, None, "login_with_totp", {"ticket": asked["ticket"], "code": code(house)})
-    body = {"password": await proof(house, club, token)}
+    body = {"password": await proof(house, idp, token)}
     await do(house, token, "regenerate_backup_codes", body)
     token = (await do(house, token, "update_my_user", {**body, "new_password": PASSWORD}))["token"]
     assert (await log_in(house, "dan"))["mfa"]
-    await do(house, token, "delete_my_account", {"password": await proof(house, club, token)})
-    assert "newcomer" in await do(house, None, LOGIN, await back(house, club, "dan"))
+    await do(house, token, "delete_my_account", {"password": await proof(house, idp, token)})
+    assert "newcomer" in await do(house, None, LOGIN, await back(house, idp, "dan"))
 
 
-async def test_the_last_way_in_stays(house: House, club: Provider) -> None:
-    token = await member(house, club)
-    body = {"password": await proof(house, club, token)}
+async def test_the_last_way_in_stays(house: House, idp: Provider) -> None:
+    token = await member(house, idp)
+    body = {"password": await proof(house, idp, token)}
     linked = {"identity_id": int((await do(house, token, "get_ways_in"))["identities"][0]["id"])}
     assert await problem(house, token, "unlink_identity", body, **linked) == "LAST_WAY_IN"
     _, id = await add_passkey(house, token, body["password"])
@@ -260,16 +258,16 @@ async def test_the_last_way_in_stays(house: House, club: Provider) -> None:
     assert await problem(house, token, "delete_passkey", body, passkey_id=id) == "LAST_WAY_IN"
 
 
-def test_the_doctor_names_what_is_wrong(club: Provider) -> None:
+def test_the_doctor_names_what_is_wrong(idp: Provider) -> None:
     def troubles(**more: str) -> str:
-        environ = {**club.settings(**more), "HEARTH_HTTP_PUBLIC_URL": "https://chat.example.org"}
+        environ = {**idp.settings(**more), "HEARTH_HTTP_PUBLIC_URL": "https://chat.example.org"}
         findings = check_sso(load(None, environ))
         assert all(each.todo for each in findings if each.state != "ok")
         return " ".join(each.text for each in findings if each.state != "ok")
 
     assert troubles() == ""
     assert "refuses this client" in troubles(client_secret="wrong")
-    assert "status 404" in troubles(issuer=f"{club.issuer}/realms/none")
+    assert "status 404" in troubles(issuer=f"{idp.issuer}/realms/none")
     closed = f"http://127.0.0.1:{own_port()}"
     assert "does not answer" in troubles(issuer=closed)
     for described, text in (
@@ -280,7 +278,7 @@ def test_the_doctor_names_what_is_wrong(club: Provider) -> None:
         ({"id_token_signing_alg_values_supported": ["HS256"]}, "no key"),
         ({"code_challenge_methods_supported": []}, "PKCE"),
     ):
-        club.described = described
+        idp.described = described
         assert text in troubles()
 
 

@@ -18,7 +18,7 @@ def place(request: pytest.FixtureRequest) -> str:
 
 
 @pytest.fixture
-async def directory(place: str, tmp_path: Path) -> AsyncIterator[SqlDirectory]:
+async def store(place: str, tmp_path: Path) -> AsyncIterator[SqlDirectory]:
     if place == "postgres":
         yield await shared_directory()
         return
@@ -33,6 +33,6 @@ async def directory(place: str, tmp_path: Path) -> AsyncIterator[SqlDirectory]:
 
 
 @pytest.fixture
-async def world(directory: SqlDirectory) -> SqlDirectory:
-    await directory.commit(WORLD, [])
-    return directory
+async def populated(store: SqlDirectory) -> SqlDirectory:
+    await store.commit(WORLD, [])
+    return store

@@ -36,15 +36,15 @@ class Stores:
     """The stores of a data directory, with everything that a backup needs."""
 
     def __init__(
-        self, data: Path, directory: SqlDirectory, wall: Callable[[], float] = lambda: 0.0
+        self, data: Path, store: SqlDirectory, wall: Callable[[], float] = lambda: 0.0
     ) -> None:
         self.data = data
-        self.directory = directory
+        self.directory = store
         self.outcome: list[Any] = []
         self.log = LmdbLog(data / "messages", self.outcome.extend, reserve_bytes=0)
         self.blobs = DiskBlobs(data / "blobs", wall=wall)
         files = self.blobs.comparison
-        self.backups = DataBackups(data, directory, self.log, wall=wall, files=files)
+        self.backups = DataBackups(data, store, self.log, wall=wall, files=files)
 
     async def pair(self, i: int) -> None:
         """Save a user, and after that a message with the same number."""

@@ -74,52 +74,52 @@ def texts() -> list[tuple[str, str]]:
     "place", ["memory", pytest.param("file", marks=pytest.mark.slow)], indirect=True
 )
 @pytest.mark.parametrize(("table", "column"), texts())
-async def test_check_reports_invalid_text(world: SqlDirectory, table: str, column: str) -> None:
+async def test_check_reports_invalid_text(populated: SqlDirectory, table: str, column: str) -> None:
     """The check reports the table and column of the text instead of failing."""
     # The code of an invite is a foreign key, so both of its tables change at once.
     linked = ["invites", "invite_targets"]
     tables = linked if table in linked and column == "code" else [table]
     changes = [f"UPDATE {each} SET {column} = CAST(x'ff' AS TEXT) || {column}" for each in tables]
-    await world._database.write(lambda c: [c.execute(each) for each in changes])
-    found = await world.check()
+    await populated._database.write(lambda c: [c.execute(each) for each in changes])
+    found = await populated.check()
     assert any(f"{column} is not valid UTF-8" in each and table in each for each in found), found
 
 
 @pytest.mark.parametrize(("sql", "sentences"), FAULTS, ids=[sql[:30] for sql, _ in FAULTS])
-async def test_check_finds(world: SqlDirectory, sql: str, sentences: list[str]) -> None:
-    assert await world.check() == []
-    await run(world, sql)
-    assert await world.check() == sentences
+async def test_check_finds(populated: SqlDirectory, sql: str, sentences: list[str]) -> None:
+    assert await populated.check() == []
+    await run(populated, sql)
+    assert await populated.check() == sentences
 
 
 @SQLITE
 @pytest.mark.parametrize(("sql", "sentences"), DAMAGED, ids=[sql[:30] for sql, _ in DAMAGED])
 async def test_check_finds_damaged_text(
-    world: SqlDirectory, sql: str, sentences: list[str]
+    populated: SqlDirectory, sql: str, sentences: list[str]
 ) -> None:
-    await run(world, sql)
-    assert await world.check() == sentences
+    await run(populated, sql)
+    assert await populated.check() == sentences
 
 
-async def test_check_finds_a_parent_in_another_guild(world: SqlDirectory) -> None:
+async def test_check_finds_a_parent_in_another_guild(populated: SqlDirectory) -> None:
     other = [replace(worlds.guild, id=2000), replace(worlds.everyone, id=2000, guild_id=2000)]
     other += [replace(worlds.ann_member, guild_id=2000, roles=())]
     child = Channel(id=2001, guild_id=2000, type=0, name="c", parent_id=CATEGORY)
-    await world.commit([*other, child], [])
-    assert await world.check() == [
+    await populated.commit([*other, child], [])
+    assert await populated.check() == [
         f"Channel 2001 is under channel {CATEGORY}, which is not in its guild."
     ]
 
 
 @SQLITE
-async def test_check_finds_rows_without_their_parents(world: SqlDirectory) -> None:
+async def test_check_finds_rows_without_their_parents(populated: SqlDirectory) -> None:
     def cut(connection: Connection) -> None:
         connection.rollback()
         connection.enforce(False)
         connection.begin(True)
         connection.execute("DELETE FROM users WHERE id = 102")
 
-    await world._database.write(cut)
-    assert await world.check() == [
+    await populated._database.write(cut)
+    assert await populated.check() == [
         "Row 103 of table applications names a row of users that does not exist."
     ]

@@ -25,7 +25,7 @@ GUILD, TEXT, CHAT = 1000, 2000, 3000
 
 
 @pytest.fixture(autouse=True)
-async def _people(directory: SqlDirectory) -> None:
+async def _people(store: SqlDirectory) -> None:
     rows: list[msgspec.Struct] = []
     for i in USERS:
         guild, chat, other = GUILD + i, CHAT + i, i % len(USERS) + 1
@@ -40,33 +40,33 @@ async def _people(directory: SqlDirectory) -> None:
         for each in i, other:
             rows.append(Member(guild_id=guild, user_id=each, joined_at_ms=1))
             rows.append(Recipient(channel_id=chat, user_id=each, joined_at_ms=1, open=True))
-    await directory.commit(rows, [])
+    await store.commit(rows, [])
 
 
 @pytest.mark.parametrize(
     "name", ["home", "home_of", "entering", "watchers", "private_channels", "private_channel_ids"]
 )
-async def test_each_caller_gets_only_its_own_rows(directory: SqlDirectory, name: str) -> None:
-    read = getattr(directory, name)
+async def test_each_caller_gets_only_its_own_rows(store: SqlDirectory, name: str) -> None:
+    read = getattr(store, name)
     keys = [start + i for i in USERS for start in (0, GUILD, TEXT, CHAT)]
     alone = [await read(each) for each in keys]
     assert len({*map(repr, alone)}) > len(USERS)
     assert await asyncio.gather(*map(read, keys)) == alone
 
 
-async def test_a_damaged_guild_fails_alone(directory: SqlDirectory) -> None:
+async def test_a_damaged_guild_fails_alone(store: SqlDirectory) -> None:
     damage = "UPDATE members SET roles = '[\"x\"]' WHERE guild_id = ?"
-    await directory._database.write(lambda connection: connection.execute(damage, (GUILD + 1,)))
-    both = map(directory.home, (GUILD + 1, GUILD + 2))
+    await store._database.write(lambda connection: connection.execute(damage, (GUILD + 1,)))
+    both = map(store.home, (GUILD + 1, GUILD + 2))
     damaged, whole = await asyncio.gather(*both, return_exceptions=True)
     assert isinstance(damaged, msgspec.DecodeError)
     assert [*whole.members] == [2, 3]
 
 
 async def test_a_fingerprint_depends_on_rows_but_not_on_their_order(
-    directory: SqlDirectory,
+    store: SqlDirectory,
 ) -> None:
-    stored = await directory.home(GUILD + 1)
+    stored = await store.home(GUILD + 1)
     copy = unpack_snapshot(pack_snapshot(stored, 7))
     first = copy.members.pop(1)
     assert fingerprint(copy) != fingerprint(stored)
@@ -75,9 +75,9 @@ async def test_a_fingerprint_depends_on_rows_but_not_on_their_order(
 
 
 async def test_a_short_read_passes_the_guilds_that_wait_to_be_loaded(
-    directory: SqlDirectory,
+    store: SqlDirectory,
 ) -> None:
-    database, free, order = directory._database, threading.Event(), list[int]()
+    database, free, order = store._database, threading.Event(), list[int]()
 
     def load(connection: Connection, keys: list[int]) -> dict[int, int]:
         free.wait()
@@ -95,8 +95,8 @@ async def test_a_short_read_passes_the_guilds_that_wait_to_be_loaded(
     assert order.index(-1) < len(order) // 2
 
 
-async def test_short_reads_do_not_starve_a_guild_that_waits(directory: SqlDirectory) -> None:
-    database, free, order = directory._database, threading.Event(), list[str]()
+async def test_short_reads_do_not_starve_a_guild_that_waits(store: SqlDirectory) -> None:
+    database, free, order = store._database, threading.Event(), list[str]()
 
     def look(connection: Connection) -> None:
         free.wait()

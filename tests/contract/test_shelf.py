@@ -36,7 +36,7 @@ def valkey(tmp_path: Path) -> Iterator[Valkey]:
 
 
 @pytest.fixture(params=["memory", "redis"])
-async def shelf(request: pytest.FixtureRequest) -> AsyncIterator[Shelf | None]:
+async def cache(request: pytest.FixtureRequest) -> AsyncIterator[Shelf | None]:
     if request.param == "memory":
         yield MemoryShelf(time.monotonic)
         return
@@ -44,53 +44,53 @@ async def shelf(request: pytest.FixtureRequest) -> AsyncIterator[Shelf | None]:
         yield opened
 
 
-async def values(shelf: Shelf, group: str = "g") -> set[bytes]:
-    return {value async for page in shelf.pages(group) for value in page}
+async def values(cache: Shelf, group: str = "g") -> set[bytes]:
+    return {value async for page in cache.pages(group) for value in page}
 
 
 class Machine(Clock):
     """The counters of a process whose clocks stand still."""
 
-    def __init__(self, shelf: Shelf, now: float = 0.0, wall: float = 1e9) -> None:
+    def __init__(self, cache: Shelf, now: float = 0.0, wall: float = 1e9) -> None:
         self.now, self.wall = lambda: now, lambda: wall
         self.counters = Counters()
-        self.keeper = Keeper(self.counters, shelf, self)
+        self.keeper = Keeper(self.counters, cache, self)
 
     async def saved(self) -> bool:
         await self.keeper.save()
         return not self.keeper.fault
 
 
-async def test_values_are_stored_replaced_and_deleted(shelf: Shelf) -> None:
+async def test_values_are_stored_replaced_and_deleted(cache: Shelf) -> None:
     names = [b"%d" % number for number in range(500)]
-    await shelf.put("g", [Shelved(name, name, 600) for name in names])
-    await shelf.put("other", [Shelved(b"2", b"apart", 600)])
-    await shelf.put("g", [Shelved(b"0"), Shelved(b"1", b"", 600), Shelved(b"unknown")])
-    await shelf.put("g", [])
-    assert await values(shelf) == {b"", *names[2:]}
-    assert await values(shelf, "other") == {b"apart"}
+    await cache.put("g", [Shelved(name, name, 600) for name in names])
+    await cache.put("other", [Shelved(b"2", b"apart", 600)])
+    await cache.put("g", [Shelved(b"0"), Shelved(b"1", b"", 600), Shelved(b"unknown")])
+    await cache.put("g", [])
+    assert await values(cache) == {b"", *names[2:]}
+    assert await values(cache, "other") == {b"apart"}
 
 
-async def test_a_value_is_taken_once(shelf: Shelf) -> None:
+async def test_a_value_is_taken_once(cache: Shelf) -> None:
     value = secrets.token_bytes(1 << 20)
-    await shelf.put("g", [Shelved(b"name", value, 600)])
-    assert await shelf.take("other", b"name") is None
-    assert await shelf.take("g", b"name") == value
-    assert await shelf.take("g", b"name") is None
+    await cache.put("g", [Shelved(b"name", value, 600)])
+    assert await cache.take("other", b"name") is None
+    assert await cache.take("g", b"name") == value
+    assert await cache.take("g", b"name") is None
 
 
-async def test_values_expire(shelf: Shelf) -> None:
-    await shelf.put("g", [Shelved(b"a", b"short", 0.0001), Shelved(b"b", b"long", 600)])
+async def test_values_expire(cache: Shelf) -> None:
+    await cache.put("g", [Shelved(b"a", b"short", 0.0001), Shelved(b"b", b"long", 600)])
 
     async def expired() -> bool:
-        return await values(shelf) == {b"long"}
+        return await values(cache) == {b"long"}
 
     await until_yes(expired)
-    assert await shelf.take("g", b"a") is None
+    assert await cache.take("g", b"a") is None
 
 
-async def test_another_machine_continues_the_counts(shelf: Shelf) -> None:
-    first, second = Machine(shelf), Machine(shelf, now=5000, wall=1e9 + 10)
+async def test_another_machine_continues_the_counts(cache: Shelf) -> None:
+    first, second = Machine(cache), Machine(cache, now=5000, wall=1e9 + 10)
     for name in ("ann", "bob", "cat") * 6:
         first.counters.failures.attempt(("name", name, None), 1, 0)
     first.counters.uploads.use(7, 60, 100, 0)
@@ -126,8 +126,8 @@ async def test_redis_can_neither_read_nor_change_values(valkey: Valkey) -> None:
 
 
 async def test_counts_return_to_a_server_that_lost_them(valkey: Valkey) -> None:
-    async with open_shelf(address(valkey.port), KEY) as shelf:
-        machine = Machine(shelf)
+    async with open_shelf(address(valkey.port), KEY) as cache:
+        machine = Machine(cache)
         machine.counters.uploads.use(1, 1, 1, 0)
         assert await machine.saved()
         valkey.kill()
@@ -141,8 +141,8 @@ async def test_a_replica_takes_over(
     valkey: Valkey, failure: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with valkey.replica() as replica:
-        async with open_shelf(address(valkey.port, replica.port), KEY) as shelf:
-            machine = Machine(shelf)
+        async with open_shelf(address(valkey.port, replica.port), KEY) as cache:
+            machine = Machine(cache)
             machine.counters.uploads.use(1, 1, 1, 0)
             assert await machine.saved()
             monkeypatch.setattr(line, "ANSWER_S", 0.3)

@@ -86,7 +86,7 @@ def heard(browser: TestPeer, what: bytes) -> bool:
 
 
 @pytest.fixture(params=["here", "apart"])
-async def hall(request: pytest.FixtureRequest) -> AsyncIterator[Hall]:
+async def media_env(request: pytest.FixtureRequest) -> AsyncIterator[Hall]:
     """Start a media server of each kind."""
     made = Hall(request.param)
     yield made
@@ -101,61 +101,61 @@ async def apart(request: pytest.FixtureRequest) -> AsyncIterator[Hall]:
     await made.close()
 
 
-async def test_clients_can_test_each_route_to_the_server(hall: Hall) -> None:
-    (route,) = await hall.media.check()
+async def test_clients_can_test_each_route_to_the_server(media_env: Hall) -> None:
+    (route,) = await media_env.media.check()
     assert (route.protocol, route.host) == ("udp", HERE)
     assert await reach(route) > 0
-    (again,) = await hall.media.check()
+    (again,) = await media_env.media.check()
     assert again.ufrag != route.ufrag
-    async with listening(hall.media.stream, None) as (port, _):
+    async with listening(media_env.media.stream, None) as (port, _):
         by_tcp = again._replace(protocol="tcp", port=port)
         assert await reach(by_tcp) > 0
         with pytest.raises(OSError, match=r"no answer|closed"):
             await reach(by_tcp._replace(password="0" * 32), within_s=0.3)
 
 
-async def test_muted_and_deafened_participants_are_cut_off(hall: Hall) -> None:
-    one, of_one = await hall.join(11, audio_slots=3)
-    two, of_two = await hall.join(12, audio_slots=3)
-    three, of_three = await hall.join(13, audio_slots=3)
+async def test_muted_and_deafened_participants_are_cut_off(media_env: Hall) -> None:
+    one, of_one = await media_env.join(11, audio_slots=3)
+    two, of_two = await media_env.join(12, audio_slots=3)
+    three, of_three = await media_env.join(13, audio_slots=3)
     assert len({one.ssrc, two.ssrc, three.ssrc}) == 3
     assert one.port == of_one.remote[1]
-    await hall.hears(of_one, of_two, b"loud")
-    await hall.hears(of_three, of_two, b"loud too")
-    await until(lambda: (11, 1) in hall.told.spoken)
+    await media_env.hears(of_one, of_two, b"loud")
+    await media_env.hears(of_three, of_two, b"loud too")
+    await until(lambda: (11, 1) in media_env.told.spoken)
     # A muted participant is not heard. A later packet of another one proves that nothing was
     # delayed.
     one.allow(ALL._replace(audio_in=False))
-    await hall.obeyed(one)
+    await media_env.obeyed(one)
     of_one.say(b"muted")
-    await hall.hears(of_three, of_two, b"mark")
+    await media_env.hears(of_three, of_two, b"mark")
     assert not heard(of_two, b"muted")
     assert not any(each.active for each in one.streams)
     one.allow(ALL)
-    await hall.hears(of_one, of_two, b"loud again")
+    await media_env.hears(of_one, of_two, b"loud again")
     # A deafened participant receives no audio.
     two.allow(ALL._replace(audio_out=False))
-    await hall.obeyed(two)
+    await media_env.obeyed(two)
     of_one.say(b"not for two")
-    await hall.hears(of_one, of_three, b"mark of one")
+    await media_env.hears(of_one, of_three, b"mark of one")
     two.allow(ALL)
-    await hall.hears(of_one, of_two, b"all ears")
+    await media_env.hears(of_one, of_two, b"all ears")
     assert not heard(of_two, b"not for two")
     assert not heard(of_two, b"mark of one")
     # A participant who left the room is not heard.
     one.close()
-    await hall.obeyed(three)
+    await media_env.obeyed(three)
     of_one.say(b"ghost")
-    await hall.hears(of_three, of_two, b"last mark")
+    await media_env.hears(of_three, of_two, b"last mark")
     assert not heard(of_two, b"ghost")
     with pytest.raises(ValueError, match="closed"):
         await one.offer(of_one.offer())
-    assert hall.told.gone == []
+    assert media_env.told.gone == []
 
 
-async def test_video_is_forwarded_to_viewers_who_request_it(hall: Hall) -> None:
-    one, camera = await hall.join(11, camera=("",))
-    two, viewer = await hall.join(12, video_slots=1)
+async def test_video_is_forwarded_to_viewers_who_request_it(media_env: Hall) -> None:
+    one, camera = await media_env.join(11, camera=("",))
+    two, viewer = await media_env.join(12, video_slots=1)
     show = Camera(camera, ("",))
     mid = camera.sent_mids["video"]
 
@@ -172,30 +172,30 @@ async def test_video_is_forwarded_to_viewers_who_request_it(hall: Hall) -> None:
     stream = shown()
     assert stream is not None
     assert (stream.mid, stream.active) == (mid, True)
-    assert (12, viewer.mids["video"][0], 11, stream.ssrc, "video") in hall.told.maps
+    assert (12, viewer.mids["video"][0], 11, stream.ssrc, "video") in media_env.told.maps
     # A shared screen is sent only on request.
     one.label({mid: "screen"})
     await until(lambda: frames() and (known := shown()) is not None and known.kind == "screen")
-    await until(lambda: hall.told.maps[-1][2] is None)
+    await until(lambda: media_env.told.maps[-1][2] is None)
     two.want(0, {stream.ssrc: 100, 1 << 70: 1}, {stream.ssrc: 1 << 80})
-    await until(lambda: frames() and hall.told.maps[-1][4] == "screen")
-    await until(lambda: (11, {stream.ssrc: 100}) in hall.told.demands)
+    await until(lambda: frames() and media_env.told.maps[-1][4] == "screen")
+    await until(lambda: (11, {stream.ssrc: 100}) in media_env.told.demands)
     # Revoking the video permission stops the video at once.
     one.allow(ALL._replace(video_in=False))
     assert (known := shown()) is not None
     assert not known.active
-    await hall.obeyed(one)
-    await until(lambda: hall.told.maps[-1][2] is None)
-    await hall.hears(camera, viewer, b"behind what was sent")
+    await media_env.obeyed(one)
+    await until(lambda: media_env.told.maps[-1][2] is None)
+    await media_env.hears(camera, viewer, b"behind what was sent")
     before = frames()
-    await hall.hears(camera, viewer, b"behind the frame")
+    await media_env.hears(camera, viewer, b"behind the frame")
     assert frames() == before
 
 
-async def test_a_bot_gets_a_key_and_sends_audio(hall: Hall) -> None:
-    _, listener = await hall.join(11)
-    bot = hall.media.join(1, 12, ALL)
-    await hall.media.expect(bot, HERE)
+async def test_a_bot_gets_a_key_and_sends_audio(media_env: Hall) -> None:
+    _, listener = await media_env.join(11)
+    bot = media_env.media.join(1, 12, ALL)
+    await media_env.media.expect(bot, HERE)
     datagrams = Datagrams()
     loop = asyncio.get_running_loop()
     udp, _ = await loop.create_datagram_endpoint(lambda: datagrams, remote_addr=(HERE, bot.port))
@@ -203,7 +203,7 @@ async def test_a_bot_gets_a_key_and_sends_audio(hall: Hall) -> None:
         udp.sendto(discovery(bot.ssrc))
         async with asyncio.timeout(WAIT_S):
             assert (await datagrams.came.get())[:4] == b"\x00\x02\x00\x46"
-        crypt = Crypt(GCM, await hall.media.select(bot, GCM))
+        crypt = Crypt(GCM, await media_env.media.select(bot, GCM))
         numbers = iter(range(1, 10_000))
 
         def said() -> bool:
@@ -215,14 +215,14 @@ async def test_a_bot_gets_a_key_and_sends_audio(hall: Hall) -> None:
     assert [each.kind for each in bot.streams] == ["audio"]
 
 
-async def test_media_over_tcp(hall: Hall) -> None:
-    _, by_udp = await hall.join(11)
-    async with listening(hall.media.stream, None) as (port, http):
+async def test_media_over_tcp(media_env: Hall) -> None:
+    _, by_udp = await media_env.join(11)
+    async with listening(media_env.media.stream, None) as (port, http):
         assert http.counts.of == {}
-        peer = hall.media.join(1, 12, ALL)
-        by_tcp = await hall.connect(peer, tcp=port)
-        await hall.hears(by_tcp, by_udp, b"by tcp")
-        await hall.hears(by_udp, by_tcp, b"by udp")
+        peer = media_env.media.join(1, 12, ALL)
+        by_tcp = await media_env.connect(peer, tcp=port)
+        await media_env.hears(by_tcp, by_udp, b"by tcp")
+        await media_env.hears(by_udp, by_tcp, b"by udp")
         assert http.counts.of == {HERE: 1}
         assert by_tcp.stream is not None
         by_tcp.stream.abort()
@@ -245,18 +245,18 @@ def check(name: bytes) -> bytes:
 
 
 @pytest.mark.parametrize("offer", ["v=0\r\nm=nonsense\r\n", "\ud800", ""])
-async def test_an_invalid_offer_is_refused(hall: Hall, offer: str) -> None:
-    peer = hall.media.join(1, 11, ALL)
+async def test_an_invalid_offer_is_refused(media_env: Hall, offer: str) -> None:
+    peer = media_env.media.join(1, 11, ALL)
     with pytest.raises(ValueError, match=r"\w"):
         await peer.offer(offer)
-    await hall.connect(peer)
+    await media_env.connect(peer)
 
 
-async def test_health_reports_rooms_memory_and_delay(hall: Hall) -> None:
-    await hall.join(11)
-    await hall.join(12, room_id=2)
-    await until(lambda: [(each.rooms, each.peers) for each in hall.media.health()] == [(2, 2)])
-    (health,) = hall.media.health()
+async def test_health_reports_rooms_memory_and_delay(media_env: Hall) -> None:
+    await media_env.join(11)
+    await media_env.join(12, room_id=2)
+    await until(lambda: [(each.rooms, each.peers) for each in media_env.media.health()] == [(2, 2)])
+    (health,) = media_env.media.health()
     assert health.resident_bytes > 10 << 20
     assert health.lag_s >= 0
     assert (health.pid == os.getpid()) is (health.process == "main")
@@ -296,18 +296,18 @@ def test_orders_for_a_process_that_just_ended_raise_no_error() -> None:
     """The server's event loop is uvloop, which refuses writes to a closed socket."""
 
     async def crash() -> None:
-        hall = Hall("apart")
-        peer = hall.media.join(1, 1, ALL)
-        await hall.obeyed(peer)
-        (health,) = hall.media.health()
+        media_env = Hall("apart")
+        peer = media_env.media.join(1, 1, ALL)
+        await media_env.obeyed(peer)
+        (health,) = media_env.media.health()
         os.kill(health.pid, signal.SIGKILL)
         try:
-            while not hall.told.crashes:
+            while not media_env.told.crashes:
                 peer.allow(ALL)
                 await asyncio.sleep(0)
         finally:
-            await hall.close()
-        assert hall.told.crashes == [peer]
+            await media_env.close()
+        assert media_env.told.crashes == [peer]
 
     with asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner:
         runner.run(crash())

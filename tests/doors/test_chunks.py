@@ -34,18 +34,18 @@ async def fill(data: Path) -> None:
     application = Application(
         id=BOT, bot_id=BOT, owner_id=ANN, name="bot", flags=1 << 13 | 1 << 15 | 1 << 19
     )
-    hall = [
+    large_guild = [
         Guild(id=HALL, name="Hall", owner_id=ANN),
         Role(id=HALL, guild_id=HALL, name="@everyone", permissions=EVERYONE),
         *(Member(guild_id=HALL, user_id=user.id, joined_at_ms=1) for user in users),
     ]
-    await directory.commit([*users, application, token_of(ANN), token_of(BOT), *hall], [])
+    await directory.commit([*users, application, token_of(ANN), token_of(BOT), *large_guild], [])
     await directory.close()
     await LmdbLog(data / "messages", lambda results: None).close()
 
 
 @pytest.fixture(scope="module")
-def hall(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
+def large_guild(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
     """Start a server with the default limits and a large guild."""
     data = tmp_path_factory.mktemp("hall") / "data"
     data.mkdir(mode=0o700)
@@ -56,9 +56,9 @@ def hall(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 
 
 @pytest.fixture
-async def bot(hall: Server) -> AsyncIterator[Client]:
+async def bot(large_guild: Server) -> AsyncIterator[Client]:
     """Connect the bot."""
-    client = Client(hall, BOT, f"token{BOT}", name="bot", bot=True)
+    client = Client(large_guild, BOT, f"token{BOT}", name="bot", bot=True)
     await client.connect()
     yield client
     await client.close()
@@ -125,8 +125,8 @@ async def test_large_guilds_are_sent_without_offline_members(bot: Client) -> Non
     assert len(guild["members"]) < 5
 
 
-async def test_too_many_gateway_messages_close_the_connection(hall: Server) -> None:
-    gateway = await Gateway.open(hall)
+async def test_too_many_gateway_messages_close_the_connection(large_guild: Server) -> None:
+    gateway = await Gateway.open(large_guild)
     for _ in range(121):
         await gateway.send(1, None)
     assert await gateway.closed() == 4008

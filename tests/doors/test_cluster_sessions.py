@@ -21,16 +21,16 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(400)]
 
 
 @pytest.fixture(scope="module")
-def shelf(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Valkey]:
+def cache(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Valkey]:
     with Valkey(tmp_path_factory.mktemp("valkey")) as running:
         yield running
 
 
 @pytest.fixture(scope="module")
 def nodes(
-    tmp_path_factory: pytest.TempPathFactory, s3: S3Server, shelf: Valkey
+    tmp_path_factory: pytest.TempPathFactory, s3: S3Server, cache: Valkey
 ) -> Iterator[list[Node]]:
-    more = {"HEARTH_STORAGE_COUNTERS": valkey.address(shelf.port)}
+    more = {"HEARTH_STORAGE_COUNTERS": valkey.address(cache.port)}
     with three_nodes(tmp_path_factory.mktemp("sessions"), s3, **more) as made:
         yield made
 
@@ -95,28 +95,28 @@ def in_database(node: Node, statement: str) -> None:
 
 
 async def test_sessions_survive_a_stop_of_all_nodes(
-    visit: Visit, nodes: list[Node], shelf: Valkey
+    visit: Visit, nodes: list[Node], cache: Valkey
 ) -> None:
     async def attempt() -> None:
         await visit.connect()
         # An idle connection delays the owner's stop. The other nodes must vote until then.
         await visit.people[nodes.index(await owner(nodes))].get("/users/@me")
         await visit.stop(*nodes)
-        assert shelf.keys("sessions")
+        assert cache.keys("sessions")
         await whole(nodes)
         await visit.goes_on()
-        assert not shelf.keys("sessions")
+        assert not cache.keys("sessions")
 
     await undisturbed(nodes, attempt)
 
 
 async def test_sessions_wait_in_the_database_while_valkey_is_away(
-    visit: Visit, nodes: list[Node], shelf: Valkey
+    visit: Visit, nodes: list[Node], cache: Valkey
 ) -> None:
     await visit.connect()
-    shelf.kill()
+    cache.kill()
     await visit.stop(*nodes)
-    shelf.start()
+    cache.start()
     await whole(nodes)
     await visit.goes_on()
 
@@ -146,13 +146,13 @@ async def test_a_caller_gets_a_new_token(visit: Visit, nodes: list[Node]) -> Non
 
 @pytest.mark.parametrize("change", ["command", "owner"])
 async def test_sessions_end_if_they_may_have_missed_a_change(
-    visit: Visit, nodes: list[Node], shelf: Valkey, change: str
+    visit: Visit, nodes: list[Node], cache: Valkey, change: str
 ) -> None:
     """An owner of an earlier version raises the epoch, and leaves the saved sessions alone."""
     await visit.connect()
-    last, before = await owner(nodes), {*shelf.keys("sessions")}
+    last, before = await owner(nodes), {*cache.keys("sessions")}
     await visit.stop(*nodes)
-    assert {*shelf.keys("sessions")} - before
+    assert {*cache.keys("sessions")} - before
     if change == "owner":
         in_database(last, "UPDATE hearth_places SET epoch = epoch + 1")
     else:

@@ -293,7 +293,7 @@ async def test_subscriptions_of_a_session_are_limited(inside: Inside) -> None:
     ]  # fmt: skip
 
 
-async def hall(worlds: int = 1) -> Inside:
+async def large_guild(worlds: int = 1) -> Inside:
     """Create a large guild of ann with bob, cat, the bot and many offline members."""
     inside = await Inside.build(worlds)
     for user_id in (ANN, BOB, CAT):
@@ -305,7 +305,7 @@ async def hall(worlds: int = 1) -> Inside:
 
 
 async def test_presence_and_typing_in_a_large_guild() -> None:
-    inside = await hall()
+    inside = await large_guild()
     bob, cat = await Watcher.connect(inside, BOB), await Watcher.connect(inside, CAT)
     bot = await Watcher.connect(inside, BOT, intents=1 << 8 | 1 << 11)
     await bob.ask(channels=FIRST, typing=True, members=[])
@@ -340,7 +340,7 @@ async def test_presence_and_typing_in_a_large_guild() -> None:
 
 
 async def test_lists_work_if_another_process_owns_the_guild() -> None:
-    inside = await hall(2)
+    inside = await large_guild(2)
     here = await Watcher.connect(inside, BOB)
     there = await Watcher.connect(inside, CAT, gateway=1)
     for each in (here, there):

@@ -56,7 +56,7 @@ class Home(Den):
 
 
 @pytest.fixture
-async def home(server: Server) -> AsyncIterator[Home]:
+async def friends_env(server: Server) -> AsyncIterator[Home]:
     """Create the guild with its data."""
     made = Home(server)
     await made.furnish()
@@ -85,29 +85,33 @@ async def names(gateway: Gateway) -> list[str]:
 
 @pytest.mark.parametrize("capabilities", [None, 0])
 async def test_without_capabilities_ready_contains_everything(
-    home: Home, capabilities: int | None
+    friends_env: Home, capabilities: int | None
 ) -> None:
-    gateway, ready = await begin(home.ann, capabilities)
+    gateway, ready = await begin(friends_env.ann, capabilities)
     (friend,) = ready["relationships"]
-    assert (friend["id"], friend["type"], friend["nickname"]) == (str(home.bob.id), 1, "bobby")
-    assert friend["user"]["username"] == home.bob.name
-    assert ready["notes"] == {str(home.bob.id): "owes me a book"}
+    assert (friend["id"], friend["type"], friend["nickname"]) == (
+        str(friends_env.bob.id),
+        1,
+        "bobby",
+    )
+    assert friend["user"]["username"] == friends_env.bob.name
+    assert ready["notes"] == {str(friends_env.bob.id): "owes me a book"}
     assert (ready["user_settings"]["theme"], ready["user_settings"]["locale"]) == ("light", "en-US")
     for name in ("read_state", "user_guild_settings"):
         assert ready[name]["partial"] is False
         assert ready[name]["version"] > 0
     (entry,) = ready["read_state"]["entries"]
-    assert (entry["id"], entry["mention_count"]) == (str(home.channel), 0)
-    assert int(entry["last_message_id"]) > home.channel
+    assert (entry["id"], entry["mention_count"]) == (str(friends_env.channel), 0)
+    assert int(entry["last_message_id"]) > friends_env.channel
     (settings,) = ready["user_guild_settings"]["entries"]
-    assert (settings["guild_id"], settings["suppress_roles"]) == (str(home.guild), True)
+    assert (settings["guild_id"], settings["suppress_roles"]) == (str(friends_env.guild), True)
     (presence,) = ready["presences"]
-    assert (presence["user"], presence["status"]) == ({"id": str(home.bob.id)}, "idle")
+    assert (presence["user"], presence["status"]) == ({"id": str(friends_env.bob.id)}, "idle")
     (session,) = ready["sessions"]
     assert (session["session_id"], session["status"]) == (ready["session_id"], "online")
     assert not {"users", "merged_members", "merged_presences"} & ready.keys()
     (dm,) = ready["private_channels"]
-    assert [user["id"] for user in dm["recipients"]] == [str(home.bob.id)]
+    assert [user["id"] for user in dm["recipients"]] == [str(friends_env.bob.id)]
     assert "READY_SUPPLEMENTAL" not in await names(gateway)
 
 
@@ -122,31 +126,31 @@ async def test_without_capabilities_ready_contains_everything(
     ],
 )
 async def test_each_capability_changes_one_part_of_ready(
-    home: Home, capabilities: int, notes: bool, read: bool, settings: bool
+    friends_env: Home, capabilities: int, notes: bool, read: bool, settings: bool
 ) -> None:
-    gateway, ready = await begin(home.ann, capabilities)
+    gateway, ready = await begin(friends_env.ann, capabilities)
     assert ("notes" in ready) is notes
     assert isinstance(ready["read_state"], dict) is read
     assert isinstance(ready["user_guild_settings"], dict) is settings
     (entry,) = ready["read_state"]["entries"] if read else ready["read_state"]
-    assert entry["id"] == str(home.channel)
+    assert entry["id"] == str(friends_env.channel)
     # The last capability has an effect only together with another one.
     assert "user" in ready["relationships"][0]
     assert ready["presences"]
     assert "READY_SUPPLEMENTAL" not in await names(gateway)
 
 
-async def test_users_are_listed_once_if_the_client_supports_it(home: Home) -> None:
-    stranger = home.member("cat")
-    gateway, ready = await begin(home.ann, DEDUPE)
-    bob, ann, cat = str(home.bob.id), str(home.ann.id), str(stranger.id)
+async def test_users_are_listed_once_if_the_client_supports_it(friends_env: Home) -> None:
+    stranger = friends_env.member("cat")
+    gateway, ready = await begin(friends_env.ann, DEDUPE)
+    bob, ann, cat = str(friends_env.bob.id), str(friends_env.ann.id), str(stranger.id)
     assert {user["id"] for user in ready["users"]} == {bob, cat}
-    assert {user["username"] for user in ready["users"]} == {home.bob.name, stranger.name}
+    assert {user["username"] for user in ready["users"]} == {friends_env.bob.name, stranger.name}
     (friend,) = ready["relationships"]
     assert (friend["id"], friend["user_id"], friend["nickname"]) == (bob, bob, "bobby")
     assert "user" not in friend
     (dm,) = ready["private_channels"]
-    assert (dm["id"], dm["recipient_ids"]) == (home.dm, [bob])
+    assert (dm["id"], dm["recipient_ids"]) == (friends_env.dm, [bob])
     assert "recipients" not in dm
     (guild,) = ready["guilds"]
     assert not {"members", "presences"} & guild.keys()
@@ -161,17 +165,17 @@ async def test_users_are_listed_once_if_the_client_supports_it(home: Home) -> No
     assert "READY_SUPPLEMENTAL" not in await names(gateway)
 
 
-async def test_presences_can_follow_after_ready(home: Home) -> None:
-    gateway, ready = await begin(home.ann, EVERY)
+async def test_presences_can_follow_after_ready(friends_env: Home) -> None:
+    gateway, ready = await begin(friends_env.ann, EVERY)
     s, name, later = gateway.dispatches[1]
     assert (s, name) == (2, "READY_SUPPLEMENTAL")
     assert "merged_presences" not in ready
     assert ready["presences"] == []
     assert "notes" not in ready
-    bob = str(home.bob.id)
+    bob = str(friends_env.bob.id)
     (guild,) = ready["guilds"]
     assert not {"members", "presences", "voice_states"} & guild.keys()
-    assert later["guilds"] == [{"id": str(home.guild), "voice_states": []}]
+    assert later["guilds"] == [{"id": str(friends_env.guild), "voice_states": []}]
     assert later["merged_members"] == [[]]
     assert [each["user_id"] for each in later["merged_presences"]["friends"]] == [bob]
     assert [[each["user_id"] for each in g] for g in later["merged_presences"]["guilds"]] == [[bob]]
@@ -188,17 +192,24 @@ def test_capabilities_have_discords_values() -> None:
 
 
 @pytest.mark.parametrize("capabilities", [0, EVERY])
-async def test_hidden_channels_are_missing_in_ready(home: Home, capabilities: int) -> None:
+async def test_hidden_channels_are_missing_in_ready(friends_env: Home, capabilities: int) -> None:
     """The user has read the channel and was mentioned there. Now the read state is hidden too."""
-    path = f"/channels/{home.channel}/messages"
-    sent = await home.do(home.ann, "POST", path, {"content": f"<@{home.bob.id}>"})
-    await home.do(home.bob, "POST", f"{path}/{sent['id']}/ack", {})
-    gateway, ready = await begin(home.bob, capabilities)
-    assert [each["id"] for each in entries(ready)] == [str(home.channel)]
+    path = f"/channels/{friends_env.channel}/messages"
+    sent = await friends_env.do(
+        friends_env.ann, "POST", path, {"content": f"<@{friends_env.bob.id}>"}
+    )
+    await friends_env.do(friends_env.bob, "POST", f"{path}/{sent['id']}/ack", {})
+    gateway, ready = await begin(friends_env.bob, capabilities)
+    assert [each["id"] for each in entries(ready)] == [str(friends_env.channel)]
     await gateway.close()
     view = {"type": 1, "allow": "0", "deny": str(int(P.VIEW_CHANNEL))}
-    await home.do(home.ann, "PUT", f"/channels/{home.channel}/permissions/{home.bob.id}", view)
-    gateway, ready = await begin(home.bob, capabilities)
+    await friends_env.do(
+        friends_env.ann,
+        "PUT",
+        f"/channels/{friends_env.channel}/permissions/{friends_env.bob.id}",
+        view,
+    )
+    gateway, ready = await begin(friends_env.bob, capabilities)
     assert entries(ready) == []
 
 
@@ -250,9 +261,9 @@ async def test_newer_presences_of_friends_replace_older_ones(inside: Inside) -> 
     ann = await inside.connect("token11")
     busy = Presence(user_id=BOB, status="dnd", activities=b"[]", clients={})
     with inside.gateway.hub.arrivals.watch(ann.session) as arrival:
-        home = inside.world.user_home(ANN)
+        friends_env = inside.world.user_home(ANN)
         told = [FriendPresence(ANN, BOB, busy), FriendPresence(ANN, CAT, busy)]
-        inside.world.publish(home, tell=told)
+        inside.world.publish(friends_env, tell=told)
         assert not arrival.moved
         found = mine.Mine(presences={BOB: None})
         mine.settle(inside.world, found, ann.session, ONLINE, arrival.presences)

@@ -113,7 +113,7 @@ class Home:
 
 
 @pytest.fixture
-async def home(tmp_path: Path) -> AsyncIterator[Home]:
+async def backup_env(tmp_path: Path) -> AsyncIterator[Home]:
     made = Home(tmp_path)
     yield made
     for client in made.clients:
@@ -123,43 +123,50 @@ async def home(tmp_path: Path) -> AsyncIterator[Home]:
             server.kill()
 
 
-async def test_the_schedule_makes_a_tested_backup_that_a_new_machine_restores(home: Home) -> None:
-    await home.begin()
-    server = home.server
-    await home.ann.close()
+async def test_the_schedule_makes_a_tested_backup_that_a_new_machine_restores(
+    backup_env: Home,
+) -> None:
+    await backup_env.begin()
+    server = backup_env.server
+    await backup_env.ann.close()
     assert server.stop() == 0
     server.env |= {"HEARTH_BACKUPS_AT": hours_ago(), "HEARTH_BACKUPS_TEST_DAYS": "7"}
     server.start()
     await until(lambda: re.search("restored and compared|key=backup", server.log.read_text()))
-    assert home.alerts() == {}
+    assert backup_env.alerts() == {}
     async with aiohttp.ClientSession() as http, http.get(f"{server.url}/metrics") as got:
         metrics = dict(line.rsplit(" ", 1) for line in (await got.text()).splitlines())
     assert float(metrics["hearth_backup_last_test_timestamp_seconds"]) > 0
     assert int(metrics["hearth_backup_sent_bytes_total"]) > len(PICTURE)
-    (backup,) = done("list", "--place", home.place)["backups"]
+    (backup,) = done("list", "--place", backup_env.place)["backups"]
     assert (backup["files"], backup["faults"]) == (1, [])
-    assert open_to_others(home.place) == []
+    assert open_to_others(backup_env.place) == []
     assert [each.name for each in (server.data / "backups").iterdir()] == ["state.json"]
 
-    other = home.root / "other.key"
+    other = backup_env.root / "other.key"
     done("key", other)
-    assert "exists already" in refused("key", home.key)
-    words = ["--place", home.place, "--data", home.root / "again"]
+    assert "exists already" in refused("key", backup_env.key)
+    words = ["--place", backup_env.place, "--data", backup_env.root / "again"]
     assert "does not open" in refused("restore", *words, "--key", other)
-    assert not (home.root / "again").exists()
-    assert done("test", "--place", home.place, "--key", home.key)["counts"]["messages"] == 2
+    assert not (backup_env.root / "again").exists()
+    assert (
+        done("test", "--place", backup_env.place, "--key", backup_env.key)["counts"]["messages"]
+        == 2
+    )
 
-    home.server = await home.require_restored(**home.env)
-    assert "--take-over" in refused("run", "--data", home.server.data)
-    assert "Another copy of this server" in home.alerts()["backup"]
-    assert done("run", "--take-over", "--data", home.server.data)["sent_files"] == 0
-    assert home.alerts() == {}
+    backup_env.server = await backup_env.require_restored(**backup_env.env)
+    assert "--take-over" in refused("run", "--data", backup_env.server.data)
+    assert "Another copy of this server" in backup_env.alerts()["backup"]
+    assert done("run", "--take-over", "--data", backup_env.server.data)["sent_files"] == 0
+    assert backup_env.alerts() == {}
 
 
-async def test_a_start_without_the_place_raises_an_alert_until_it_is_cleared(home: Home) -> None:
-    server = home.server = home.start("data", **home.env)
+async def test_a_start_without_the_place_raises_an_alert_until_it_is_cleared(
+    backup_env: Home,
+) -> None:
+    server = backup_env.server = backup_env.start("data", **backup_env.env)
     with_place = dict(server.env)
-    without = {name: value for name, value in with_place.items() if name not in home.env}
+    without = {name: value for name, value in with_place.items() if name not in backup_env.env}
     told = server.data / "backups" / "off"
 
     def restart(env: dict[str, str]) -> None:
@@ -173,34 +180,38 @@ async def test_a_start_without_the_place_raises_an_alert_until_it_is_cleared(hom
         return f"{first.state}: {first.text}"
 
     server.operate("send_backup", {})
-    assert (await doctor(home.env)).startswith(f"ok: {home.place} has 1 backup")
-    assert f"warning: The running server sends its backups to {home.place}" in await doctor({})
+    assert (await doctor(backup_env.env)).startswith(f"ok: {backup_env.place} has 1 backup")
+    assert f"warning: The running server sends its backups to {backup_env.place}" in await doctor(
+        {}
+    )
     restart(without)
     await until(told.exists)
-    assert "trouble: The running server makes no backups" in await doctor(home.env)
+    assert "trouble: The running server makes no backups" in await doctor(backup_env.env)
     restart(without)
-    assert "Backups have stopped" in home.alerts()["backup-off"]
+    assert "Backups have stopped" in backup_env.alerts()["backup-off"]
     restart(with_place)
-    await until(lambda: not home.alerts())
+    await until(lambda: not backup_env.alerts())
     restart(without)
     await until(told.exists)
     assert server.operate("delete_alert", {"key": "backup-off"})["found"]
     restart(without)
     assert "makes no backups by itself" in await doctor({})
-    assert home.alerts() == {}
+    assert backup_env.alerts() == {}
 
 
 @pytest.mark.slow
-def test_the_command_that_a_restore_prints_takes_the_place_over(home: Home) -> None:
-    file = home.root / "my settings.toml"
-    key = home.env["HEARTH_BACKUPS_PUBLIC_KEYS"]
-    file.write_text(f'[backups]\nplace = "{home.place}"\npublic_keys = ["{key}"]\ntest_days = 0\n')
-    server = home.start("data", **home.env)
+def test_the_command_that_a_restore_prints_takes_the_place_over(backup_env: Home) -> None:
+    file = backup_env.root / "my settings.toml"
+    key = backup_env.env["HEARTH_BACKUPS_PUBLIC_KEYS"]
+    file.write_text(
+        f'[backups]\nplace = "{backup_env.place}"\npublic_keys = ["{key}"]\ntest_days = 0\n'
+    )
+    server = backup_env.start("data", **backup_env.env)
     server.operate("send_backup", {})
     assert server.stop() == 0
-    for option, value in (("--config", file), ("--place", home.place)):
-        data = home.root / f"again{option}"
-        said = hearth("backups", "restore", option, value, "--key", home.key, "--data", data)
+    for option, value in (("--config", file), ("--place", backup_env.place)):
+        data = backup_env.root / f"again{option}"
+        said = hearth("backups", "restore", option, value, "--key", backup_env.key, "--data", data)
         assert said.returncode == 0, said
         words = shlex.split(said.stdout.partition(": hearth backups ")[2].splitlines()[0])
         assert ("FILE" in words) == (option == "--place")
@@ -208,34 +219,44 @@ def test_the_command_that_a_restore_prints_takes_the_place_over(home: Home) -> N
 
 
 async def test_files_of_a_bucket_are_in_the_backup_and_age_opens_it(
-    home: Home, s3: S3Server
+    backup_env: Home, s3: S3Server
 ) -> None:
     if not (shutil.which("age") and shutil.which("zstd")):
         missing("age or zstd")
-    await home.begin(**settings(s3.place()))
-    name = done("run", "--data", home.server.data)["backup"]["name"]
+    await backup_env.begin(**settings(s3.place()))
+    name = done("run", "--data", backup_env.server.data)["backup"]["name"]
     page = (ROOT / "docs" / "backups.md").read_text()
     script = page.partition("## Open a backup without Hearth")[2].split("```")[1][2:]
-    words = {"PLACE": str(home.place), "NAME": name, "KEY": str(home.key)}
+    words = {"PLACE": str(backup_env.place), "NAME": name, "KEY": str(backup_env.key)}
     by_hand = await asyncio.create_subprocess_exec(
-        "sh", "-ec", script, cwd=home.root, env=os.environ | words
+        "sh", "-ec", script, cwd=backup_env.root, env=os.environ | words
     )
     assert await by_hand.wait() == 0
-    result = hearth("admin", "restore", home.root / "plain", "--data", home.root / "by-hand")
+    result = hearth(
+        "admin", "restore", backup_env.root / "plain", "--data", backup_env.root / "by-hand"
+    )
     assert "2 messages, 1 user and 1 file" in result.stdout, result
 
-    (file,) = home.place.glob("files/*/*.age")
+    (file,) = backup_env.place.glob("files/*/*.age")
     file.write_bytes(file.read_bytes()[:-1])
-    again = ["restore", "--place", home.place, "--key", home.key, "--data", home.root / "again"]
+    again = [
+        "restore",
+        "--place",
+        backup_env.place,
+        "--key",
+        backup_env.key,
+        "--data",
+        backup_env.root / "again",
+    ]
     assert "--without-damaged" in refused(*again)
-    assert not (home.root / "again").exists()
+    assert not (backup_env.root / "again").exists()
     assert done(*again, "--without-damaged")["left_out"] == [hashlib.sha256(PICTURE).hexdigest()]
 
 
-async def test_a_backup_that_hangs_ends_with_its_server(home: Home) -> None:
+async def test_a_backup_that_hangs_ends_with_its_server(backup_env: Home) -> None:
     """The place blocks as a lost network share does: its first object is a pipe."""
-    await home.begin()
-    server, pipe = home.server, home.place / "backups" / "owner.json"
+    await backup_env.begin()
+    server, pipe = backup_env.server, backup_env.place / "backups" / "owner.json"
     pipe.parent.mkdir(parents=True)
     os.mkfifo(pipe)
 
@@ -243,15 +264,15 @@ async def test_a_backup_that_hangs_ends_with_its_server(home: Home) -> None:
         words = "backups", "run", "--data", server.data
         running = asyncio.create_task(asyncio.to_thread(hearth, *words))
         await until(lambda: (server.data / "backups" / "work").exists())
-        pid = home.process()
+        pid = backup_env.process()
         assert pid is not None
         return running, pid
 
     running, pid = await hanging()
-    await send(home.ann, home.channel, None)
+    await send(backup_env.ann, backup_env.channel, None)
     os.kill(pid, signal.SIGKILL)
     assert (await running).returncode == 1
-    assert "ended with status -9" in home.alerts()["backup"]
+    assert "ended with status -9" in backup_env.alerts()["backup"]
     running, pid = await hanging()
     assert await asyncio.to_thread(server.stop) == 0
     assert "The server is stopping" in (await running).stderr
@@ -261,68 +282,68 @@ async def test_a_backup_that_hangs_ends_with_its_server(home: Home) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(1, 4))
-async def test_kills_at_any_moment_leave_whole_backups(home: Home, seed: int) -> None:
+async def test_kills_at_any_moment_leave_whole_backups(backup_env: Home, seed: int) -> None:
     chance = random.Random(seed)
-    await home.begin(HEARTH_BACKUPS_TEST_DAYS="7")
-    server = home.server
+    await backup_env.begin(HEARTH_BACKUPS_TEST_DAYS="7")
+    server = backup_env.server
     done("run", "--data", server.data)
     for _ in range(8):
         for _ in range(10):
-            await send(home.ann, home.channel, chance.randbytes(300_000))
-        before = everything(home.place)
+            await send(backup_env.ann, backup_env.channel, chance.randbytes(300_000))
+        before = everything(backup_env.place)
         running = asyncio.create_task(asyncio.to_thread(server.operate, "send_backup", {}))
         changes = chance.randrange(1, 20)
-        while not running.done() and len(before ^ everything(home.place)) < changes:  # noqa: ASYNC110
+        while not running.done() and len(before ^ everything(backup_env.place)) < changes:  # noqa: ASYNC110
             await asyncio.sleep(0.001)
-        pid = home.process()
+        pid = backup_env.process()
         server.kill()
         await asyncio.gather(running, return_exceptions=True)
         await until(lambda pid=pid: pid is None or not runs(pid))
-        done("test", "--place", home.place, "--key", home.key)
+        done("test", "--place", backup_env.place, "--key", backup_env.key)
         server.start()
     assert done("test", "--data", server.data)["counts"]["blobs"] == 81
-    assert list(home.place.rglob("*.part")) == []
-    assert len(list(home.place.glob("files/*/*"))) == 81
+    assert list(backup_env.place.rglob("*.part")) == []
+    assert len(list(backup_env.place.glob("files/*/*"))) == 81
 
 
 @pytest.mark.slow
-async def test_a_small_disk_for_backups_is_not_filled(home: Home) -> None:
-    home.place.mkdir()
+async def test_a_small_disk_for_backups_is_not_filled(backup_env: Home) -> None:
+    backup_env.place.mkdir()
     mount = 'mount -t tmpfs -o size=1m tmpfs "$0" && exec "$@"'
-    prefix = ("unshare", "-r", "-m", "sh", "-c", mount, str(home.place))
+    prefix = ("unshare", "-r", "-m", "sh", "-c", mount, str(backup_env.place))
     probe("mounts in a user namespace", *prefix, "true")
-    await home.begin()
-    server = home.server
-    await home.ann.close()
+    await backup_env.begin()
+    server = backup_env.server
+    await backup_env.ann.close()
     assert server.stop() == 0
     server.prefix = prefix
     server.start()
     done("run", "--data", server.data)
     assert server.process is not None
-    place = Path(f"/proc/{server.process.pid}/root{home.place}")
+    place = Path(f"/proc/{server.process.pid}/root{backup_env.place}")
     before = everything(place)
-    await send(home.ann, home.channel, random.Random(2).randbytes(900_000))
+    await send(backup_env.ann, backup_env.channel, random.Random(2).randbytes(900_000))
     assert "too little space" in refused("run", "--data", server.data)
-    assert "too little space" in home.alerts()["backup"]
+    assert "too little space" in backup_env.alerts()["backup"]
     assert everything(place) == before != set()
-    await send(home.ann, home.channel, None)
+    await send(backup_env.ann, backup_env.channel, None)
 
 
 @pytest.mark.slow
-async def test_postgres_and_several_workers(home: Home) -> None:
+async def test_postgres_and_several_workers(backup_env: Home) -> None:
     database = postgres.server().create()
-    await home.begin(HEARTH_STORAGE_METADATA=database, HEARTH_SERVER_WORKERS="2")
-    assert done("test", "--data", home.server.data)["backup"]["tested_at"]
-    await home.require_restored(HEARTH_STORAGE_METADATA=postgres.server().create())
-    assert home.server.stop() == 0
+    await backup_env.begin(HEARTH_STORAGE_METADATA=database, HEARTH_SERVER_WORKERS="2")
+    assert done("test", "--data", backup_env.server.data)["backup"]["tested_at"]
+    await backup_env.require_restored(HEARTH_STORAGE_METADATA=postgres.server().create())
+    assert backup_env.server.stop() == 0
 
 
 @pytest.mark.slow
-async def test_only_the_owner_of_a_cluster_makes_backups(home: Home, s3: S3Server) -> None:
-    nodes = (await cluster(home.root, s3))[:3]
-    home.servers += nodes
+async def test_only_the_owner_of_a_cluster_makes_backups(backup_env: Home, s3: S3Server) -> None:
+    nodes = (await cluster(backup_env.root, s3))[:3]
+    backup_env.servers += nodes
     for node in nodes:
-        node.env |= home.env | {"HEARTH_BACKUPS_AT": hours_ago()}
+        node.env |= backup_env.env | {"HEARTH_BACKUPS_AT": hours_ago()}
     await asyncio.gather(*(asyncio.to_thread(node.start) for node in nodes))
     first = await owner(nodes)
     await first.shows("hearth_backups_kept", 1)
@@ -330,7 +351,7 @@ async def test_only_the_owner_of_a_cluster_makes_backups(home: Home, s3: S3Serve
     nodes.remove(first)
     second = await owner(nodes)
     await second.shows("hearth_backups_kept", 1)
-    assert len(done("list", "--place", home.place)["backups"]) == 1
+    assert len(done("list", "--place", backup_env.place)["backups"]) == 1
     nodes.remove(second)
     report = await asyncio.to_thread(nodes[0].operate, "send_backup", {"test": True})
     assert (len(report["kept"]), report["backup"]["faults"]) == (2, [])

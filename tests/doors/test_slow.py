@@ -185,7 +185,7 @@ class House:
 
 
 @pytest.fixture
-async def houses() -> AsyncIterator[list[House]]:
+async def servers() -> AsyncIterator[list[House]]:
     """Collect the servers that a test opens, and close them."""
     opened: list[House] = []
     yield opened
@@ -193,8 +193,8 @@ async def houses() -> AsyncIterator[list[House]]:
         await house.close()
 
 
-async def opened(houses: list[House], house: House) -> House:
-    houses.append(house)
+async def opened(servers: list[House], house: House) -> House:
+    servers.append(house)
     await house.open()
     return house
 
@@ -202,8 +202,8 @@ async def opened(houses: list[House], house: House) -> House:
 POST = b"POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 100000\r\n\r\n"
 
 
-async def test_a_slow_request_body_is_refused(houses: list[House]) -> None:
-    house = await opened(houses, House())
+async def test_a_slow_request_body_is_refused(servers: list[House]) -> None:
+    house = await opened(servers, House())
     reader, writer = await house.connect(POST + b"x" * 10)
     await until(lambda: any(each._current_request for each in house.http.connections))
     assert await house.swept(reader) == b""
@@ -211,9 +211,9 @@ async def test_a_slow_request_body_is_refused(houses: list[House]) -> None:
     writer.close()
 
 
-async def test_a_long_but_steady_request_body_is_accepted(houses: list[House]) -> None:
+async def test_a_long_but_steady_request_body_is_accepted(servers: list[House]) -> None:
     """Only the average speed counts, not the duration."""
-    house = await opened(houses, House(body_rate_bytes=1, head_timeout_s=3600.0))
+    house = await opened(servers, House(body_rate_bytes=1, head_timeout_s=3600.0))
     reader, writer = await house.connect(POST)
     for _ in range(100):
         writer.write(b"x" * 1000)
@@ -224,8 +224,8 @@ async def test_a_long_but_steady_request_body_is_accepted(houses: list[House]) -
     writer.close()
 
 
-async def test_unread_answers_close_the_connection(houses: list[House]) -> None:
-    house = await opened(houses, House())
+async def test_unread_answers_close_the_connection(servers: list[House]) -> None:
+    house = await opened(servers, House())
     reader, writer = await house.connect(b"GET /big HTTP/1.1\r\nHost: x\r\n\r\n")
     while not house.http.slow:
         house.http.sweep()
@@ -238,8 +238,8 @@ async def test_unread_answers_close_the_connection(houses: list[House]) -> None:
     writer.close()
 
 
-async def test_idle_connections_stay_open(houses: list[House]) -> None:
-    house = await opened(houses, House())
+async def test_idle_connections_stay_open(servers: list[House]) -> None:
+    house = await opened(servers, House())
     ask = b"GET / HTTP/1.1\r\nHost: x\r\n\r\n"
     reader, writer = await house.connect(ask)
     await reader.readuntil(b"hello")
@@ -253,8 +253,8 @@ async def test_idle_connections_stay_open(houses: list[House]) -> None:
     writer.close()
 
 
-async def test_connections_per_address_are_limited(houses: list[House]) -> None:
-    house = await opened(houses, House(3, head_timeout_s=3600.0))
+async def test_connections_per_address_are_limited(servers: list[House]) -> None:
+    house = await opened(servers, House(3, head_timeout_s=3600.0))
     ask = b"GET / HTTP/1.1\r\nHost: x\r\n\r\n"
     streams = [await house.connect(ask) for _ in range(3)]
     for reader, _ in streams:
@@ -276,7 +276,7 @@ async def test_connections_per_address_are_limited(houses: list[House]) -> None:
 @pytest.mark.skipif(shutil.which("openssl") is None, reason="the openssl command is missing")
 @pytest.mark.parametrize("household", [False, True])
 async def test_tls_handshakes_per_address_are_limited(
-    houses: list[House], tmp_path: Path, household: bool
+    servers: list[House], tmp_path: Path, household: bool
 ) -> None:
     """Unfinished handshakes count too, before the cleanup knows them."""
     done = await asyncio.to_thread(hearth, "admin", "--data", tmp_path / "data", "cert", "--json")
@@ -284,7 +284,7 @@ async def test_tls_handshakes_per_address_are_limited(
     house = House(3, head_timeout_s=3600.0)
     house.household = household
     house.tls = Certificate(Path(made["certificate"]), Path(made["key"]))
-    await opened(houses, house)
+    await opened(servers, house)
     silent = [await house.connect() for _ in range(4)]
     ends = [asyncio.create_task(reader.read()) for reader, _ in silent]
     await asyncio.wait(ends, return_when=asyncio.FIRST_COMPLETED)
@@ -303,8 +303,8 @@ async def test_tls_handshakes_per_address_are_limited(
     await asyncio.gather(*ends, return_exceptions=True)
 
 
-async def test_some_addresses_have_no_limit(houses: list[House]) -> None:
-    house = await opened(houses, House(1, free=True, head_timeout_s=3600.0))
+async def test_some_addresses_have_no_limit(servers: list[House]) -> None:
+    house = await opened(servers, House(1, free=True, head_timeout_s=3600.0))
     streams = [await house.connect(b"GET / HTTP/1.1\r\nHost: x\r\n\r\n") for _ in range(5)]
     for reader, writer in streams:
         await reader.readuntil(b"hello")

@@ -83,7 +83,7 @@ class Hall:
 
 
 @pytest.fixture
-async def hall(inside: Inside) -> AsyncIterator[Hall]:
+async def voice_env(inside: Inside) -> AsyncIterator[Hall]:
     """Create a guild where bob and ann can talk."""
     await inside.world.save(
         [
@@ -97,127 +97,140 @@ async def hall(inside: Inside) -> AsyncIterator[Hall]:
     await made.door.close()
 
 
-async def test_users_who_do_not_connect_leave_the_channel(hall: Hall) -> None:
-    bob = await hall.inside.connect(f"token{BOB}")
-    wish = await hall.join(bob)
-    await hall.wait(59)
-    assert hall.places == {BOB: TALK}
-    await hall.wait(2)
-    assert hall.places == {}
+async def test_users_who_do_not_connect_leave_the_channel(voice_env: Hall) -> None:
+    bob = await voice_env.inside.connect(f"token{BOB}")
+    wish = await voice_env.join(bob)
+    await voice_env.wait(59)
+    assert voice_env.places == {BOB: TALK}
+    await voice_env.wait(2)
+    assert voice_env.places == {}
     # A token is valid for a minute.
-    assert await hall.door.enter(wish) is None
+    assert await voice_env.door.enter(wish) is None
 
 
-async def test_a_voice_token_expires(hall: Hall) -> None:
-    bob = await hall.inside.connect(f"token{BOB}")
-    wish = await hall.join(bob)
-    hall.inside.clock.seconds += 60
-    assert await hall.door.enter(wish) is None
+async def test_a_voice_token_expires(voice_env: Hall) -> None:
+    bob = await voice_env.inside.connect(f"token{BOB}")
+    wish = await voice_env.join(bob)
+    voice_env.inside.clock.seconds += 60
+    assert await voice_env.door.enter(wish) is None
 
 
-async def test_users_who_do_not_reconnect_leave_the_channel(hall: Hall) -> None:
-    bob, ann = await hall.inside.connect(f"token{BOB}"), await hall.inside.connect(f"token{ANN}")
-    seat, line = await hall.enter(await hall.join(bob))
-    other, there = await hall.enter(await hall.join(ann))
-    await hall.wait(100)
-    assert hall.places == {BOB: TALK, ANN: TALK}
-    hall.door.detach(seat, line)
-    await hall.wait(14)
+async def test_users_who_do_not_reconnect_leave_the_channel(voice_env: Hall) -> None:
+    bob, ann = (
+        await voice_env.inside.connect(f"token{BOB}"),
+        await voice_env.inside.connect(f"token{ANN}"),
+    )
+    seat, line = await voice_env.enter(await voice_env.join(bob))
+    other, there = await voice_env.enter(await voice_env.join(ann))
+    await voice_env.wait(100)
+    assert voice_env.places == {BOB: TALK, ANN: TALK}
+    voice_env.door.detach(seat, line)
+    await voice_env.wait(14)
     gone = Resume(DEN, seat.session_id, seat.token, seat.sent.last)
-    assert hall.door.resume(gone) is seat
-    assert hall.places == {BOB: TALK, ANN: TALK}
-    await hall.wait(3)
-    assert hall.places == {ANN: TALK}
-    assert hall.door.resume(gone) is None
+    assert voice_env.door.resume(gone) is seat
+    assert voice_env.places == {BOB: TALK, ANN: TALK}
+    await voice_env.wait(3)
+    assert voice_env.places == {ANN: TALK}
+    assert voice_env.door.resume(gone) is None
     assert isinstance(seat.peer, Peer)
     assert seat.peer.closed
     assert there.code is None
     assert b'"op":13' in there.said[-1]
-    assert hall.door.seats == {other.session_id: other}
+    assert voice_env.door.seats == {other.session_id: other}
 
 
-async def test_idle_users_move_to_the_afk_channel(hall: Hall) -> None:
+async def test_idle_users_move_to_the_afk_channel(voice_env: Hall) -> None:
     body = {"afk_channel_id": str(AWAY), "afk_timeout": 60}
-    await hall.inside.call("update_guild", ANN, body, guild_id=DEN)
-    bob = await hall.inside.connect(f"token{BOB}")
-    seat, line = await hall.enter(await hall.join(bob))
-    await hall.wait(200)
-    assert hall.places == {BOB: TALK}
-    hall.away.add(BOB)
-    hall.door.speak(seat, 1)
-    await hall.wait(50)
-    assert hall.places == {BOB: TALK}
-    await hall.wait(20)
-    assert hall.places == {BOB: AWAY}
+    await voice_env.inside.call("update_guild", ANN, body, guild_id=DEN)
+    bob = await voice_env.inside.connect(f"token{BOB}")
+    seat, line = await voice_env.enter(await voice_env.join(bob))
+    await voice_env.wait(200)
+    assert voice_env.places == {BOB: TALK}
+    voice_env.away.add(BOB)
+    voice_env.door.speak(seat, 1)
+    await voice_env.wait(50)
+    assert voice_env.places == {BOB: TALK}
+    await voice_env.wait(20)
+    assert voice_env.places == {BOB: AWAY}
     # The client gets a new token and can connect to the AFK channel, where nobody can speak.
     assert (line.code, line.late) == (4014, True)
     told = dict(bob.take())
     token = told["VOICE_SERVER_UPDATE"]["token"]
-    again, _ = await hall.enter(Identify(DEN, BOB, seat.session_id, token))
+    again, _ = await voice_env.enter(Identify(DEN, BOB, seat.session_id, token))
     assert again.may.audio_in is False
 
 
 @pytest.mark.parametrize("how", ["role", "overwrite", "mute", "deaf", "timeout", "kick"])
-async def test_permission_changes_apply_before_they_are_announced(hall: Hall, how: str) -> None:
-    bob = await hall.inside.connect(f"token{BOB}")
-    seat, line = await hall.enter(await hall.join(bob))
+async def test_permission_changes_apply_before_they_are_announced(
+    voice_env: Hall, how: str
+) -> None:
+    bob = await voice_env.inside.connect(f"token{BOB}")
+    seat, line = await voice_env.enter(await voice_env.join(bob))
     peer = seat.peer
     assert isinstance(peer, Peer)
     assert tuple(peer.may) == (True, True, True, False, True)
     told: list[tuple[bool, ...]] = []
     # The media server knows the change before later listeners get the commit.
-    hall.inside.worlds[-1].receivers.append(lambda *_: told.append((*peer.may, peer.closed)))
+    voice_env.inside.worlds[-1].receivers.append(lambda *_: told.append((*peer.may, peer.closed)))
     member = {"guild_id": DEN, "user_id": BOB}
     if how == "role":
         body = {"permissions": str(P.VIEW_CHANNEL | P.CONNECT | P.PRIORITY_SPEAKER)}
-        await hall.inside.call("update_guild_role", ANN, body, guild_id=DEN, role_id=DEN)
+        await voice_env.inside.call("update_guild_role", ANN, body, guild_id=DEN, role_id=DEN)
         assert told[0] == (False, True, False, True, False, False)
     elif how == "overwrite":
         at = {"channel_id": TALK, "overwrite_id": BOB}
         deny = {"type": 1, "deny": str(P.SPEAK)}
-        await hall.inside.call("set_channel_permission_overwrite", ANN, deny, **at)
+        await voice_env.inside.call("set_channel_permission_overwrite", ANN, deny, **at)
         assert told[0] == (False, True, True, False, False, False)
     elif how == "mute":
-        await hall.inside.call("update_guild_member", ANN, {"mute": True}, **member)
+        await voice_env.inside.call("update_guild_member", ANN, {"mute": True}, **member)
         assert told[0] == (False, True, True, False, False, False)
     elif how == "deaf":
-        await hall.inside.call("update_guild_member", ANN, {"deaf": True}, **member)
+        await voice_env.inside.call("update_guild_member", ANN, {"deaf": True}, **member)
         assert told[0] == (True, False, True, False, True, False)
     elif how == "timeout":
         until = {"communication_disabled_until": "2027-01-15T08:20:00+00:00"}
-        await hall.inside.call("update_guild_member", ANN, until, **member)
+        await voice_env.inside.call("update_guild_member", ANN, until, **member)
         assert told[0] == (False, False, False, False, False, False)
         assert line.code == 4014
     else:
-        await hall.inside.call("delete_guild_member", ANN, **member)
+        await voice_env.inside.call("delete_guild_member", ANN, **member)
         assert told[0] == (False, False, False, False, False, False)
         assert line.code == 4014
     assert peer.closed is (how in ("timeout", "kick"))
 
 
-async def test_muting_a_member_ends_their_speaking_state(hall: Hall) -> None:
-    bob, ann = await hall.inside.connect(f"token{BOB}"), await hall.inside.connect(f"token{ANN}")
-    seat, _ = await hall.enter(await hall.join(bob))
-    _, line = await hall.enter(await hall.join(ann))
-    hall.door.speak(seat, 1)
+async def test_muting_a_member_ends_their_speaking_state(voice_env: Hall) -> None:
+    bob, ann = (
+        await voice_env.inside.connect(f"token{BOB}"),
+        await voice_env.inside.connect(f"token{ANN}"),
+    )
+    seat, _ = await voice_env.enter(await voice_env.join(bob))
+    _, line = await voice_env.enter(await voice_env.join(ann))
+    voice_env.door.speak(seat, 1)
     assert b'"speaking":1' in line.said[-1]
-    await hall.inside.call("update_guild_member", ANN, {"mute": True}, guild_id=DEN, user_id=BOB)
+    await voice_env.inside.call(
+        "update_guild_member", ANN, {"mute": True}, guild_id=DEN, user_id=BOB
+    )
     assert b'"speaking":0' in line.said[-1]
     said = len(line.said)
-    hall.door.speak(seat, 1)
+    voice_env.door.speak(seat, 1)
     assert len(line.said) == said
 
 
-async def test_priority_speaking_needs_a_permission(hall: Hall) -> None:
-    bob, ann = await hall.inside.connect(f"token{BOB}"), await hall.inside.connect(f"token{ANN}")
-    seat, _ = await hall.enter(await hall.join(bob))
-    _, line = await hall.enter(await hall.join(ann))
-    hall.door.speak(seat, 1 | PRIORITY)
+async def test_priority_speaking_needs_a_permission(voice_env: Hall) -> None:
+    bob, ann = (
+        await voice_env.inside.connect(f"token{BOB}"),
+        await voice_env.inside.connect(f"token{ANN}"),
+    )
+    seat, _ = await voice_env.enter(await voice_env.join(bob))
+    _, line = await voice_env.enter(await voice_env.join(ann))
+    voice_env.door.speak(seat, 1 | PRIORITY)
     assert b'"speaking":1' in line.said[-1]
     allow = {"type": 1, "allow": str(P.PRIORITY_SPEAKER)}
     at = {"channel_id": TALK, "overwrite_id": BOB}
-    await hall.inside.call("set_channel_permission_overwrite", ANN, allow, **at)
-    hall.door.speak(seat, 1 | PRIORITY)
+    await voice_env.inside.call("set_channel_permission_overwrite", ANN, allow, **at)
+    voice_env.door.speak(seat, 1 | PRIORITY)
     assert b'"speaking":5' in line.said[-1]
 
 
@@ -226,14 +239,14 @@ async def test_voice_works_if_another_process_owns_the_guild(inside: Inside) -> 
     await two.person(ANN)
     await two.guild(DEN, ANN, nouns=[Channel(id=TALK, guild_id=DEN, type=2, name="talk")])
     ann = await two.connect(f"token{ANN}", gateway=1)
-    hall = Hall(two)
-    seat, line = await hall.enter(await hall.join(ann))
-    assert hall.places == {ANN: TALK}
+    voice_env = Hall(two)
+    seat, line = await voice_env.enter(await voice_env.join(ann))
+    assert voice_env.places == {ANN: TALK}
     await two.call("update_guild_member", ANN, {"mute": True}, guild_id=DEN, user_id=ANN)
     await two.settle()
     assert seat.may.audio_in is False
     await two.call("delete_channel", ANN, channel_id=TALK)
     await two.settle()
-    assert (hall.places, line.code) == ({}, 4014)
-    await hall.door.close()
+    assert (voice_env.places, line.code) == ({}, 4014)
+    await voice_env.door.close()
     await two.close()

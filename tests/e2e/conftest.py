@@ -17,7 +17,7 @@ Launch = Callable[[Path], Awaitable[Browser]]
 
 
 @pytest.fixture(scope="session")
-def den(tmp_path_factory: pytest.TempPathFactory) -> Path:
+def seeded_data(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Data of a server with ann and bob in a guild."""
     if not (DIST / "index.html").exists():
         pytest.skip("the web client is not built: make setup")
@@ -31,9 +31,9 @@ def den(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture
-def server(tmp_path: Path, den: Path) -> Iterator[Server]:
+def server(tmp_path: Path, seeded_data: Path) -> Iterator[Server]:
     """A server with ann and bob in a guild."""
-    running = Server(Path(copytree(den, tmp_path / "data"))).start()
+    running = Server(Path(copytree(seeded_data, tmp_path / "data"))).start()
     yield running
     if running.process is not None:
         assert running.stop() == 0

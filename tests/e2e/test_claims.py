@@ -25,14 +25,14 @@ def discord() -> Iterator[StandIn]:
 
 
 @pytest.fixture
-def server(tmp_path: Path, den: Path, discord: StandIn) -> Iterator[Server]:
+def server(tmp_path: Path, seeded_data: Path, discord: StandIn) -> Iterator[Server]:
     """A server with two workers, on which people can log in with the stand-in."""
     settings = discord.settings() | {
         "HEARTH_SERVER_WORKERS": "2",
         "HEARTH_IMPORTS_DISCORD_CLIENT_ID": discord.client_id,
         "HEARTH_IMPORTS_DISCORD_CLIENT_SECRET": discord.client_secret,
     }
-    running = Server(Path(copytree(den, tmp_path / "data")), **settings).start()
+    running = Server(Path(copytree(seeded_data, tmp_path / "data")), **settings).start()
     yield running
     assert running.stop() == 0
     log = running.log.read_text()

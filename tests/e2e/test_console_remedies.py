@@ -48,10 +48,12 @@ async def typist_at(browser: Browser, server: Server, path: str) -> Typist:
     return Typist(page)
 
 
-async def test_a_failed_check_shows_its_steps(browser: Browser, den: Path, tmp_path: Path) -> None:
+async def test_a_failed_check_shows_its_steps(
+    browser: Browser, seeded_data: Path, tmp_path: Path
+) -> None:
     with provider() as club:
         settings = club.settings(name="Club")
-    server = Server(copytree(den, tmp_path / "data"), **settings)
+    server = Server(copytree(seeded_data, tmp_path / "data"), **settings)
     await asyncio.to_thread(server.start)
     try:
         server.operate("start_task", {"name": "doctor"})
@@ -77,8 +79,10 @@ async def test_a_failed_check_shows_its_steps(browser: Browser, den: Path, tmp_p
         assert await asyncio.to_thread(server.stop) == 0
 
 
-async def test_the_keyboard_restores_a_backup(browser: Browser, den: Path, tmp_path: Path) -> None:
-    server = Server(copytree(den, tmp_path / "data"))
+async def test_the_keyboard_restores_a_backup(
+    browser: Browser, seeded_data: Path, tmp_path: Path
+) -> None:
+    server = Server(copytree(seeded_data, tmp_path / "data"))
     await asyncio.to_thread(server.start)
     try:
         first = await back_up(server, tmp_path / "place")

@@ -28,9 +28,11 @@ async def site() -> AsyncIterator[GifSite]:
 
 
 @pytest_asyncio.fixture(loop_scope="session")
-async def searching_server(tmp_path: Path, den: Path, site: GifSite) -> AsyncIterator[Server]:
+async def searching_server(
+    tmp_path: Path, seeded_data: Path, site: GifSite
+) -> AsyncIterator[Server]:
     running = Server(
-        Path(copytree(den, tmp_path / "data")),
+        Path(copytree(seeded_data, tmp_path / "data")),
         HEARTH_PREVIEWS_ENABLED="true",
         HEARTH_OUTSIDE_ALLOWED_HOSTS=site.host,
         HEARTH_GIFS_API_URL=site.url,

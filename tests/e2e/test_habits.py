@@ -193,9 +193,9 @@ async def test_the_channel_list_shows_private_and_unread_channels(
 
 
 async def test_a_notice_says_when_requests_must_wait(
-    den: Path, tmp_path: Path, browser: Browser
+    seeded_data: Path, tmp_path: Path, browser: Browser
 ) -> None:
-    strict = Server(Path(copytree(den, tmp_path / "data")), scale=1.0).start()
+    strict = Server(Path(copytree(seeded_data, tmp_path / "data")), scale=1.0).start()
     try:
         ann = await Reader.open(browser, strict, "ann")
         field = ann.page.get_by_label("Add a friend by username")

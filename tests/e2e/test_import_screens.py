@@ -143,12 +143,12 @@ async def test_hidden_channels_are_opened_after_the_import(
 
 @pytest.mark.slow
 async def test_an_import_by_bot_pauses_follows_and_is_undone(
-    browser: Browser, den: Path, tmp_path: Path
+    browser: Browser, seeded_data: Path, tmp_path: Path
 ) -> None:
     """Each screen is also checked at the width of a phone."""
     eye = Inspector()
     with stand_in_thread(sample(messages=100)) as discord:
-        server = Server(Path(copytree(den, tmp_path / "data")))
+        server = Server(Path(copytree(seeded_data, tmp_path / "data")))
         server.env |= discord.settings()
         server.start()
         try:

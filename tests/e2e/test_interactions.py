@@ -22,10 +22,10 @@ ROLL = {
 
 
 @pytest.fixture
-def server(tmp_path: Path, den: Path) -> Iterator[Server]:
+def server(tmp_path: Path, seeded_data: Path) -> Iterator[Server]:
     """A server that sends interactions by HTTP. A broken endpoint fails without a wait."""
     running = Server(
-        Path(copytree(den, tmp_path / "data")),
+        Path(copytree(seeded_data, tmp_path / "data")),
         HEARTH_INTERACTIONS_BY_HTTP="true",
         HEARTH_OUTSIDE_ALLOWED_HOSTS=f"127.0.0.1:{PORT}",
     ).start()

@@ -47,10 +47,10 @@ async def site() -> AsyncIterator[Site]:
 
 
 @pytest_asyncio.fixture(loop_scope="session")
-async def server(tmp_path: Path, den: Path, site: Site) -> AsyncIterator[Server]:
+async def server(tmp_path: Path, seeded_data: Path, site: Site) -> AsyncIterator[Server]:
     """A server that makes previews of the site's pages."""
     running = Server(
-        Path(copytree(den, tmp_path / "data")),
+        Path(copytree(seeded_data, tmp_path / "data")),
         HEARTH_PREVIEWS_ENABLED="true",
         HEARTH_OUTSIDE_ALLOWED_HOSTS=site.host,
     ).start()
@@ -63,8 +63,8 @@ async def test_previews_and_cards(
     server: Server, browser: Browser, clients: Callable[[str], Client], site: Site
 ) -> None:
     ann, bob = clients("ann"), clients("bob")
-    den = (await ann.get("/users/@me/guilds")).body[0]["id"]
-    channel = (await ann.get(f"/guilds/{den}")).body["system_channel_id"]
+    guild_id = (await ann.get("/users/@me/guilds")).body[0]["id"]
+    channel = (await ann.get(f"/guilds/{guild_id}")).body["system_channel_id"]
     club, club_channel = server.guild("Sailing club", "bob")
     invite = (await bob.post(f"/channels/{club_channel}/invites", {})).body["code"]
     messages = f"/channels/{channel}/messages"
@@ -74,7 +74,7 @@ async def test_previews_and_cards(
 
     reader = await Reader.open(browser, server, "ann", viewport={"width": 1024, "height": 700})
     page = reader.page
-    await page.goto(f"{server.url}/channels/{den}/{channel}")
+    await page.goto(f"{server.url}/channels/{guild_id}/{channel}")
     await expect(page.get_by_text("line 29")).to_be_in_viewport()
 
     # A preview that arrives later leaves the newest message in view. A page writes no Markdown.
@@ -104,7 +104,7 @@ async def test_previews_and_cards(
     await drawn(page)
     assert await row.bounding_box() == before
 
-    link = f"{server.url}/channels/{den}/{channel}"
+    link = f"{server.url}/channels/{guild_id}/{channel}"
     await bob.post(messages, {"content": f"{link}/{first} <{link}>"})
     jump = page.get_by_role("link", name="Jump to bob's message")
     await expect(jump).to_be_in_viewport()

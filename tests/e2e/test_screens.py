@@ -126,7 +126,7 @@ class Visit:
 async def visit(
     request: pytest.FixtureRequest,
     chromium: Browser,
-    den: Path,
+    seeded_data: Path,
     tmp_path_factory: pytest.TempPathFactory,
 ) -> AsyncIterator[Visit]:
     """Ann's visit in a wide and in a narrow window.
@@ -134,7 +134,9 @@ async def visit(
     All tests of one size share the server and the page, because both take long to prepare. Each
     test begins with an address of its own.
     """
-    server = Server(Path(copytree(den, tmp_path_factory.mktemp("screens") / "data"))).start()
+    server = Server(
+        Path(copytree(seeded_data, tmp_path_factory.mktemp("screens") / "data"))
+    ).start()
     server.operate("create_user", {"username": "cat", "password": PASSWORD})
     ann, bob, cat = (
         Client(server, 0, server.operate("create_token", {"user": name})["token"], name=name)

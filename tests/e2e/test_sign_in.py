@@ -19,10 +19,12 @@ from tests.provider import provider
 
 
 @pytest.fixture
-def server(tmp_path: Path, den: Path) -> Iterator[Server]:
+def server(tmp_path: Path, seeded_data: Path) -> Iterator[Server]:
     """A server with ann and bob in a guild, and a provider."""
     with provider() as club:
-        running = Server(Path(copytree(den, tmp_path / "data")), **club.settings(name="Club"))
+        running = Server(
+            Path(copytree(seeded_data, tmp_path / "data")), **club.settings(name="Club")
+        )
         yield running.start()
         assert running.stop() == 0
     assert "Traceback" not in running.log.read_text()

@@ -18,9 +18,11 @@ pytestmark = pytest.mark.slow
 
 
 @pytest.fixture
-def server(tmp_path: Path, den: Path) -> Iterator[Server]:
+def server(tmp_path: Path, seeded_data: Path) -> Iterator[Server]:
     """Start a server with two workers."""
-    running = Server(Path(copytree(den, tmp_path / "data")), HEARTH_SERVER_WORKERS="2").start()
+    running = Server(
+        Path(copytree(seeded_data, tmp_path / "data")), HEARTH_SERVER_WORKERS="2"
+    ).start()
     yield running
     assert running.stop() == 0
     assert "Traceback" not in running.log.read_text()

@@ -27,7 +27,7 @@ def ways(*hosts: str, udp: int = 8080, tcp: int = 8080) -> list[Route]:
     return found + [Route("tcp", host, tcp) for host in hosts if tcp]
 
 
-def world(origin: str | None = "https://chat.example.org", **voice: object) -> Config:
+def make_config(origin: str | None = "https://chat.example.org", **voice: object) -> Config:
     return Config(http=Http(public_url=origin), voice=Voice(**voice))  # pyright: ignore[reportArgumentType]
 
 
@@ -44,19 +44,19 @@ def world(origin: str | None = "https://chat.example.org", **voice: object) -> C
     ],
 )
 def test_the_voice_endpoint_should_have_a_host_name(origin: str | None, state: str) -> None:
-    (found,) = check_endpoint(world(origin))
+    (found,) = check_endpoint(make_config(origin))
     assert found.state == state
     assert ("JDA rejects" in found.text) == (state == "warning")
 
 
 def test_ports() -> None:
-    (well,) = check_ports(world(), ways("198.41.0.4"))
+    (well,) = check_ports(make_config(), ways("198.41.0.4"))
     assert well.state == "ok"
     assert "UDP 8080 and TCP 8080" in well.text
-    (taken,) = check_ports(world(), ways("198.41.0.4", udp=40_000))
+    (taken,) = check_ports(make_config(), ways("198.41.0.4", udp=40_000))
     assert taken.state == "trouble"
     # Ports that the operator configured need no advice.
-    assert check_ports(world(udp="0.0.0.0:9000"), ways("::1", udp=9000))[0].state == "ok"
+    assert check_ports(make_config(udp="0.0.0.0:9000"), ways("::1", udp=9000))[0].state == "ok"
 
 
 @pytest.mark.parametrize(
@@ -75,13 +75,13 @@ def test_ports() -> None:
     ],
 )
 def test_addresses(hosts: list[str], origin: str | None, state: str) -> None:
-    (found,) = check_addresses(world(origin), ways(*hosts))
+    (found,) = check_addresses(make_config(origin), ways(*hosts))
     assert found.state == state
     assert bool(found.todo) == (state != "ok")
 
 
 def test_the_stun_server_reports_the_public_address() -> None:
-    asks = world(None, stun="stun.example.org:3478")
+    asks = make_config(None, stun="stun.example.org:3478")
     for hosts, state in ((["127.0.0.1"], "trouble"), (["198.41.0.4", "10.0.0.7"], "ok")):
         (found,) = check_addresses(asks, ways(*hosts))
         assert found.state == state
@@ -159,4 +159,7 @@ def test_unreadable_certificate_files_are_reported(tmp_path: Path) -> None:
     for file in (tmp_path / "missing", tmp_path):
         settings = Config(tls=Tls(certificate=file, key=file))
         assert check_certificate(settings, 0)[0].state == "trouble"
-    assert check_addresses(world(addresses=(Ip("198.41.0.4"),)), ways("198.41.0.4"))[0].todo == ""
+    assert (
+        check_addresses(make_config(addresses=(Ip("198.41.0.4"),)), ways("198.41.0.4"))[0].todo
+        == ""
+    )

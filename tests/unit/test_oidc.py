@@ -61,7 +61,7 @@ class Provider(Clock):
 
 
 @pytest.fixture
-async def club() -> AsyncIterator[Provider]:
+async def idp() -> AsyncIterator[Provider]:
     made = Provider()
     async with test_utils.RawTestServer(made.handle) as server:
         made.client = Oidc(
@@ -93,50 +93,50 @@ async def club() -> AsyncIterator[Provider]:
     ],
 )
 async def test_token_errors(
-    club: Provider, status: int, error: str, description: str, failure: Failure
+    idp: Provider, status: int, error: str, description: str, failure: Failure
 ) -> None:
-    club.script["/token"] = [(status, {"error": error, "error_description": description})] * 4
+    idp.script["/token"] = [(status, {"error": error, "error_description": description})] * 4
     for alerting in ({Failure.OPERATOR}, {Failure.OPERATOR, Failure.TEMPORARY}):
         with pytest.raises(ProviderFailed) as failed:
-            await club.log_in()
+            await idp.log_in()
         assert failed.value.failure is failure
         assert "s3cret" not in str(failed.value)
-        assert bool(club.client.problem) == (failure in alerting)
-        club.seconds += OUTAGE_S
-    club.script.clear()
-    assert (await club.log_in(), club.client.problem) == (CAT, None)
+        assert bool(idp.client.problem) == (failure in alerting)
+        idp.seconds += OUTAGE_S
+    idp.script.clear()
+    assert (await idp.log_in(), idp.client.problem) == (CAT, None)
 
 
 @pytest.mark.parametrize("path", [DISCOVERY, "/token", "/keys", "/userinfo"])
-async def test_a_login_survives_one_failure_of_any_endpoint(club: Provider, path: str) -> None:
-    club.script[path] = [(503, {})]
-    assert await club.log_in() == CAT
+async def test_a_login_survives_one_failure_of_any_endpoint(idp: Provider, path: str) -> None:
+    idp.script[path] = [(503, {})]
+    assert await idp.log_in() == CAT
 
 
-async def test_keys_can_rotate_and_the_last_ones_bridge_an_outage(club: Provider) -> None:
-    await club.log_in()
-    club.key, club.algorithm = jwk.ECKey.generate_key("P-384"), "ES384"
-    assert await club.log_in() == CAT
-    club.seconds += 3600
-    club.script = {DISCOVERY: [(502, {})] * 2, "/keys": [(502, {})] * 2}
-    assert await club.log_in() == CAT
-    club.script["/keys"] = [(200, {"keys": []})]
+async def test_keys_can_rotate_and_the_last_ones_bridge_an_outage(idp: Provider) -> None:
+    await idp.log_in()
+    idp.key, idp.algorithm = jwk.ECKey.generate_key("P-384"), "ES384"
+    assert await idp.log_in() == CAT
+    idp.seconds += 3600
+    idp.script = {DISCOVERY: [(502, {})] * 2, "/keys": [(502, {})] * 2}
+    assert await idp.log_in() == CAT
+    idp.script["/keys"] = [(200, {"keys": []})]
     with pytest.raises(ProviderFailed, match="signing key"):
-        await club.log_in()
+        await idp.log_in()
 
 
 @pytest.mark.parametrize("reply", [(200, {"sub": "2", "name": "Other"}), (403, {}), (200, [])])
-async def test_unusable_userinfo_costs_only_the_names(club: Provider, reply: Any) -> None:
-    club.script["/userinfo"] = [reply]
-    assert await club.log_in() == Person(subject="1")
+async def test_unusable_userinfo_costs_only_the_names(idp: Provider, reply: Any) -> None:
+    idp.script["/userinfo"] = [reply]
+    assert await idp.log_in() == Person(subject="1")
 
 
-async def test_a_client_can_be_registered_for_secrets_in_the_form(club: Provider) -> None:
-    club.allows_basic = False
-    assert await club.log_in() == CAT
+async def test_a_client_can_be_registered_for_secrets_in_the_form(idp: Provider) -> None:
+    idp.allows_basic = False
+    assert await idp.log_in() == CAT
 
 
-async def test_a_multi_tenant_issuer_gets_advice(club: Provider) -> None:
-    club.script[DISCOVERY] = [(200, club.description() | {"issuer": "https://x/{tenantid}/v2.0"})]
+async def test_a_multi_tenant_issuer_gets_advice(idp: Provider) -> None:
+    idp.script[DISCOVERY] = [(200, idp.description() | {"issuer": "https://x/{tenantid}/v2.0"})]
     with pytest.raises(ProviderFailed, match="TENANT_ID"):
-        await club.client.login_url(VISIT)
+        await idp.client.login_url(VISIT)
