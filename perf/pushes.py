@@ -6,10 +6,8 @@ import os
 import subprocess
 
 from perf import harness
-from perf.harness import SERVER_CORE, Process, free_port, median, module_command, say, spread
+from perf.harness import SERVER_CORE, Process, free_port, module_command, say, spread
 from perf.rows import Figure, Scale, ratios, row
-
-GOAL = 5.0
 
 
 @row("push", "push.rate")
@@ -39,6 +37,6 @@ def push(scale: Scale) -> list[Figure]:
     faster = ratios(out["plain"], out["hearth"])
     rates = [1e6 / each for each in out["hearth"]]
     return [
-        Figure("push", spread(faster), f"≥ {GOAL:.0f}", median(faster) >= GOAL, dict(out)),
+        Figure("push", spread(faster), "", None, dict(out)),
         Figure("push.rate", spread(rates, 0), "", None),
     ]

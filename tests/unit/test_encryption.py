@@ -1,5 +1,7 @@
 """The encryption of notifications, with the example of RFC 8291."""
 
+import http_ece
+import pytest
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from hearth.net.outside.encryption import encrypt
@@ -7,8 +9,7 @@ from tests.push_service import bytes64
 
 KEY = "BCVxsr7N_eNgVRqvHtD0zTZsEc6-VV-JvLexhqUzORcxaOzi6-AYWXvTBHm4bjyPjs7Vd8pZGH6SRpkNtoIAiw4"
 AUTH = "BTBZMqHH6r4Tts7J_aSIgg"
-OWN = "yfWPiYE-n46HLnH0KqZOF1fJJU3MYrct3AELtAQ-oRw"
-SALT = "DGv6ra1nlYgDCS1FRnbzlw"
+RECEIVER_KEY = "q1dXpw3UpT5VOmu_cf_v6ih07Aems3njxI-JWgLcM94"
 ENCRYPTED = (
     "DGv6ra1nlYgDCS1FRnbzlwAAEABBBP4z9KsN6nGRTbVYI_c7VJSPQTBtkgcy27ml"
     "mlMoZIIgDll6e3vCYLocInmYWAmS6TlzAC8wEqKK6PBru3jl7A_yl95bQpu6cVPT"
@@ -16,9 +17,19 @@ ENCRYPTED = (
 )
 
 
+def decrypt(body: bytes) -> bytes:
+    key = ec.derive_private_key(int.from_bytes(bytes64(RECEIVER_KEY)), ec.SECP256R1())
+    return http_ece.decrypt(body, private_key=key, auth_secret=bytes64(AUTH))
+
+
 def test_the_example_of_the_standard() -> None:
-    own = ec.derive_private_key(int.from_bytes(bytes64(OWN)), ec.SECP256R1())
     text = b"When I grow up, I want to be a watermelon"
-    assert encrypt(text, KEY, AUTH, own=own, salt=bytes64(SALT)) == bytes64(ENCRYPTED)
+    assert decrypt(encrypt(text, KEY, AUTH)) == decrypt(bytes64(ENCRYPTED)) == text
     # Each text has a key and a salt of its own.
     assert encrypt(text, KEY, AUTH) != encrypt(text, KEY, AUTH)
+
+
+@pytest.mark.parametrize("padding", ["", "="])
+def test_the_largest_payload_is_one_record(padding: str) -> None:
+    body = encrypt(b"x" * 3993, KEY + padding, AUTH + 2 * padding)
+    assert (len(body), decrypt(body)) == (4096, b"x" * 3993)

@@ -73,7 +73,8 @@ class WebPush:
         if host_of(device.address).endswith(".invalid"):  # Chromium's mark of a removed address.
             return Sent(result="gone", reason=FAULTS["unsubscribed"])
         if self._signer is None:
-            # Imported at the first use, and in a thread, because it takes a moment.
+            # The first import runs in a thread, so that `encrypt` does not stall the event loop.
+            await asyncio.to_thread(import_module, "pywebpush")
             vapid = await asyncio.to_thread(import_module, "py_vapid")
             self._signer = vapid.Vapid02(private_key(self._place.settings.key))
         answer = await self._post(device, notice, TEXT_BYTES, text=self._may_tell(device))
