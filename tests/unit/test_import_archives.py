@@ -5,6 +5,7 @@ import json
 import os
 import random
 import stat
+import struct
 import unicodedata
 import zipfile
 from collections.abc import Iterator
@@ -17,6 +18,7 @@ from msgspec import Struct
 from hearth.core.imports.reasons import REASONS
 from hearth.core.ports.imports import FileLost, SourceFailed
 from hearth.store.imports.archive import Archive
+from hearth.store.imports.entries import MOST_FILES
 from hearth.store.imports.json_lists import MOST_VALUE_CHARS, JsonList
 from hearth.store.imports.kinds import kind_of
 
@@ -153,6 +155,38 @@ def test_a_damaged_zip_gives_the_right_content_or_a_reason(tmp_path: Path) -> No
                     assert found <= {*files.values(), data}, at
                 except (SourceFailed, FileLost):
                     pass
+
+
+def test_archives_that_zipfile_rejects_are_still_read(tmp_path: Path) -> None:
+    out, info = io.BytesIO(), zipfile.ZipInfo("a/b")
+    info.extra = b"\x99\x99\xff\0"  # Declares more bytes than it has.
+    with zipfile.ZipFile(out, "w") as packed:
+        packed.writestr(info, b"1")
+    backslash_in_header = zipped({"a/b": b"1"}).replace(b"a/b", b"a\\b", 1)
+    false_utf8_flag = zipped({"é": b"1"}).replace("é".encode(), b"\x82s")
+    for name, data in (
+        ("a/b", out.getvalue()),
+        ("a/b", backslash_in_header),
+        ("és", false_utf8_flag),
+    ):
+        with opened(tmp_path, data) as archive:
+            assert (contents(archive), archive.losses) == ({name: b"1"}, [])
+
+
+def test_a_bad_checksum_is_reported_after_the_whole_content(tmp_path: Path) -> None:
+    content, received = FILES["Export/Café/a.bin"], bytearray()
+    data = bytearray(zipped({"a": content}))
+    data[data.rindex(b"PK\1\2") + 16] ^= 1
+    with opened(tmp_path, bytes(data)) as archive, pytest.raises(FileLost, match="file_damaged"):
+        [received.extend(piece) for piece in archive.read(archive.entries[0])]
+    assert received == content
+
+
+def test_an_oversized_directory_is_rejected_before_it_is_parsed(tmp_path: Path) -> None:
+    body, directory = zipped({"a": b"1"}), b"PK\1\2" * (MOST_FILES + 1)
+    end = struct.pack("<4s8x2I2x", b"PK\5\6", len(directory), len(body))
+    written(tmp_path, {"a.zip": body + directory + end})
+    assert failure(tmp_path / "a.zip") == "export_has_too_many_files"
 
 
 def test_zips_that_cannot_be_read_say_why(tmp_path: Path) -> None:

@@ -12,7 +12,7 @@ PIECE_BYTES = 64 << 10
 """Bytes that one read returns at most. Decoding them takes well under a millisecond."""
 
 MOST_FILES = 500_000
-"""Maximum files per export. The list of them takes about 400 bytes of memory per file."""
+"""Maximum files per export. Listing one takes about 400 bytes of memory, or 900 in a zip."""
 
 MOST_DEPTH = 32
 """Maximum number of nested folders."""

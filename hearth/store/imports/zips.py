@@ -1,19 +1,22 @@
 """Reads an export that is a zip file, in place.
 
-The module `zipfile` refuses a file whose end is missing, and needs more memory for each entry.
+`zipfile` reads intact archives. It rejects a truncated archive and withholds the end of a damaged
+file, so the rest of this module salvages those from their local headers.
 """
 
 import os
 import stat
 import zlib
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 from struct import Struct as Layout
 from struct import error as LayoutError  # noqa: N812
+from zipfile import BadZipFile, ZipFile, ZipInfo
 
 from hearth.core.imports.foreign import Loss
 from hearth.core.ports.imports import FileLost, SourceFailed
-from hearth.store.imports.entries import PIECE_BYTES, Entry, inside, printable
+from hearth.store.imports.entries import MOST_FILES, PIECE_BYTES, Entry, inside, printable
 from hearth.store.imports.folders import open_plain
 
 MOST_RATIO = 300
@@ -22,10 +25,22 @@ MOST_RATIO = 300
 _FREE_BYTES = 64 << 20
 """Unpacked bytes that any zip may have, however small it is."""
 
+_MAX_DIRECTORY_BYTES = 400 * MOST_FILES
+"""Maximum size of the central directory, which `zipfile` loads into memory at once."""
+
+_ZIPFILE_ERRORS = (
+    BadZipFile,
+    EOFError,
+    NotImplementedError,
+    OSError,
+    OverflowError,
+    ValueError,
+    zlib.error,
+)
+"""The exceptions that `zipfile` raises for malformed input."""
+
 _LOCAL = Layout("<4s2x2H4x3I2H")
 """Header before a file: mark, flags, method, CRC, packed size, size, lengths of name and extra."""
-_CENTRAL = Layout("<4s4x2H4x3I3H4x2I")
-"""Row of the directory: as `_LOCAL`, then the length of a comment, attributes and the offset."""
 _END = Layout("<4s8x2I2x")
 _END_64 = Layout("<4s36x2Q")
 """Last record of a zip: mark, size and offset of the directory."""
@@ -35,7 +50,7 @@ _EXTRA = Layout("<2H")
 MARK, _CENTRAL_MARK, _SIZES_MARK = b"PK\3\4", b"PK\1\2", b"PK\7\10"
 _END_MARK, _END_64_MARK = b"PK\5\6", b"PK\6\6"
 _STORED, _DEFLATED = 0, 8
-_ENCRYPTED, _SIZES_FOLLOW = 1, 8
+_ENCRYPTED, _SIZES_FOLLOW, _UTF8_NAME = 1, 8, 0x800
 _EXTRA_64, _EXTRA_UNICODE = 0x0001, 0x7075
 _IN_EXTRA = 0xFFFFFFFF
 
@@ -47,6 +62,8 @@ class _Packed(Entry, frozen=True, gc=False):
     packed: int
     deflated: bool
     crc: int | None
+    info: ZipInfo | None
+    """None if the file was found without the central directory."""
 
 
 class Zip:
@@ -57,13 +74,14 @@ class Zip:
         self._file = open(open_plain(path), "rb", buffering=0)  # noqa: SIM115
         self._size = os.fstat(self._file.fileno()).st_size
         self._most_bytes = _FREE_BYTES + MOST_RATIO * self._size
+        self._zipfile: ZipFile | None = None
 
     def entries(self) -> Iterator[Entry | Loss]:
         """Yield each plain file, and a loss for anything else. Raises `SourceFailed`."""
-        directory = self._directory()
+        self._zipfile = self._open_intact()
         size = packed = 0
         try:
-            for found in self._listed(*directory) if directory else self._scanned():
+            for found in self._listed(self._zipfile) if self._zipfile else self._scanned():
                 if isinstance(found, _Packed):
                     size, packed = size + found.size, packed + found.packed
                     # More packed bytes than the zip has: its files overlap.
@@ -77,6 +95,18 @@ class Zip:
     def read(self, entry: Entry) -> Iterator[bytes]:
         """Yield the content as far as it is whole. Then raise `FileLost` if more is missing."""
         assert isinstance(entry, _Packed)
+        position = 0
+        if self._zipfile and entry.info:
+            with suppress(*_ZIPFILE_ERRORS), self._zipfile.open(entry.info) as file:
+                while piece := file.read(PIECE_BYTES):
+                    position += len(piece)
+                    yield piece
+                if position == entry.size:
+                    return
+        yield from self._salvage(entry, position)
+
+    def _salvage(self, entry: _Packed, position: int) -> Iterator[bytes]:
+        """Yield a file from `position`, where `zipfile` gave up, and verify its size and CRC."""
         size = crc = 0
         try:
             *_, name_bytes, extra_bytes = _LOCAL.unpack(self._at(entry.offset, _LOCAL.size))
@@ -87,7 +117,8 @@ class Zip:
                 if size > entry.size:
                     raise FileLost("file_damaged")
                 crc = zlib.crc32(piece, crc)
-                yield piece
+                if size > position:
+                    yield piece[position - size :]
         except (LayoutError, zlib.error):
             raise FileLost("file_damaged") from None
         except (OSError, ValueError):
@@ -97,6 +128,8 @@ class Zip:
 
     def close(self) -> None:
         """Close the zip file."""
+        if self._zipfile:
+            self._zipfile.close()
         self._file.close()
 
     def _at(self, offset: int, count: int) -> bytes:
@@ -122,21 +155,29 @@ class Zip:
         # The last file of a torn zip can be a zip itself. Its offsets do not add up.
         return (start, end) if start + size == end else None
 
-    def _listed(self, at: int, end: int) -> Iterator[Entry | Loss | None]:
-        """Yield the files that the directory names."""
-        while at < end:
-            mark, flags, method, crc, packed, size, named, extended, noted, attributes, offset = (
-                _CENTRAL.unpack(self._at(at, _CENTRAL.size))
-            )
-            if mark != _CENTRAL_MARK:
-                raise LayoutError
-            rest = self._at(at + _CENTRAL.size, named + extended)
-            at += _CENTRAL.size + named + extended + noted
-            extra = _extra(rest[named:])
-            size, packed, offset = _widened(extra, size, packed, offset)
-            name = _name(rest[:named], extra)
-            if stat.S_IFMT(attributes >> 16) in (0, stat.S_IFREG, stat.S_IFDIR):
-                yield self._entry(name, flags, method, size, offset, packed, crc)
+    def _open_intact(self) -> ZipFile | None:
+        """Open the archive with `zipfile`, or return None if its central directory is unusable."""
+        if (directory := self._directory()) is None:
+            return None
+        start, end = directory
+        # zipfile has no limits of its own, and ignores the entry count that the archive declares.
+        counts = (piece.count(_CENTRAL_MARK) for piece in self._pieces(start, end))
+        if end - start > _MAX_DIRECTORY_BYTES or sum(counts) > MOST_FILES:
+            raise SourceFailed("export_has_too_many_files", self._name)
+        try:
+            # Latin-1 preserves the bytes of each name for `_name`.
+            return ZipFile(self._file, metadata_encoding="latin-1")
+        except _ZIPFILE_ERRORS:
+            return None
+
+    def _listed(self, archive: ZipFile) -> Iterator[Entry | Loss | None]:
+        """Yield the files in the central directory."""
+        for info in archive.infolist():
+            raw = info.orig_filename.encode("utf-8" if info.flag_bits & _UTF8_NAME else "latin-1")
+            name = _name(raw, _extra(info.extra))
+            if stat.S_IFMT(info.external_attr >> 16) in (0, stat.S_IFREG, stat.S_IFDIR):
+                extent = info.file_size, info.header_offset, info.compress_size
+                yield self._entry(name, info.flag_bits, info.compress_type, *extent, info.CRC, info)
             else:
                 yield Loss(reason="file_not_plain", subject=printable(name))
 
@@ -185,7 +226,15 @@ class Zip:
         return next((end for end in ends if self._at(end, 4) in marks), self._size)
 
     def _entry(
-        self, name: str, flags: int, method: int, size: int, at: int, packed: int, crc: int | None
+        self,
+        name: str,
+        flags: int,
+        method: int,
+        size: int,
+        at: int,
+        packed: int,
+        crc: int | None,
+        info: ZipInfo | None = None,
     ) -> Entry | Loss | None:
         """Return a file under a name within the export, or None for a folder."""
         if name.endswith(("/", "\\")):
@@ -197,7 +246,7 @@ class Zip:
         # Some programs start every name with a slash.
         if not (safe := inside(name.lstrip("/\\"))):
             return Loss(reason="file_not_plain", subject=printable(name))
-        return _Packed(safe, size, at, packed, method == _DEFLATED, crc)
+        return _Packed(safe, size, at, packed, method == _DEFLATED, crc, info)
 
 
 def _inflated(pieces: Iterator[bytes]) -> Iterator[tuple[bytes, int | None]]:
