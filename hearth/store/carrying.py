@@ -20,6 +20,7 @@ from hearth.core.models.operators import OperatorEntry
 from hearth.core.ports.backups import KEY
 from hearth.core.seal import NONCE_BYTES
 from hearth.core.sealed_settings import sealed, values_in
+from hearth.store.sql.sqlite_tools import column_names
 
 logger = logging.getLogger(__name__)
 
@@ -293,7 +294,7 @@ def _open(address: str) -> sqlite3.Connection:
 
 
 def _columns(sql: sqlite3.Connection, table: str) -> set[str]:
-    return {name for (name,) in sql.execute("SELECT name FROM pragma_table_info(?)", (table,))}
+    return set(column_names(sql, table))
 
 
 def _rows(sql: sqlite3.Connection, table: str, selected: str) -> list[Any]:

@@ -7,6 +7,7 @@ from contextlib import closing, suppress
 from pathlib import Path
 
 from hearth.core.ports.failures import Unusable
+from hearth.store.sql.sqlite_tools import sqlite_tools
 from hearth.store.whole import ELSEWHERE
 
 KEY_BYTES = 32
@@ -46,8 +47,7 @@ def _had_key(metadata: Path) -> bool:
         return False
     with closing(sqlite3.connect(metadata)) as connection:
         try:
-            names = connection.execute("SELECT name FROM sqlite_master WHERE type = 'table'")
-            if not {"users", "second_factors"} <= {name for (name,) in names}:
+            if not {"users", "second_factors"} <= set(sqlite_tools(connection).table_names()):
                 return False
             return connection.execute("SELECT 1 FROM users LIMIT 1").fetchone() is not None
         except sqlite3.DatabaseError:

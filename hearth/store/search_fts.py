@@ -192,12 +192,11 @@ class FtsSearch:
 
     async def compact(self, reserve_bytes: int) -> None:
         """Rewrite the file without deleted words, which FTS5 keeps until it merges its segments."""
-        merge = "INSERT INTO found (found) VALUES ('optimize')"
         async with self._writing:
             if self._bulk is not None:
                 await self._bulk.settle()
                 await self._bulk.close()
-            await compact_sqlite(self._database, reserve_bytes, merge)
+            await compact_sqlite(self._database, reserve_bytes, "found")
 
     async def check(self) -> list[str]:
         """See the port."""

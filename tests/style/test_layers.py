@@ -233,7 +233,7 @@ def test_one_process_imports_nothing_of_a_cluster() -> None:
     code = "import sys, hearth.cli, hearth.commands.workers, hearth.server.run; print(*sys.modules)"
     loaded = subprocess.check_output([sys.executable, "-c", code], text=True).split()
     assert "hearth.actions.all" in loaded
-    drivers = "psycopg", "acsylla", "redis", "obstore"
+    drivers = "psycopg", "acsylla", "redis", "obstore", "pywebpush", "sqlite_utils"
     ours = (
         "hearth.net.cluster",
         "hearth.net.workers.owner",

@@ -9,8 +9,8 @@ from typing import NamedTuple
 from hearth.core.ports.failures import Unusable
 from hearth.store.sql.database import Connection
 
-# Migrations are recorded in the form of sqlite-utils, so that its commands can show them. This code
-# does not import sqlite-utils, which costs 13 MiB and 0.13 s and supports no other engine.
+# Migrations are recorded in the format of sqlite-utils, so that its commands can show them. Its
+# migration runner is not used, because the same migrations must run on PostgreSQL.
 _TABLE = "_sqlite_migrations"
 _SET = "hearth"
 

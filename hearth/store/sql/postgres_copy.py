@@ -12,6 +12,7 @@ from hearth.core.ports.failures import Unusable
 from hearth.store.sql.migrate import Migration, migrate, migrations
 from hearth.store.sql.postgres_line import Wire, connect, place_of
 from hearth.store.sql.sqlite import Sqlite
+from hearth.store.sql.sqlite_tools import column_names, sqlite_tools
 
 _ROWS = 1_000
 """Rows that are copied at a time."""
@@ -98,13 +99,10 @@ def create(path: Path, schema: Sequence[Migration] = ()) -> None:
 
 def tables(copy: sqlite3.Connection) -> list[tuple[str, list[str]]]:
     """Return the tables of the schema with their columns, in the order of their creation."""
-    rows = copy.execute(
-        "SELECT name FROM sqlite_schema WHERE type = 'table'"
-        " AND name NOT LIKE 'sqlite_%' AND name <> '_sqlite_migrations' ORDER BY rowid"
-    )
-    names = [name for (name,) in rows]
     return [
-        (name, [row[1] for row in copy.execute(f"PRAGMA table_info({name})")]) for name in names
+        (name, column_names(copy, name))
+        for name in sqlite_tools(copy).table_names()
+        if not name.startswith(("sqlite_", "_sqlite_migrations"))
     ]
 
 

@@ -14,6 +14,7 @@ from hearth.core.ports.failures import Conflict, StorageFull, Unavailable, Unusa
 from hearth.core.retry import Failure
 from hearth.store.free_space import disk_full, free_bytes
 from hearth.store.sql.database import Connection, Database, Row, Value
+from hearth.store.sql.sqlite_tools import sqlite_tools
 
 _COPY_CACHE_KIB = 256
 """Page cache of a connection in a worker. Each write of the owner empties it anyway."""
@@ -159,10 +160,7 @@ class SqliteConnection:
         """Return a sentence for each damaged table, or for damage outside of all tables."""
         if (whole := self._integrity("")) is None:
             return []
-        names = [
-            row[0]
-            for row in self._raw.execute("SELECT name FROM sqlite_master WHERE type = 'table'")
-        ]
+        names = sqlite_tools(self._raw).table_names()
         damaged = {name: fault for name in names if (fault := self._integrity(name)) is not None}
         if not damaged:
             return [f"SQLite finds damage: {whole}."]
@@ -178,8 +176,8 @@ class SqliteConnection:
         lines = [line for line in text.splitlines() if not line.startswith("***")]
         return None if text == "ok" else "".join(lines[:1]) or text
 
-    def compact(self, reserve_bytes: int, cancelled: Callable[[], bool], *first: str) -> None:
-        """Run the statements `first`, rebuild the file from its rows, and empty the WAL.
+    def compact(self, reserve_bytes: int, cancelled: Callable[[], bool], *fts_tables: str) -> None:
+        """Optimize `fts_tables`, rebuild the file from its rows, and empty the WAL.
 
         `secure_delete` alone leaves copies of rows behind when pages are rebalanced. A plain VACUUM
         would put its copy into the system's temporary directory. The file changes in one
@@ -200,12 +198,12 @@ class SqliteConnection:
                 os.fsync(wal.fileno())
 
         used_bytes = (pragma("page_count") - pragma("freelist_count")) * pragma("page_size")
-        if free_bytes(path) < (needed := (3 if first else 2) * used_bytes + reserve_bytes):
+        if free_bytes(path) < (needed := (3 if fts_tables else 2) * used_bytes + reserve_bytes):
             raise disk_full(path.parent, needed)
         raw.set_progress_handler(cancelled, _CANCEL_STEPS)
         try:
-            for statement in first:
-                raw.execute(statement)
+            for table in fts_tables:
+                sqlite_tools(raw).table(table).optimize()
             version = pragma("data_version")
             copy.touch(0o600)
             raw.execute("VACUUM INTO ?", (str(copy),))
@@ -295,13 +293,13 @@ class Sqlite:
         return error
 
 
-async def compact_sqlite(database: Database, reserve_bytes: int, *first: str) -> None:
+async def compact_sqlite(database: Database, reserve_bytes: int, *fts_tables: str) -> None:
     """Run `SqliteConnection.compact`. Reads go on meanwhile, and writes wait."""
     cancelled = threading.Event()
 
     def compact(connection: Connection) -> None:
         assert isinstance(connection, SqliteConnection)
-        connection.compact(reserve_bytes, cancelled.is_set, *first)
+        connection.compact(reserve_bytes, cancelled.is_set, *fts_tables)
 
     try:
         await database.maintain(compact)

@@ -18,6 +18,7 @@ from hearth.core.wire import timestamp
 from hearth.store.copying import Copier
 from hearth.store.sql.migrate import migrate, migrations
 from hearth.store.sql.sqlite import Sqlite
+from hearth.store.sql.sqlite_tools import column_names, sqlite_tools
 from hearth.store.upgrades.metadata import Schema, frozen, table_names
 
 EXPORT = "messages.jsonl"
@@ -84,19 +85,21 @@ def find_changes(
     shutil.copyfile(earlier / METADATA, scratch)
     with closing(Sqlite(scratch).connect(write=True)) as connection:
         migrate(connection, Sqlite.words, [each for each in migrations() if each.name in schema])
-    with frozen(later / METADATA) as sql:
+    # sqlite-utils cannot inspect an attached database, so `scratch` is also opened directly.
+    with frozen(later / METADATA) as sql, frozen(scratch) as earlier_sql:
         sql.execute("ATTACH ? AS earlier", (f"{scratch.absolute().as_uri()}?immutable=1",))
         tables = table_names(sql)
-        found += [_changed(sql, table) for table in _SUBJECTS if table in tables]
+        found += [_changed(sql, earlier_sql, table) for table in _SUBJECTS if table in tables]
     return [each for each in found if each.new or each.changed or each.deleted]
 
 
-def _changed(sql: sqlite3.Connection, table: str) -> Changed:
+def _changed(sql: sqlite3.Connection, earlier: sqlite3.Connection, table: str) -> Changed:
     """Compare a table with that of the database `earlier`, in the columns that both have."""
-    known = sql.execute(f"PRAGMA earlier.table_info({table})").fetchall()
-    present = {row[1] for row in sql.execute(f"PRAGMA main.table_info({table})")}
-    columns = ", ".join(row[1] for row in known if row[1] in present)
-    key = ", ".join(row[1] for row in known if row[1] in present and row[5]) or columns
+    present = column_names(sql, table)
+    shared = [name for name in column_names(earlier, table) if name in present]
+    primary_key = sqlite_tools(earlier).table(table).pks
+    columns = ", ".join(shared)
+    key = ", ".join(name for name in shared if name in primary_key) or columns
 
     def only(names: str, one: str, other: str) -> int:
         rows = f"SELECT {names} FROM {one}.{table} EXCEPT SELECT {names} FROM {other}.{table}"  # noqa: S608

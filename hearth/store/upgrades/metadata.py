@@ -13,6 +13,7 @@ from hearth.store.metadata import postgres
 from hearth.store.sql.database import Connection
 from hearth.store.sql.migrate import migrations
 from hearth.store.sql.sqlite import Sqlite, SqliteConnection, SqliteInstant
+from hearth.store.sql.sqlite_tools import sqlite_tools
 from hearth.store.whole import ELSEWHERE
 
 if TYPE_CHECKING:
@@ -36,8 +37,7 @@ def frozen(path: Path) -> Generator[sqlite3.Connection]:
 
 def table_names(sql: sqlite3.Connection) -> list[str]:
     """Return the tables of an SQLite file, without those of SQLite and of the migrations."""
-    text = "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB '*sqlite_*'"
-    return [name for (name,) in sql.execute(text)]
+    return [name for name in sqlite_tools(sql).table_names() if "sqlite_" not in name]
 
 
 class StoredMetadata:
