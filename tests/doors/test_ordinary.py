@@ -15,7 +15,7 @@ from hearth.net.listen import Listener, sockets
 from hearth.net.rest.callers import KEEPALIVE_S
 from hearth.net.rest.ordinary import read_ordinary
 from hearth.net.rest.replies import Answer
-from hearth.net.rest.sockets import Counts, HttpServer
+from hearth.net.rest.sockets import FAST_PATH_STREAK, Counts, HttpServer
 from tests.doors.conftest import Den
 from tests.harness import until
 from tests.sizes import size
@@ -57,6 +57,13 @@ UNUSUAL = {
     "a space before the colon": POST.replace(b"Length:", b"Length :"),
     "a folded line": POST.replace(b"a b", b"a\r\n b"),
     "a bare line feed": POST.replace(b"a b", b"a\nX: b"),
+    "no version": POST.replace(b" HTTP/1.1\r\n", b"\n"),
+    "another protocol": POST.replace(b"HTTP/", b"RTSP/"),
+    "a bare carriage return": POST.replace(b"a b", b"\rxTransfer-Encoding: chunked"),
+    "a trailing tab": POST.replace(b"a b", b"a\t"),
+    "a trailing space": POST.replace(b"a b", b"a "),
+    "a repeated header": POST.replace(b"Host", b"Host: x\r\nHost"),
+    "an upgrade": POST.replace(b"Host", b"Connection: upgrade\r\nUpgrade: h2c\r\nHost"),
     "no host": POST.replace(b"Host: x\r\n", b""),
     "HTTP/1.0": POST.replace(b"1.1", b"1.0"),
     "the last request": POST.replace(b"Host", b"Connection: close\r\nHost"),
@@ -124,13 +131,13 @@ async def test_both_ways_give_the_same_answers(den: Den) -> None:
         (404, request("GET", f"{messages}/1", b"", token)),
     ]
     ordinary, other = [await asyncio.open_connection("127.0.0.1", den.server.port) for _ in "ab"]
-    other[1].write(request("GET", "/healthz"))
-    await response(other[0])
     for status, data in asked:
         assert read_ordinary(data, "", "http") is not None
         answers = []
-        for reader, writer in (ordinary, other):
-            writer.write(data)
+        padded = data.replace(b"Host: ", b"Host:  ")
+        assert read_ordinary(padded, "", "http") is None
+        for (reader, writer), sent in (ordinary, data), (other, padded):
+            writer.write(sent)
             said, headers, body = await response(reader)
             answers.append((said, sorted(headers), body))
         assert answers[0] == answers[1]
@@ -215,6 +222,60 @@ async def test_an_unusual_request_gives_the_connection_to_aiohttp(door: Door) ->
     assert await said(reader) == ["aiohttp", "/api/2", "[1]"]
     assert await said(reader) == ["aiohttp", "/api/3", ""]
     assert door.http.counts.of == {"127.0.0.1": 1}
+
+
+async def send_to_aiohttp(door: Door, writer: asyncio.StreamWriter, data: bytes) -> None:
+    """Send data and wait until the server has read it, so that later data arrives separately."""
+    (handler,) = door.http.connections
+    handler._heard = 0.0
+    writer.write(data)
+    await until(lambda: handler._heard)
+
+
+async def load_page(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    """Move the connection to aiohttp, and stop one call short of a full streak."""
+    writer.write(request("GET", "/page"))
+    assert await said(reader) == ["aiohttp", "/page", ""]
+    for _ in range(FAST_PATH_STREAK - 1):
+        writer.write(request("GET", "/api/streak"))
+        assert await said(reader) == ["aiohttp", "/api/streak", ""]
+
+
+async def test_api_calls_return_to_the_fast_path_after_a_page(door: Door) -> None:
+    reader, writer = await door.ask("/api/1")
+    await said(reader)
+    for _ in range(3):
+        await load_page(reader, writer)
+        writer.write(request("GET", "/api/1"))
+        assert await said(reader) == ["aiohttp", "/api/1", ""]
+        await until(lambda: all(handler._is_idle() for handler in door.http.connections))
+        writer.write(request("GET", "/api/2", b"", 'sec-ch-ua: "A";v="1"', "Via: 1.1 Caddy"))
+        assert await said(reader) == ["ordinary", "/api/2", ""]
+        await until(lambda: not door.http.connections)
+        assert door.http.counts.of == {"127.0.0.1": 1}
+
+
+SMUGGLED = request("GET", "/api/smuggled")
+
+
+@pytest.mark.parametrize(
+    "outer",
+    [
+        b"GET /api/outer HTTP/1.1\r\nX: " + SMUGGLED,
+        request("POST", "/api/outer", SMUGGLED),
+        request("POST", "/api/outer", b"", "Transfer-Encoding: chunked")
+        + b"%x\r\n%b\r\n0\r\n\r\n" % (len(SMUGGLED), SMUGGLED),
+    ],
+    ids=["header", "body", "chunk"],
+)
+async def test_part_of_a_request_never_takes_the_fast_path(door: Door, outer: bytes) -> None:
+    reader, writer = await door.ask("/api/1")
+    await said(reader)
+    await load_page(reader, writer)
+    for part in filter(None, outer.partition(SMUGGLED)):
+        await send_to_aiohttp(door, writer, part)
+    assert (await said(reader))[:2] == ["aiohttp", "/api/outer"]
+    assert door.taken == ["/api/1"]
 
 
 @pytest.mark.parametrize(("count", "way"), [(1, "ordinary"), (3, "aiohttp")])

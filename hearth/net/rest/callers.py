@@ -1,6 +1,6 @@
 """Serves a connection as long as it sends ordinary requests; see `ordinary.py`.
 
-The first other request gives the connection to aiohttp for good.
+Any other request hands the connection to aiohttp, which hands it back when API calls resume.
 """
 
 import asyncio
@@ -93,10 +93,14 @@ class Caller(asyncio.Protocol):
             self._held += data
             self._transport.pause_reading()
         elif (call := self._take(data, self._peer, self._scheme)) is not None:
-            self.running = self._loop.create_task(self._answer(call))
+            self.start(call)
         else:
             del self._host.callers[self]
             self._host.pass_on(self._transport, self._key, self.came, data)
+
+    def start(self, call: Call) -> None:
+        """Run a call in the background. The connection must be idle."""
+        self.running = self._loop.create_task(self._answer(call))
 
     async def _answer(self, call: Call) -> None:
         """Run a call to its end, even if the client leaves, and write the answer."""

@@ -20,11 +20,17 @@ from aiohttp.web_protocol import RequestHandler
 from hearth.edge.tally import Column
 from hearth.net.proxies import counted_as, plain
 from hearth.net.rest.callers import KEEPALIVE_S, READING_FACTOR, Caller, Take, has_data
+from hearth.net.rest.ordinary import API_PREFIXES, RequestTracker
 
 logger = logging.getLogger(__name__)
 
 EMPTY_LOOK_S = 0.05
 """Interval at which a server that stops looks for unused connections."""
+
+FAST_PATH_STREAK = 16
+"""Consecutive API calls after which a connection leaves aiohttp. Switching there and back costs
+about as much as the fast path saves on that many calls.
+"""
 
 
 def is_media(data: bytes) -> bool:
@@ -113,7 +119,7 @@ class HttpServer(web.Server):
         self.take: Take | None = None
         """Answers ordinary calls of the API. They need a fifth less time without aiohttp."""
         self.callers: dict[Caller, None] = {}
-        """The connections that have sent only such calls."""
+        """The connections that are currently on this fast path."""
         self.newcomers: dict[_Newcomer, None] = {}
         """The connections that have sent nothing yet."""
 
@@ -167,6 +173,7 @@ class HttpServer(web.Server):
 
     async def shutdown(self, timeout: float | None = None) -> None:  # noqa: ASYNC109
         """Close all connections. Running requests get `timeout` seconds twice, as in aiohttp."""
+        self.take = None  # A connection that left aiohttp now would miss the shutdown.
         for newcomer in list(self.newcomers):
             newcomer.cut()
         deadline = math.inf if timeout is None else self._loop.time() + 2 * timeout
@@ -207,9 +214,7 @@ class _Newcomer(asyncio.Protocol):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         server, self._transport = self._server, cast(asyncio.Transport, transport)
-        peer: Any = transport.get_extra_info("peername")
-        # The address of a Unix socket is text.
-        self._peer = plain(peer[0]) if isinstance(peer, tuple) and peer else ""  # pyright: ignore[reportUnknownArgumentType]
+        self._peer = _peer_address(transport)
         self._key = server.counts.enter(self._peer)
         if self._key is None:
             server.refused += 1
@@ -261,6 +266,12 @@ class _Newcomer(asyncio.Protocol):
             self._transport.abort()
 
 
+def _peer_address(transport: asyncio.BaseTransport) -> str:
+    """Return the peer's IP address, or "" for a Unix socket."""
+    peer: Any = transport.get_extra_info("peername")
+    return plain(peer[0]) if isinstance(peer, tuple) and peer else ""  # pyright: ignore[reportUnknownArgumentType]
+
+
 def _continue(transport: asyncio.Transport, protocol: asyncio.Protocol, data: bytes) -> None:
     """Give a connection to `protocol`, with the first `data`."""
     transport.set_protocol(protocol)
@@ -271,7 +282,18 @@ def _continue(transport: asyncio.Transport, protocol: asyncio.Protocol, data: by
 class _Handler(RequestHandler):
     """A connection that aiohttp serves, with its state at the last sweep."""
 
-    __slots__ = ("_begun", "_heard", "_left", "_seen", "_since", "_stuck", "came", "key")
+    __slots__ = (
+        "_begun",
+        "_heard",
+        "_left",
+        "_seen",
+        "_since",
+        "_streak",
+        "_stuck",
+        "_tracker",
+        "came",
+        "key",
+    )
 
     def __init__(self, server: HttpServer, **more: Any) -> None:
         super().__init__(server, **more)
@@ -283,16 +305,52 @@ class _Handler(RequestHandler):
         self._since = 0.0
         self._left = 0
         self._stuck = 0.0
+        self._streak = 0
+        self._tracker = RequestTracker()
 
     def data_received(self, data: bytes) -> None:
         self._heard = self._loop.time()
-        super().data_received(data)
+        self._streak = self._streak + 1 if data.startswith(API_PREFIXES) else 0
+        if self._streak <= FAST_PATH_STREAK or not self._return_to_fast_path(data):
+            self._tracker.feed(data)
+            super().data_received(data)
+
+    def _return_to_fast_path(self, data: bytes) -> bool:
+        """Leave aiohttp if it is idle and `data` is a fast-path request; return whether it was.
+
+        Browsers and reverse proxies mix API calls with pages and files on one connection.
+        """
+        server, transport, key = cast(HttpServer | None, self._manager), self.transport, self.key
+        if server is None or server.take is None or transport is None or key is None:
+            return False
+        if not self._is_idle() or self._paused:
+            return False
+        if not self._tracker.is_at_boundary(self._request_count):
+            return False
+        peer = _peer_address(transport)
+        call = server.take(data, peer, "http" if self.ssl_context is None else "https")
+        if call is None:
+            self._streak = 0
+            return False
+        # Without these two, aiohttp cleans up but the connection stays open and counted.
+        self.transport = self.key = None
+        self.connection_lost(None)
+        caller = Caller(server, server.take, transport, peer, key, self.came)
+        transport.set_protocol(caller)
+        caller.connection_made(transport)
+        caller.start(call)
+        return True
+
+    def _is_idle(self) -> bool:
+        """Return whether aiohttp has written every response and waits for the next request."""
+        return self._waiter is not None and not self._waiter.done() and not self._messages
 
     def connection_lost(self, exc: BaseException | None) -> None:
         if self.key is not None and self._manager is not None:
             cast(HttpServer, self._manager).counts.leave(self.key)
             self.key = None
         super().connection_lost(exc)
+        self._tracker.close()
         self._seen = None
 
     def cut(self) -> None:
@@ -304,9 +362,9 @@ class _Handler(RequestHandler):
 
     def retire(self, since: float) -> None:
         """Close the connection if it was unused since then, and no request is on its way."""
-        waiter, transport = self._waiter, self.transport
-        if waiter is None or waiter.done() or self._messages or transport is None:
-            return  # A request is running.
+        transport = self.transport
+        if transport is None or not self._is_idle():
+            return
         answered = self._next_keepalive_close_time - KEEPALIVE_S
         if max(answered, self._heard) <= since and not has_data(transport):
             self.force_close()
