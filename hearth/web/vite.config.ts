@@ -52,7 +52,7 @@ function rnnoise(): Plugin {
 }
 
 /** Files that the client can do without while there is no server. */
-const LATER = /\.(wasm|txt)$/;
+const LATER = /\.(wasm|txt)$|^assets\/prism-/;
 
 /** Return the files that open the client without a server, and a hash of their content. */
 async function shellOf(assets: [string, string | Uint8Array][]): Promise<{ files: string[]; version: string }> {
@@ -201,6 +201,11 @@ const phoneMedia = {
 export default defineConfig({
   css: { postcss: { plugins: [phoneMedia] } },
   plugins: [solid(), classNames(), preloaded(), early(), precompressed(), rnnoise(), worker()],
+  worker: {
+    format: "es",
+    // Only the highlighter's worker has chunks. The prefix keeps them out of the precache.
+    rolldownOptions: { output: { chunkFileNames: "assets/prism-[name]-[hash].js" } },
+  },
   build: {
     target: "es2024",
     modulePreload: { polyfill: false, resolveDependencies: preloads },

@@ -58,6 +58,34 @@ async def test_reactions_name_people(server: Server, browser: Browser, clients: 
     assert reader.faults + eye.faults == []
 
 
+async def test_a_stuck_highlighter_is_replaced(
+    server: Server, browser: Browser, clients: Clients
+) -> None:
+    ann = clients("ann")
+    guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
+    channel = (await ann.get(f"/guilds/{guild}")).body["system_channel_id"]
+    languages = "ts", "rust", "java", "py", "bash", "sql"  # One from each chunk.
+    code = 'if "<img src=x>"'
+    content = "".join(f"```{name}\n{code}\n```\n" for name in ("js", *languages))
+    await ann.post(f"/channels/{channel}/messages", {"content": content})
+    reader = await Reader.open(browser, server, "bob")
+    # Losing the JavaScript block's request looks like a pattern that never finishes.
+    await reader.page.evaluate("""() => {
+      const post = Worker.prototype.postMessage;
+      Worker.prototype.postMessage = function ([text, language]) {
+        if (!text || language.grammar !== "javascript") post.call(this, [text, language]);
+      };
+    }""")
+    await reader.go("Den")
+    for name in languages:
+        block = reader.page.locator(f"pre[data-language={name}] code")
+        await expect(block.locator("[data-kind=keyword]")).to_have_text("if", timeout=30_000)
+        await expect(block).to_have_text(code)
+    stuck = reader.page.locator("pre[data-language=js] code")
+    await expect(stuck).to_have_text(code)
+    await expect(stuck.locator("span")).to_have_count(0)
+
+
 async def test_code_and_pictures(server: Server, browser: Browser, clients: Clients) -> None:
     """Code gets colours and a copy button; a picture is blurred first and moves nothing."""
     ann = clients("ann")

@@ -60,7 +60,7 @@ POLICY = "; ".join(
         "base-uri 'none'",
         "frame-ancestors 'none'",
         "require-trusted-types-for 'script'",
-        "trusted-types solid hearth-url",
+        "trusted-types solid hearth-url hearth-highlight",
     )
 )
 """Allow the client its own files and server, two video players, and no HTML made from text."""

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import type { Kind } from "../core/highlight.ts";
+import type { Kind } from "../core/highlighting/tokenize.ts";
 
 const css = readFileSync(join(import.meta.dirname, "tokens.css"), "utf8");
 
