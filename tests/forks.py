@@ -18,6 +18,7 @@ import subprocess
 import sys
 import threading
 from functools import cache
+from pathlib import Path
 from typing import IO
 
 from tests.support.paths import SITECUSTOMIZE_DIR
@@ -26,8 +27,15 @@ _LONGEST = 1 << 18
 _BYTES = 8
 """Format of the numbers on the pipe: a process ID or an exit code."""
 
-_LAZY_IMPORTS = "aiortc", "psycopg", "pywebpush", "regex"
+_LAZY_IMPORTS = "PIL.Image", "aiortc", "psycopg", "pywebpush", "redis.asyncio", "regex", "webauthn"
 """Large packages that many servers would import at first use."""
+
+_SYSTEM_CA_FILE = os.environ.get("SSL_CERT_FILE")
+_SMALL_CA_FILE = Path("/etc/ssl/certs/ISRG_Root_X2.pem")
+"""Replaces the system's CA bundle, which takes 0.1 s to parse for each TLS context.
+
+Test servers reach no public host, but the S3 client rejects an empty trust store.
+"""
 
 _used = False
 _forge_lock = threading.Lock()
@@ -104,6 +112,8 @@ def start(
     global _forge
     pythonpath = filter(None, [str(SITECUSTOMIZE_DIR), env.get("PYTHONPATH")])
     env = {**env, "PYTHONPATH": os.pathsep.join(pythonpath)}
+    if _used and env.get("SSL_CERT_FILE") == _SYSTEM_CA_FILE and _SMALL_CA_FILE.exists():
+        env |= {"SSL_CERT_FILE": str(_SMALL_CA_FILE), "SSL_CERT_DIR": ""}
     if prefix or passed or not _used:
         command = [*prefix, sys.executable, "-m", "hearth", *words]
         out = subprocess.PIPE if stdout is None else stdout
@@ -207,7 +217,7 @@ def _main() -> None:
 
     import hearth.server.run  # noqa: F401
     from hearth.cli import main
-    from hearth.net.rest import serve
+    from hearth.net.rest import serve, static
     from tests import cheap_hashes, hanging, killing, loopback
 
     loopback.keep()
@@ -216,6 +226,8 @@ def _main() -> None:
     for name in _LAZY_IMPORTS:
         importlib.import_module(name)
     # Read the thousand files of the web client once for all servers.
+    static.read_assets = cache(static.read_assets)
+    static.read_assets()
     serve.Static = cache(serve.Static)
     serve.Static(bucket=None)
     gc.freeze()

@@ -9,6 +9,7 @@ import resource
 import shutil
 import subprocess
 import sys
+import time
 from collections.abc import AsyncIterator, Iterator
 from pathlib import Path
 from typing import Any
@@ -283,7 +284,7 @@ def test_an_interrupted_restore_is_complete_or_refused(backup: Path, tmp_path: P
         with subprocess.Popen([*command, "restore", str(backup)], stdout=subprocess.DEVNULL) as run:
             # The restore has just started, is running, or has ended.
             while not data.exists() and run.poll() is None:
-                pass
+                time.sleep(0.001)
             try:
                 run.wait(chance.random() * 0.05)
             except subprocess.TimeoutExpired:

@@ -109,12 +109,14 @@ class Reader:
         context.setdefault("service_workers", "block")
         url = url or (f"http://{host}:{server.port}" if host else server.url)
         token = server.operate("create_token", {"user": name})["token"]
-        kept = {"name": "hearth.token", "value": json.dumps(token)}
-        context["storage_state"] = {"origins": [{"origin": url, "localStorage": [kept]}]}
         made = cls(await (await browser.new_context(**context)).new_page())
-        if script:
-            await made.page.add_init_script(script)
-        await made.page.goto(url)
+        # Playwright's `storage_state` would start a second renderer just to store the token.
+        # The script runs for the first load only, so that logging out lasts.
+        store_token = f"localStorage.setItem('hearth.token', JSON.stringify({json.dumps(token)}))"
+        async with await made.page.add_init_script(f"if (window === top) {store_token}"):
+            if script:
+                await made.page.add_init_script(script)
+            await made.page.goto(url)
         await made.connected()
         return made
 

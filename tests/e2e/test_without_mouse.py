@@ -54,8 +54,13 @@ async def reach(target: Locator) -> None:
     """Move the focus to an element with Tab and the arrow keys."""
     await expect(target).to_be_visible()
     await expect(target).to_be_enabled()
+    element = None
     for _ in range(FURTHEST):
-        key = await target.evaluate(NEXT_KEY)
+        key = element and await element.evaluate(f"e => e.isConnected && ({NEXT_KEY})(e)")
+        if not key:
+            # Resolving the locator is slow: do it at the start, after a re-render, and to confirm.
+            element = await target.element_handle()
+            key = await element.evaluate(NEXT_KEY)
         if not key:
             return
         await target.page.keyboard.press(key)
