@@ -108,7 +108,7 @@ def _command(folder: Path) -> list[str]:
         "io.netty.tryReflectionSetAccessible": "true",
     }
     return [
-        "java", "-Xms384M", "-Xmx384M", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+        "java", "-Xms384M", "-Xmx768M", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
         "-XX:MaxDirectMemorySize=128M", "-Xss512k", "-Xshare:auto", "-XX:-UsePerfData",
         "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote",
         *(f"--add-exports={each}=ALL-UNNAMED" for each in _EXPORTS.split()),

@@ -9,6 +9,7 @@ import pytest
 from xdist.scheduler import LoadFileScheduling
 
 from tests import forks
+from tests.exclusive import is_exclusive
 from tests.requirements import missing
 
 if TYPE_CHECKING:
@@ -35,65 +36,63 @@ MEDIA = (
 """Files that send audio and video in real time. Two of them at once would starve each other."""
 
 LONGEST = (
-    "media",
     "tests/packages",
-    "tests/doors/test_rollback_cassandra.py",
+    "media",
     "tests/doors/test_cassandra_ring.py",
-    "tests/doors/test_import_discord.py",
-    "tests/doors/test_imports.py",
     "tests/e2e/test_without_mouse.py",
-    "tests/e2e/test_cluster_rooms.py",
-    "tests/e2e/test_console_keyboard.py",
-    "tests/e2e/test_cluster_hang.py",
-    "tests/e2e/test_console.py",
-    "tests/doors/test_upgrade_from_earlier.py",
-    "tests/e2e/test_screens.py",
-    "tests/e2e/test_client.py",
-    "tests/doors/test_schemathesis.py",
-    "tests/e2e/test_offline.py",
     "tests/doors/test_operations.py",
-    "tests/unit/test_web.py",
-    "tests/doors/test_leaks.py",
-    "tests/conformance/discord_py",
-    "tests/conformance/discord_js",
-    "tests/e2e/test_notifications.py",
-    "tests/e2e/test_habits.py",
-    "tests/e2e/test_scenario.py",
-    "tests/doors/test_durability.py",
-    "tests/doors/test_backup.py",
-    "tests/doors/test_scheduled_backups.py",
-    "tests/doors/test_cli.py",
-    "tests/e2e/test_composer.py",
-    "tests/e2e/test_guild.py",
-    "tests/actions/test_moderation.py",
-    "tests/e2e/test_moderation.py",
-    "tests/e2e/test_entry.py",
-    "tests/e2e/test_update.py",
-    "tests/e2e/test_messages.py",
-    "tests/e2e/test_timeline.py",
-    "tests/e2e/test_catching_up.py",
-    "tests/e2e/test_push.py",
-    "tests/doors/test_cluster.py",
-    "tests/e2e/test_cluster_upgrade.py",
-    "tests/doors/test_cluster_chaos.py",
-    "tests/doors/test_cluster_proxies.py",
-    "tests/doors/test_cluster_voice.py",
-    "tests/doors/test_upgrade.py",
-    "tests/sim/test_owners.py",
-    "tests/doors/test_postgres.py",
+    "tests/e2e/test_screens.py",
+    "tests/e2e/test_console.py",
+    "tests/doors/test_recovery.py",
+    "tests/e2e/test_cluster_rooms.py",
     "tests/doors/test_rollback.py",
-    "tests/doors/test_addresses.py",
-    "tests/contract/test_postgres.py",
+    "tests/doors/test_schemathesis.py",
+    "tests/conformance/examples",
+    "tests/doors/test_cluster_chaos.py",
+    "tests/e2e/test_client.py",
+    "tests/doors/test_imports.py",
+    "tests/e2e/test_notifications.py",
+    "tests/doors/test_cluster.py",
+    "tests/e2e/test_console_keyboard.py",
+    "tests/e2e/test_offline.py",
+    "tests/doors/test_bucket_moving.py",
+    "tests/doors/test_upgrade_from_earlier.py",
+    "tests/doors/test_cluster_sessions.py",
+    "tests/doors/test_scheduled_backups.py",
     "tests/doors/test_new_version.py",
-    "tests/doors/test_cli_nouns.py",
-    "tests/doors/test_bucket.py",
-    "tests/doors/test_bucket_direct.py",
-    "tests/doors/test_cli_data.py",
-    "tests/conformance/test_permission_worlds.py",
+    "tests/doors/test_rollback_cassandra.py",
+    "tests/e2e/test_claims.py",
+    "tests/e2e/test_cluster_hang.py",
     "tests/conformance/voice",
+    "tests/e2e/test_update.py",
+    "tests/doors/test_cluster_engines.py",
+    "tests/e2e/test_console_server.py",
+    "tests/e2e/test_console_restore.py",
+    "tests/e2e/test_console_notices.py",
+    "tests/e2e/test_console_remedies.py",
+    "tests/e2e/test_import_screens.py",
+    "tests/doors/test_cluster_jobs.py",
+    "tests/e2e/test_threads.py",
+    "tests/doors/test_cluster_acme.py",
+    "tests/e2e/test_bucket.py",
+    "tests/doors/test_cassandra.py",
+    "tests/contract/test_directory_check.py",
+    "tests/doors/test_cluster_standbys.py",
+    "tests/e2e/test_habits.py",
+    "tests/unit/test_web.py",
+    "tests/e2e/test_scenario.py",
+    "tests/doors/test_import_discord.py",
+    "tests/doors/test_claims_storage.py",
+    "tests/e2e/test_moderation.py",
+    "tests/e2e/test_cluster_upgrade.py",
+    "tests/doors/test_maintenance.py",
+    "tests/conformance/discord_py",
+    "tests/e2e/test_demo.py",
+    "tests/doors/test_service_alerts.py",
+    "tests/conformance/discord_js",
+    "tests/e2e/test_desk.py",
 )
-"""Test files and folders that take more than fifteen seconds, longest first, to start them first.
-"""
+"""The slowest groups, longest first. They start first, so that all workers finish together."""
 
 
 @pytest.fixture(scope="session")
@@ -124,6 +123,8 @@ def group(nodeid: str) -> str:
     All tests of a client library form one group, because their API calls are compared at the end.
     The tests of packages share one build.
     """
+    if is_exclusive(nodeid):
+        return "exclusive"
     file = nodeid.partition("::")[0]
     if file in MEDIA:
         return "media"

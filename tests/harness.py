@@ -55,7 +55,7 @@ async def until_yes(ask: Callable[[], Awaitable[object]]) -> None:
         await asyncio.sleep(PAUSE_S)
 
 
-_PORTS = 2500
+_PORTS = 1250
 """Number of ports for the servers of one test process. Other programs get those from 20000 on."""
 _UNSAFE_PORT = 10_080
 """Browsers refuse to connect to this port."""
@@ -68,7 +68,7 @@ def own_port() -> int:
     The system gives ports from 32768 on to any program. While a server is down, another one could
     get its port.
     """
-    worker = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw")) % 4
+    worker = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw")) % 8
     while True:
         port = 10_000 + worker * _PORTS + next(_next_port) % _PORTS
         if port == _UNSAFE_PORT:

@@ -3,6 +3,7 @@
 import re
 from pathlib import Path
 
+from tests.exclusive import EXCLUSIVE_TESTS
 from tests.support.paths import ROOT
 from tests.tiers import SOAK_TESTS, TIERS
 
@@ -23,6 +24,14 @@ def test_pytest_collects_every_file_with_tests() -> None:
 
 def test_the_listed_soak_tests_exist() -> None:
     assert SOAK_TESTS.difference(*functions().values()) == set()
+
+
+def test_the_listed_exclusive_tests_exist() -> None:
+    assert EXCLUSIVE_TESTS.difference(*functions().values()) == set()
+
+
+def test_ci_deselects_no_tests() -> None:
+    assert not re.search(r"--deselect|--ignore| -k | @\S", (ROOT / ".ci/run").read_text())
 
 
 def test_ci_runs_every_tier_but_soak() -> None:

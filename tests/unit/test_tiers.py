@@ -82,3 +82,24 @@ def test_an_unlisted_soak_test_is_refused(tmp_path: Path) -> None:
     status, output = run(tmp_path, source=SAMPLE.replace("many_rounds", "hidden"))
     assert status == pytest.ExitCode.USAGE_ERROR
     assert "CI would never run test_hidden" in output
+
+
+EXCLUSIVE_SAMPLE = """
+import time
+from pathlib import Path
+import pytest
+
+def test_a_direct_call_switches_to_the_server_without_gaps():
+    assert len(list(Path().glob("finished-*"))) == 4
+
+@pytest.mark.parametrize("number", range(4))
+def test_other(number):
+    time.sleep(0 if number else 1)
+    Path(f"finished-{number}").touch()
+"""
+
+
+def test_an_exclusive_test_waits_for_all_other_workers(tmp_path: Path) -> None:
+    options = "-p", "xdist.plugin", "-p", "tests.exclusive", "-n2", f"--basetemp={tmp_path}/tmp"
+    _, output = run(tmp_path, *options, source=EXCLUSIVE_SAMPLE)
+    assert "5 passed" in output
